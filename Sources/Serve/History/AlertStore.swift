@@ -35,7 +35,7 @@ package final class AlertStore {
         """
 
     package init(_ path: String) throws(DatabaseFailure) {
-        database = try Database(path)
+        database = try Database(store: path)
         // A commit must survive a power cut, because its events are published right after it.
         try database.execute("PRAGMA synchronous = EXTRA")
         try database.checkIntegrity()

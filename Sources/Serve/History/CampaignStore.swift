@@ -38,7 +38,7 @@ package final class CampaignStore: Sendable {
     }
 
     private static func open(_ path: String) throws(DatabaseFailure) -> Database {
-        let database = try Database(path)
+        let database = try Database(store: path)
         try database.checkIntegrity()
         try database.prepareSchema(schema, version: 1, purpose: "campaigns")
         // Earlier releases ignore this table, so it needs no new format.

@@ -1,5 +1,6 @@
 // A thin wrapper around an SQLite file, with atomic transactions.
 import CSQLite
+import Glibc
 
 package struct DatabaseFailure: Error, Equatable, Sendable {
     package var text: String
@@ -59,6 +60,27 @@ package final class Database {
         }
         self.pointer = pointer
         sqlite3_busy_timeout(pointer, 10_000)
+    }
+
+    /// Opens a store's file, and throws if it was emptied, which SQLite would mistake for a new database. A missing file
+    /// is created with the pragmas in `layout`, and gets its name only when it has a header.
+    package convenience init(store path: String, layout: String = "") throws(DatabaseFailure) {
+        var status = stat()
+        if path == Database.inMemory {
+            // There is no file to create or to check.
+        } else if stat(path, &status) == 0 {
+            // SQLite takes a single byte for nothing too.
+            if status.st_size <= 1 { throw DatabaseFailure(text: "the file is empty", isCorrupt: true) }
+        } else if errno == ENOENT {
+            let temporaryPath = "\(path).\(UInt32.random(in: 0 ... .max)).new"
+            defer { unlink(temporaryPath) }
+            try (try? Database(temporaryPath))?.execute("\(layout); PRAGMA user_version = 0")
+            // Unlike a rename, this never replaces a file that another process has just created. If it fails, opening
+            // creates the file or reports why it cannot.
+            link(temporaryPath, path)
+        }
+        try self.init(path)
+        if try number("PRAGMA page_count") == 0 { try execute(layout) }
     }
 
     deinit { close() }

@@ -67,15 +67,6 @@ package final class FollowUpStore: Sendable {
     /// If the file is damaged later, it is rewritten from memory, and `onRepair` is called with the reason.
     package init(_ path: String, onRepair: @escaping @Sendable (String) -> Void = { _ in }) throws(DatabaseFailure) {
         (self.path, self.onRepair) = (path, onRepair)
-        var status = stat()
-        if path == Database.inMemory {
-            // There is no file to create or to check.
-        } else if stat(path, &status) != 0 {
-            if errno == ENOENT { try FollowUpStore.create(path, marks: [:]) }
-        } else if status.st_size == 0 {
-            // SQLite would mistake a file that has been truncated to zero bytes for a new database.
-            throw DatabaseFailure(text: "the file is empty", isCorrupt: true)
-        }
         let database = try FollowUpStore.open(path)
         try database.checkIntegrity()
         try database.transaction { () throws(DatabaseFailure) in try database.execute(FollowUpStore.outcomeSchema) }
@@ -95,7 +86,7 @@ package final class FollowUpStore: Sendable {
     }
 
     private static func open(_ path: String) throws(DatabaseFailure) -> Database {
-        let database = try Database(path)
+        let database = try Database(store: path)
         // Each mark is on disk before the user gets a confirmation. A transaction commits by deleting its journal, and
         // only `synchronous = EXTRA` syncs the folder after that.
         try database.execute("PRAGMA journal_mode = DELETE; PRAGMA synchronous = EXTRA")

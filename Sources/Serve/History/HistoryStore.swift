@@ -74,8 +74,8 @@ package final class HistoryStore: Sendable {
     }
 
     private static func open(_ path: String) throws(DatabaseFailure) -> State {
-        let database = try Database(path)
-        try database.execute("PRAGMA auto_vacuum = INCREMENTAL; PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL")
+        let database = try Database(store: path, layout: "PRAGMA auto_vacuum = INCREMENTAL")
+        try database.execute("PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL")
         // Checkpoint only every 64 MiB. Each checkpoint waits for the disk, and also stalls other writers to that disk.
         try database.execute("PRAGMA wal_autocheckpoint = 16384")
         try database.prepareSchema(schema, version: schemaVersion, purpose: "history tables")

@@ -75,11 +75,9 @@ package final class DeliveryQueue: Sendable {
     deinit { if readingLock >= 0 { close(readingLock) } }
 
     private static func open(_ path: String, _ overwritesDeleted: Bool) throws(DatabaseFailure) -> Database {
-        let database = try Database(path)
+        let database = try Database(store: path, layout: "PRAGMA page_size = 16384; PRAGMA auto_vacuum = INCREMENTAL")
         // A power failure may undo the last transactions. Their events are then read and sent again.
-        try database.execute(
-            "PRAGMA page_size = 16384; PRAGMA auto_vacuum = INCREMENTAL; PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL"
-        )
+        try database.execute("PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL")
         try database.execute(
             "PRAGMA journal_size_limit = 67108864; PRAGMA wal_autocheckpoint = 2048; PRAGMA secure_delete = FAST")
         if overwritesDeleted { try database.execute("PRAGMA secure_delete = ON") }
