@@ -1,4 +1,4 @@
-// Tests how commands write an output file that is not a regular file, and so cannot be replaced by renaming.
+// Tests how commands replace an output file, and write one that cannot be replaced by renaming.
 import Foundation
 import Model
 import TestSupport
@@ -10,6 +10,15 @@ import Testing
     private let folder: TemporaryFolder
 
     init() throws { folder = try TemporaryFolder() }
+
+    @Test(arguments: [0o600, 0o664])
+    func aReplacedFileKeepsItsMode(mode: Int) throws {
+        let path = try folder.write("old", to: "state")
+        chmod(path, mode_t(mode))
+        try AtomicFile(path).write { $0.buffer.append(text: "new") }
+        #expect(try FileManager.default.attributesOfItem(atPath: path)[.posixPermissions] as? Int == mode)
+        #expect(try String(contentsOfFile: path, encoding: .utf8) == "new")
+    }
 
     /// A reader such as `cat` exits at the end of the file, and the command would then wait for another one forever.
     @Test func theReaderOfANamedPipeSeesNoEndBeforeTheOutput() throws {

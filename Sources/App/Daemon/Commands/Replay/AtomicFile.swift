@@ -66,9 +66,17 @@ struct AtomicFile {
         return Int32(path.dropFirst(folder.count))
     }
 
+    /// Creates the temporary file with the owner and mode of the file that it will replace.
     private static func create(_ temporary: String, for path: String) throws(CommandFailure) -> Int32 {
-        let descriptor = open(temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o644)
+        var old = stat()
+        let replaces = stat(path, &old) == 0
+        let descriptor = open(temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, replaces ? 0o600 : 0o644)
         guard descriptor >= 0 else { throw failure(path) }
+        if replaces {
+            // Only root can keep another owner. If the group changes too, it gets what everybody had.
+            let keepsGroup = [old.st_uid, .max].contains { fchown(descriptor, $0, old.st_gid) == 0 }
+            fchmod(descriptor, keepsGroup ? old.st_mode & 0o777 : old.st_mode & 0o707 | (old.st_mode & 0o7) << 3)
+        }
         return descriptor
     }
 
@@ -99,7 +107,9 @@ struct AtomicFile {
         let output = Output(descriptor: descriptor, name: "'\(path)'")
         body(output)
         output.flush()
-        if close(descriptor) != 0 { throw AtomicFile.failure(path) }
+        var isSynced = true
+        if case .temporary = target { isSynced = fsync(descriptor) == 0 }
+        if close(descriptor) != 0 || !isSynced { throw AtomicFile.failure(path) }
         if let message = output.failure { throw CommandFailure(message: message) }
     }
 }
