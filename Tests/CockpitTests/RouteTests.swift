@@ -176,6 +176,14 @@ import Testing
         #expect(status("GET /v1/unknown", ["tier": "lost"], from: viewer) == 400)
     }
 
+    @Test(arguments: [["origin": "http://shop.example"], ["sec-fetch-site": "same-site"], [:]])
+    func anotherSiteCannotSignAUserOut(headers: [String: String]) {
+        var request = makeRequest("GET /v1/session/end")
+        let cookie = authenticator.startSession(RouteTests.editor, request)
+        request.headers = headers.merging(["host": "localhost", "cookie": cookie]) { $1 }
+        #expect(server.handle(request).status == (headers.isEmpty ? 204 : 403))
+    }
+
     @Test func deleteRequiresTheSameOriginAndReachesNoOtherRoute() {
         var request = makeRequest("DELETE /v1/campaigns/spring")
         let cookie = authenticator.startSession(RouteTests.editor, request)

@@ -113,7 +113,11 @@ package final class Authenticator: Sendable {
                 : "to reach this server as '\(name)', add that name to cockpit.names"
             return Problem(421, "unknown host name", advice)
         }
-        guard request.method == "POST" || request.method == "DELETE" else { return nil }
+        // A GET signs out too. Scripts send it without an Origin, and so does an image on another site's page.
+        let isFromPage =
+            request.headers["origin"] != nil || request.headers["sec-fetch-site"]?.hasSuffix("-site") == true
+        let signsOut = isFromPage && request.path == "/v1/session/end"
+        guard request.method == "POST" || request.method == "DELETE" || signsOut else { return nil }
         guard let origin = request.headers["origin"], origin.lowercased().hasSuffix("://" + host) else {
             return Problem(403, "a \(request.method) request must send this server's own address in its Origin header")
         }
