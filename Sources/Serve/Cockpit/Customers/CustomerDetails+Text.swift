@@ -172,7 +172,7 @@ extension CustomerDetails {
         switch unit {
         case .number: return JSONWriter.decimal(Int128(value), digits: 6)
         case .money: return money(value)
-        case .duration: return JSONWriter.decimal(Int128(value * 10 / CivilTime.millisecondsPerDay), digits: 1) + "d"
+        case .duration: return JSONWriter.decimal(Int128(value / (CivilTime.millisecondsPerDay / 10)), digits: 1) + "d"
         case .text: return value < 0 ? "(none)" : rules.texts[Int(value)]
         case .boolean: return ""
         }
