@@ -223,12 +223,11 @@ import Testing
             "\(report)")
     }
 
-    /// The report lists an unread column if it could affect the result.
     @Test func columnsWithUnknownNamesAreReported() throws {
         let table =
             "Nr,Date,Customer,Total,Xyzzy\n1,2025-01-14,ann,5.00,a\n2,2025-01-14,ann,5.00,b\n3,2025-01-14,ann,5.00,a\n"
         let report = try Importer.read([MemoryFile(table)], currency: "EUR").report
-        #expect(report.contains("  not read  Xyzzy     such as a; its name is not recognised\n"), "\(report)")
+        #expect(report.contains("  not read  Xyzzy\n"), "\(report)")
     }
 
     @Test func shiftJISIsReadInAShortTable() throws {

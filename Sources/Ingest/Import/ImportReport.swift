@@ -1,11 +1,11 @@
 // The report that shows the user how the files were interpreted: columns, orders, totals, rows that were left out, and
-// three example rows with their events.
+// an example event.
 import Model
 
 extension Importer {
     package var report: String { overview(isForKafka: true) + examplesSection.sanitised }
 
-    /// The report without the example rows and their events, and without advice about sending them to Kafka.
+    /// The report without the example event, and without advice about sending events to Kafka.
     package var summary: String { overview(isForKafka: false) }
 
     private func overview(isForKafka: Bool) -> String {
@@ -14,15 +14,18 @@ extension Importer {
         if tables.isEmpty { return portraitsSection.sanitised }
         text +=
             skippedTablesSection + totalsSection + unmatchedCustomersSection + duplicatesSection
-            + reconciliationSection + uncertainSection + portraitsSection
+            + amountsSection + reconciliationSection + uncertainSection + portraitsSection
         return text.sanitised
     }
 
     // MARK: Columns
 
-    private func describe(_ parsed: ParsedTable, isForKafka: Bool) -> String {
+    private typealias ColumnLine = (role: String, column: Int?, reason: String)
+
+    /// Returns a line for each column that has a role in an order, or a particular reason to have none.
+    private func columnLines(_ parsed: ParsedTable) -> [ColumnLine] {
         let table = parsed.table
-        var lines: [(role: String, column: String, reason: String)] = []
+        var lines: [ColumnLine] = []
         let columns = parsed.columns
         var reasons = columns.reasons
         for role in ImportChoices.Role.allCases {
@@ -35,8 +38,7 @@ extension Importer {
             let example =
                 contacts.contains(column)
                 ? "contact details, not shown" : "such as \(table.profiles[column].example.prefix(32))"
-            lines.append(
-                (role, table.columns[column].text, ([example] + notes.filter { !$0.isEmpty }).joined(separator: "; ")))
+            lines.append((role, column, ([example] + notes.filter { !$0.isEmpty }).joined(separator: "; ")))
         }
         func addWithReason(_ role: String, _ column: Int?, _ note: String = "") {
             guard let column else { return }
@@ -50,7 +52,7 @@ extension Importer {
             "order", columns.firstRowOrderID ?? columns.orderKey,
             columns.areNumbersReused ? "numbers are reused on other days" : "")
         if columns.orderKey == nil {
-            lines.append(("order", "none", "each row is an order: use --order to choose a column of order numbers"))
+            lines.append(("order", nil, "each row is an order: use --order to choose a column of order numbers"))
         }
         if columns.firstRowOrderID != nil { add("  grouped by", columns.orderKey) }
         for (index, column) in columns.customers.enumerated() {
@@ -88,7 +90,7 @@ extension Importer {
         for discount in columns.discounts { add("  minus", discount.column, discount.note) }
         addWithReason(
             "refunded", columns.refunded ?? columns.refundList, parsed.repeatsRefunds ? "once for each order" : "")
-        add("  remaining", columns.remaining)
+        add("refund", columns.remaining, "what remains after refunds")
         addWithReason("currency", columns.currency)
         for column in columns.statuses {
             addWithReason(
@@ -100,17 +102,46 @@ extension Importer {
         addWithReason("owed", columns.owed, "unpaid if it is the full amount")
         addWithReason("paid", columns.balanceImpact, "unpaid if it says Memo")
         addWithReason("cancelled", columns.isCancelled ?? columns.cancelledAt)
-        for column in columns.skippedDiscounts { addWithReason("not read", column) }
-        for (column, reason) in alternatives(table, columns) {
-            add(columns.guestName.contains(column) ? "  or" : "not read", column, reason)
+        let others: KeyValuePairs<String, [Int?]> = [
+            "amount": [columns.creditNoteTotal], "quantity": [columns.quantity], "test": [columns.test?.column],
+            "refund": [columns.refundedAt, columns.returnedQuantity, columns.isReturned, columns.originalOrderNumber],
+            "item": [columns.product],
+        ]
+        for (role, candidates) in others {
+            for column in candidates where !lines.contains(where: { $0.column == column }) {
+                addWithReason(role, column)
+            }
         }
-        for column in unreadColumns(table, columns).prefix(5) {
-            let reason =
-                isAlternativeAmount(column, table, columns)
-                ? "a total that differs from the amount"
-                : table.columns[column].concepts.isEmpty
-                    ? "its name is not recognised" : "its effect on an order is not known"
-            add("not read", column, reason)
+        let hints = reasons.filter { hint in !lines.contains { $0.column == hint.key } }
+        for (column, hint) in hints.merging(alternatives(table, columns), uniquingKeysWith: { $1 }).sorted(by: <) {
+            add(columns.guestName.contains(column) ? "  or" : "not read", column, hint)
+        }
+        return lines
+    }
+
+    private func portraitColumns(of table: Table) -> [Int] {
+        portraits.columns.filter { $0.table === table }.flatMap(\.sources).flatMap(\.columns)
+    }
+
+    /// Every column of each table of orders. A column without roles was not read.
+    package var columnRoles: [(name: String, columns: [(name: String, roles: [String])])] {
+        tables.map { parsed in
+            var roles: [Int: Set<String>] = [:]
+            var role = ""
+            for line in columnLines(parsed) where !["not read", "  or"].contains(line.role) {
+                // An indented line continues the role above it.
+                if line.role.first != " " { role = line.role }
+                if let column = line.column { roles[column, default: []].insert(role) }
+            }
+            for column in portraitColumns(of: parsed.table) { roles[column, default: []].insert("portrait") }
+            return (parsed.table.name, parsed.table.labels.map { ($0.text, roles[$0.column]?.sorted() ?? []) })
+        }
+    }
+
+    private func describe(_ parsed: ParsedTable, isForKafka: Bool) -> String {
+        let (table, described) = (parsed.table, columnLines(parsed))
+        var lines = described.map {
+            (role: $0.role, column: $0.column.map { table.columns[$0].text } ?? "none", reason: $0.reason)
         }
         let time =
             parsed.exportTime > .min
@@ -125,40 +156,23 @@ extension Importer {
                 ))
         }
         let widths = (lines.map(\.role.count).max() ?? 0, lines.map { min($0.column.count, 32) }.max() ?? 0)
-        return lines.reduce("\(table.name): \(parsed.rows.counted("row")), \(table.format)\(header)\(time)\n") {
-            text, line in
-            "\(text)  \(line.role.padded(widths.0))  \(line.column.padded(widths.1))  \(line.reason)\n"
+        var text = "\(table.name): \(parsed.rows.counted("row")), \(table.format)\(header)\(time)\n"
+        for line in lines {
+            text += "  \(line.role.padded(widths.0))  \(line.column.padded(widths.1))  \(line.reason)\n"
         }
-    }
-
-    /// Returns the unused columns whose meaning is not recognised, but that may affect an order's amount or whether the
-    /// order counts.
-    private func unreadColumns(_ table: Table, _ columns: Columns) -> [Int] {
-        table.columns.indices.filter { column in
-            let profile = table.profiles[column]
-            let name = table.columns[column]
-            guard !name.text.isEmpty, profile.filledRows > 0, !columns.used.contains(column), column != columns.paid,
-                column != columns.owed, profile.nonzeroRows > 0 || !profile.isAmount
-            else { return false }
-            // The column holds a refund date. List it if no other column describes the refund.
-            if name.has(.returned) && profile.isTime {
-                return columns.refunded ?? columns.isReturned ?? columns.refundList == nil && columns.statuses.isEmpty
-            }
-            if name.has(.status) && !name.hasAny([.shipping, .otherParty, .incidental, .customer, .item, .tax])
-                && !profile.isAmount
-            {
-                return (2...20).contains(profile.valueCounts.count) && columns.statuses.isEmpty && columns.isPaid == nil
-            }
-            if isAlternativeAmount(column, table, columns) { return true }
-            guard name.concepts.isEmpty else { return false }
-            return profile.isAmount
-                || (2...6).contains(profile.valueCounts.count) && profile.filledRows > profile.valueCounts.count
+        // The other columns are listed without values, which may be personal data.
+        let others = table.labels.filter { label in !described.contains { $0.column == label.column } }
+        let portraits = portraitColumns(of: table)
+        for (role, isRead) in [("portrait", true), ("not read", false)] {
+            let names = others.filter { portraits.contains($0.column) == isRead }.map(\.text)
+            if !names.isEmpty { text += "  \(role.padded(widths.0))  \(names.joined(separator: ", "))\n" }
         }
+        return text
     }
 
     /// Returns the unused columns that could also be the customer or the order time, and that differ from the chosen
     /// ones.
-    private func alternatives(_ table: Table, _ columns: Columns) -> [(column: Int, reason: String)] {
+    private func alternatives(_ table: Table, _ columns: Columns) -> [(Int, String)] {
         let others: ColumnName.Concepts = [
             .laterEvent, .dueOrBirthDate, .paid, .otherParty, .incidental, .status, .item, .phone, .email, .tax,
         ]
@@ -178,20 +192,6 @@ extension Importer {
             return name.has(.customer) && name.hasAny([.number, .name]) && hasMoreCustomers
                 ? (column, "it distinguishes more customers: choose it with --buyer") : nil
         }
-    }
-
-    /// Returns whether the column could also be the amount, and differs from the chosen amount column.
-    private func isAlternativeAmount(_ column: Int, _ table: Table, _ columns: Columns) -> Bool {
-        let others: ColumnName.Concepts = [
-            .otherAmount, .shipping, .tax, .discount, .returned, .quantity, .converted, .lifetime, .unit, .item,
-            .status,
-            .laterEvent,
-            .zone, .dueOrBirthDate, .net, .price, .number, .customer,
-        ]
-        guard case .column(let amount) = columns.amount, table.profiles[column].isAmount else { return false }
-        let name = table.columns[column]
-        return name.hasAny([.total, .amount]) && !name.hasAny(others)
-            && table.sample.contains { !$0[column].isEmpty && $0[column] != $0[amount] }
     }
 
     // MARK: Customers
@@ -312,23 +312,29 @@ extension Importer {
 
     // MARK: Examples
 
+    private var amountsSection: String {
+        var text = doubts.map { "Warning: \($0)\n" }.joined()
+        if !rivals.isEmpty { text += "Other columns would give, instead of \(total)\n" }
+        for rival in rivals { text += "  \(rival.total ?? "a further question") with \(rival.options)\n" }
+        guard let order = workedOrder else { return text }
+        let file = tables[Int(ledger.orders[Int(order.order.ledgerIndex)].table)].table.name
+        text += "One order worked out: \(order.customer) on \(order.day), in \(file)\n"
+        return text + order.rows.map { "  row \($0.number): \($0.formula)\n" }.joined() + "  = \(order.amount)\n"
+    }
+
     private var examplesSection: String {
-        var text = ""
-        var count = 0
-        for order in finalOrders.orders where count < 3 {
-            let entry = ledger.orders[Int(order.ledgerIndex)]
-            let parsed = tables[Int(entry.table)]
-            guard let index = parsed.table.sampleRowNumbers.firstIndex(of: Int(entry.row)) else { continue }
-            let contacts = contactColumns(parsed)
-            let cells = parsed.columns.used.filter { !contacts.contains($0) }.map { parsed.table.sample[index][$0] }
-                .filter { !$0.isEmpty }
-            let buffer = ByteBuffer()
-            append(order, hidesContacts: true, to: buffer)
-            text +=
-                "  row \(entry.row): \(cells.joined(separator: " | "))\n    \(String(decoding: buffer.bytes, as: UTF8.self))\n"
-            count += 1
-        }
-        return text.isEmpty ? "" : "For example\n\(text)"
+        guard let order = workedOrder?.order ?? finalOrders.orders.first else { return "" }
+        let buffer = ByteBuffer()
+        append(order, hidesContacts: true, to: buffer)
+        return "For example\n  \(String(decoding: buffer.bytes, as: UTF8.self))\n"
+    }
+}
+
+extension Table {
+    /// The columns that have a name or values. One without a name is labelled by its position, such as `#3`.
+    fileprivate var labels: [(column: Int, text: String)] {
+        columns.enumerated().filter { !$1.text.isEmpty || profiles[$0].filledRows > 0 }
+            .map { ($0, $1.text.isEmpty ? "#\($0 + 1)" : $1.text) }
     }
 }
 

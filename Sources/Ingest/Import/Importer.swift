@@ -70,6 +70,8 @@ struct ParsedTable {
     var repeatsRefunds = false
 
     var hasCustomerNumbers: Bool { table.columns[columns.customers[0]].has(.number) }
+
+    func addsUpRows(of order: Order) -> Bool { !startsWithTotal && (isSummed || !order.amount.isUniform) }
 }
 
 package final class Importer {
@@ -88,6 +90,8 @@ package final class Importer {
     private(set) var finalOrders: FinalOrders
     /// The cancelled orders to emit. Their events stop an order from counting if an earlier export showed it as paid.
     private(set) var cancellations: [FinalOrder] = []
+    /// The totals that other amount columns would give. It is empty until `totalRivals` is called.
+    package internal(set) var rivals: [RivalTotal] = []
     let zone: ZoneTable?
     private let refusals = Refusals()
     private(set) var knownCustomers = KnownCustomers()

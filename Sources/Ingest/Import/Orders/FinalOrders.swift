@@ -186,7 +186,7 @@ struct FinalOrders {
         // No other row has the sale, so the row that reverses the refund represents the order itself.
         if order.amount.rows == 0 && order.reversedRefunds > 0 { order.amount.add(order.reversedRefunds) }
         order.deducted = max(0, order.deducted - order.reversedRefunds)
-        let (columns, isSummed) = (parsed.columns, parsed.isSummed)
+        let columns = parsed.columns
         let isUnpaid = columns.paidAt != nil && !order.isPaid
         if order.isTest { return .failure(.test) }
         if order.status == .open || isUnpaid { return .failure(.open) }
@@ -201,8 +201,7 @@ struct FinalOrders {
         guard let time = order.time, time > Limits.earliestTime else { return .failure(.noTime) }
         guard time <= now + CivilTime.millisecondsPerDay else { return .failure(.future) }
         guard order.amount.rows > 0 else { return .failure(.noAmount) }
-        let isAddedUp = !parsed.startsWithTotal && (isSummed || !order.amount.isUniform)
-        let amountOfRows = isAddedUp ? order.amount.sum : order.amount.first
+        let amountOfRows = parsed.addsUpRows(of: order) ? order.amount.sum : order.amount.first
         let shipping = order.shipping.isUniform ? order.shipping.first : order.shipping.sum
         let isRefund = order.deductionIsRefund || order.deducted >= amountOfRows + shipping
         let refundedInRows = isRefund ? order.deducted : 0

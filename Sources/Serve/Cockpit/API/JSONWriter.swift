@@ -2,7 +2,7 @@
 import Codec
 import Model
 
-final class JSONWriter {
+package final class JSONWriter {
     let out = ByteBuffer(capacity: 4_096)
     private var isFirst = true
 
@@ -15,9 +15,9 @@ final class JSONWriter {
         out.append(contentsOf: ":")
     }
 
-    func object(_ key: String? = nil, _ body: () -> Void) { enclose(key, "{", "}", body) }
+    package func object(_ key: String? = nil, _ body: () -> Void) { enclose(key, "{", "}", body) }
 
-    func array(_ key: String? = nil, _ body: () -> Void) { enclose(key, "[", "]", body) }
+    package func array(_ key: String? = nil, _ body: () -> Void) { enclose(key, "[", "]", body) }
 
     private func enclose(_ key: String?, _ opening: StaticString, _ closing: StaticString, _ body: () -> Void) {
         startValue(key)
@@ -37,12 +37,12 @@ final class JSONWriter {
     /// Writes object members that are already encoded as JSON, without the enclosing braces.
     func members(_ bytes: some Collection<UInt8>) { raw(nil, bytes) }
 
-    func string(_ key: String? = nil, _ value: String?) {
+    package func string(_ key: String? = nil, _ value: String?) {
         startValue(key)
         if let value { out.appendJSON(value) } else { out.append(contentsOf: "null") }
     }
 
-    func number(_ key: String? = nil, _ value: Int64?) {
+    package func number(_ key: String? = nil, _ value: Int64?) {
         startValue(key)
         if let value { out.appendDecimal(value) } else { out.append(contentsOf: "null") }
     }

@@ -26,7 +26,8 @@ enum ExploreCommand {
                 followUp: files.configuration.settings.cockpit.followUp?.value)
             options.fitHorizon = files.configuration.fitHorizon
             options.shopName = files.shopName
-            options.source = .files(names: files.names, until: shop.time, report: files.report + shop.report)
+            options.source = .files(
+                names: files.names, until: shop.time, report: files.report + shop.report, reading: files.reading)
             server.serve(
                 try CommandExit.reporting(invocation) { () throws(CommandFailure) in
                     try shop.cockpit(options, files.configuration.campaigns)

@@ -17,6 +17,7 @@ struct ExploredFiles {
     let hasEventFiles: Bool
     /// Describes what was read and what was left out.
     private(set) var report = ""
+    private(set) var reading: ExploredReading?
     /// The time at which the files end, in ms. This is the end of the last day, unless the files cover only part of
     /// that day.
     private(set) var end: Int64 = 0
@@ -55,6 +56,7 @@ struct ExploredFiles {
         }
         if let imported {
             report += imported.importer.summary
+            reading = ExploredReading(imported.importer)
             let paths = invocation.operands.filter { path in
                 !eventFiles.contains { $0.name == (path == "-" ? "standard input" : path) }
             }

@@ -41,6 +41,9 @@ struct ImportedFiles {
             do throws(Refusal) {
                 defer { progress.end() }
                 importer = try Importer(files, customers: customers, choices, environment)
+                if ["import", "explore"].contains(invocation.command) {
+                    importer.totalRivals(in: files, customers: customers)
+                }
             } catch {
                 guard interview?.promptForOptions(after: error) == true else {
                     let exit = failure(invocation, error.message)

@@ -1,0 +1,127 @@
+// Lets the user check how the amounts were read, by one worked order and by the totals that other columns would give.
+
+/// An order of the files with the arithmetic behind its amount.
+package struct WorkedOrder: Sendable {
+    let order: FinalOrder
+    package let customer: String
+    package let day: String
+    /// The cells that make up the amount, such as `Price 5.00 × Qty 2`, by row number.
+    package let rows: [(number: Int, formula: String)]
+    /// The amount with its currency, before refunds.
+    package let amount: String
+}
+
+/// The result of an import with another amount or quantity column.
+package struct RivalTotal: Sendable {
+    package let formula: String
+    package let options: String
+    /// This is nil if that import is refused.
+    package let total: String?
+}
+
+extension Importer {
+    private static let maxRivals = 3
+    private static let maxWorkedRows = 10
+
+    /// The sum of all orders before refunds, such as `EUR 203.00 + USD 30.00`.
+    package var total: String {
+        let sums = ledger.reconciliation.orders.sums.map { money($1, in: $0) }
+        return sums.isEmpty ? "0" : sums.sorted().joined(separator: " + ")
+    }
+
+    /// The warnings about options that contradict the numbers.
+    package var doubts: [String] { tables.flatMap(\.columns.doubts) }
+
+    private func money(_ units: Int64, in currency: Int16) -> String {
+        "\(currency < 0 ? "" : ledger.currencies[Int(currency)].code) \(money(units, ledger.exponent(of: currency)))"
+    }
+
+    /// Imports the same files again for each rival amount. The choice of the amount also decides which discounts apply
+    /// and whether rows are added up, so the sum of a column would not be what its option gives.
+    package func totalRivals(in files: [any ImportFile], customers: (any ImportFile)?) {
+        for parsed in tables {
+            let names = parsed.table.columns
+            for amount in parsed.columns.rivalAmounts where rivals.count < Importer.maxRivals {
+                var choices = choices
+                let column = Columns(amount: amount).amounts[0]
+                choices.columns[.amount] = names[column].text
+                if case .product(_, let quantity) = amount {
+                    choices.columns[.quantity] = names[quantity].text
+                } else if choices.columns[.quantity] != nil || names[column].has(.unit) {
+                    choices.columns[.quantity] = "none"
+                }
+                let options = [ImportChoices.Role.amount, .quantity].compactMap { role in
+                    choices.columns[role].map { "--\(role.rawValue) \($0.commandLineWord)" }
+                }.joined(separator: " ")
+                if rivals.contains(where: { $0.options == options }) { continue }
+                let total = try? Importer(files, customers: customers, choices, environment).total
+                rivals.append(RivalTotal(formula: amount.formula { names[$0].text }, options: options, total: total))
+            }
+        }
+    }
+
+    /// The first order whose rows are all in a table's sample. An order of several items is preferred.
+    package var workedOrder: WorkedOrder? {
+        let samples = tables.map(\.sampleRowsByOrder)
+        var first: WorkedOrder?
+        for order in finalOrders.orders {
+            let entry = ledger.orders[Int(order.ledgerIndex)]
+            guard var rows = samples[Int(entry.table)][Int(entry.row)], rows.count == entry.rows else { continue }
+            let parsed = tables[Int(entry.table)]
+            let (table, columns) = (parsed.table, parsed.columns)
+            rows.removeAll { table.sample[$0][columns.amounts[0]].isEmpty }
+            guard rows.count == entry.amount.rows, entry.returnRows == 0, entry.shipping.isUniform else { continue }
+            if !parsed.addsUpRows(of: entry) { rows = Array(rows.prefix(1)) }
+            if rows.isEmpty || rows.count > Importer.maxWorkedRows { continue }
+            let worked = WorkedOrder(
+                order: order, customer: ledger.customers[Int(entry.customer)], day: String(entry.day(of: order.time)),
+                rows: rows.map { (table.sampleRowNumbers[$0], parsed.formula(ofSampleRow: $0, in: rows)) },
+                amount: money(order.amount, in: entry.currency))
+            if rows.count > 1 || columns.quantity.flatMap({ table.parsed.numbers($0)[rows[0]] }) ?? 1 > 1 {
+                return worked
+            }
+            first = first ?? worked
+        }
+        return first
+    }
+}
+
+extension ParsedTable {
+    /// The indexes of each order's sample rows, keyed by the number of its first row.
+    fileprivate var sampleRowsByOrder: [Int: [Int]] {
+        var key = ""
+        let orders = Dictionary(grouping: table.sample.indices) { row in
+            let cell = columns.orderKey.map { table.sample[row][$0] } ?? "\(row)"
+            if !cell.isEmpty { key = cell }
+            return key
+        }
+        return Dictionary(orders.values.map { (table.sampleRowNumbers[$0[0]], $0) }) { first, _ in first }
+    }
+
+    fileprivate func formula(ofSampleRow row: Int, in order: [Int]) -> String {
+        let cells = table.sample[row]
+        func term(_ column: Int) -> String {
+            "\(table.columns[column].text) \(cells[column].isEmpty ? "0" : cells[column])"
+        }
+        var text = columns.amount.formula(term)
+        for discount in columns.discounts where discount.form != .moneyPerOrder || row == order[0] {
+            let unit = discount.form == .share(of: 100) ? "%" : discount.form == .share(of: 1) ? " × 100%" : ""
+            text += " − \(term(discount.column))\(cells[discount.column].contains("%") ? "" : unit)"
+        }
+        guard let shipping = columns.shipping, row == order.last(where: { !table.sample[$0][shipping].isEmpty }) else {
+            return text
+        }
+        return "\(text) + \(term(shipping))"
+    }
+}
+
+extension Columns.Amount {
+    fileprivate func formula(_ term: (Int) -> String) -> String {
+        switch self {
+        case .column(let column): term(column)
+        case .product(let price, let quantity): "\(term(price)) × \(term(quantity))"
+        case .parts(let plus, let minus):
+            ([plus.map(term).joined(separator: " + ")] + minus.map(term)).joined(separator: " − ")
+        }
+    }
+}
