@@ -76,6 +76,14 @@ import Testing
         #expect(found == ["wrong_field", "7: 2 orders, 1600"])
     }
 
+    @Test func theRecipeForAdyenAlsoExcludesGenericGiftCards() throws {
+        let payments = ["visa", "givex", "genericgiftcard"].map {
+            #"{"notificationItems":[{"NotificationRequestItem":{"eventCode":"AUTHORISATION","pspReference":"\#($0)","paymentMethod":"\#($0)","additionalData":{"shopperReference":"c"},"amount":{"value":500,"currency":"EUR"},"eventDate":"2025-09-01T10:00:00Z"}}]}"#
+        }
+        let found = try customers("adyen", recipes("Gift cards")[1], payments.joined(separator: "\n"))
+        #expect(found == ["c: 1 orders, 500"])
+    }
+
     @Test func theRecipeForFreeOrdersSkipsThem() throws {
         let recipe = try recipes("Free orders")[0]
         let free = wooOrder(2, total: "0.00")

@@ -33,8 +33,9 @@ import Testing
             "woocommerce", wooOrder(1, #""customer_id":7,"parent_id":0"#),
             wooOrder(2, #""customer_id":7,"parent_id":1,"created_via":"dokan""#),
             wooOrder(3, #""customer_id":7,"parent_id":"1""#),
-            wooOrder(4, #""customer_id":7,"parent_id":1,"created_via":"wc_deposits""#))
-        #expect(found == ["7: 2 orders, 2000"])
+            wooOrder(4, #""customer_id":7,"parent_id":1,"created_via":"wc_deposits""#),
+            wooOrder(5, #""customer_id":7,"parent_id":1,"created_via":"yith_wcdp_balance_order""#))
+        #expect(found == ["7: 3 orders, 3000"])
     }
 
     // MARK: Database tables

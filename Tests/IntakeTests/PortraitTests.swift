@@ -40,6 +40,22 @@ import Testing
         return start.map { String(event[$0...].dropLast()) } ?? ""
     }
 
+    @Test(arguments: [
+        (#"{"balance":5}"#, ""), (#"{"name":"Ann"}"#, #""attributes":{"name":null}"#),
+        (#"{"address":{"state":"Ohio"}}"#, #""attributes":{"region":null}"#),
+    ]) func stripeClearsOnlyWhatWasRemoved(previous: String, expected: String) throws {
+        let record =
+            #"{"type":"customer.updated","created":1757000000,"data":{"object":{"id":"c","name":null,"email":null,"address":null},"previous_attributes":\#(previous)}}"#
+        #expect(try portrait("format: stripe", record) == expected)
+    }
+
+    @Test func segmentReadsTraitsInSnakeCase() throws {
+        let record =
+            #"{"type":"identify","userId":"c","timestamp":"2025-09-01T10:00:00Z","traits":{"first_name":"Ann","last_name":"Lee","created_at":"2024-05-06"}}"#
+        let found = try portrait("format: segment", record, declaring: "attributes: { name: contact, joined: date }")
+        #expect(found.contains(#""name":"Ann Lee""#) && found.contains(#""joined":"2024-05-06""#), "\(found)")
+    }
+
     private func native(_ type: String, _ more: String) -> String {
         #"{"type":"\#(type)","event_id":"e","customer_id":"c","order_id":"o","amount":"1",\#(PortraitTests.time),\#(more)}"#
     }

@@ -59,6 +59,7 @@ final class MappingCompiler {
         mapping.hasLocalConnectTimestamps = formatName == "debezium" && compiler.zone != nil
         mapping.dateZone = calendar
         mapping.hasPreviousRows = formatName == "debezium" || formatName == "debezium-mongodb"
+        mapping.hasPreviousAttributes = formatName == "stripe"
         let hasRows = mapping.hasPreviousRows || formatName == "jdbc"
         mapping.grantParents = hasRows ? [] : PortraitMapping.grantParents(isCloudEvents: formatName == "cloudevents")
         mapping.direct = direct

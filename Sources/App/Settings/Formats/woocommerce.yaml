@@ -11,7 +11,7 @@ events:
   - type: skip
     when:
       /parent_id: { not: [0, null] }
-      /created_via: { not: ["*deposit*", "*subscription*", "*renewal*", "*upsell*"] }
+      /created_via: { not: ["*deposit*", "*balance*", "*subscription*", "*renewal*", "*upsell*"] }
   - type: order
     when: { /order_key: "*", /status: "*" }
   - type: profile

@@ -21,6 +21,7 @@ final class PortraitWriter {
     private let actions: [[UInt8]]
     private let grantParents: [String]
     private let hasPreviousRows: Bool
+    private let hasPreviousAttributes: Bool
     /// The value that is being converted.
     private let text = ByteBuffer()
     /// The paths that were read for the most recently written event. Set this to a non-nil value to collect them.
@@ -36,6 +37,7 @@ final class PortraitWriter {
         self.fields = fields
         grantParents = mapping.grantParents
         hasPreviousRows = mapping.hasPreviousRows
+        hasPreviousAttributes = mapping.hasPreviousAttributes
         actions = mapping.schema.actions.map { Array($0.utf8) }
     }
 
@@ -95,13 +97,23 @@ final class PortraitWriter {
                     json.append(text: PortraitWriter.unusable)
                     return true
                 }
-                if clears && emptyPath == nil && fields.view.hasMember(at: path, in: fields.item) { emptyPath = path }
+                if clears && emptyPath == nil && isCleared(path) { emptyPath = path }
             }
         }
         guard let emptyPath else { return false }
         paths?.attributes[attribute.name] = emptyPath.text
         json.append(contentsOf: "null")
         return true
+    }
+
+    /// Returns whether a path without a value means that the value was removed. A Stripe customer also has null for
+    /// what was never set, which must not clear what a charge supplied.
+    private func isCleared(_ path: RecordPath) -> Bool {
+        let object = "/data/object/"
+        guard hasPreviousAttributes, path.text.hasPrefix(object),
+            let previous = try? RecordPath("/data/previous_attributes/\(path.text.dropFirst(object.count))")
+        else { return fields.view.hasMember(at: path, in: fields.item) }
+        return fields.scalar(previous) != nil
     }
 
     private func appendAction(_ sources: [SourceMapping.Source], to json: ByteBuffer) {

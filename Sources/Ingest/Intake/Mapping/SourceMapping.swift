@@ -215,6 +215,8 @@ package struct SourceMapping: Sendable {
     package var grantParents = PortraitMapping.grantParents(isCloudEvents: false)
     /// True if a record has the previous state of its row under `before`.
     package var hasPreviousRows = false
+    /// True if a record has the old values of what changed in `/data/object` under `/data/previous_attributes`.
+    package var hasPreviousAttributes = false
     /// How the input would be read without `identity` and `erasure`, or nil if it needs the intake anyway.
     package var direct: Mapping?
     /// One rule for each kind that `direct` reads. It supplies the further ids and the portrait data.
