@@ -11,8 +11,8 @@ DEB_TEST_PACKAGES := debootstrap lintian systemd-container openssl python3
 PROMTOOL := .build/promtool/promtool
 RECEIVERS := .build/receivers
 TEST_PACKAGES := python3-jsonschema systemd xz-utils iproute2 valgrind openssl python3-venv
-# Java is needed only to start a Kafka broker.
-JAVA_PACKAGES := $(if $(KAFKA_HOME),$(shell command -v java >/dev/null 2>&1 || echo default-jre-headless))
+# Java is needed only to start a Kafka broker, and to compile a topic policy for it.
+JAVA_PACKAGES := $(if $(KAFKA_HOME),$(shell command -v javac >/dev/null 2>&1 || echo default-jdk-headless))
 
 # Link-time optimisation of the release build: full (needs 4 GB), thin, or empty. See docs/development/decisions/0023.
 LTO := full

@@ -59,6 +59,11 @@ import Worker
         #expect((retention.problem(["rfm.identity": defaults, "rfm.events": defaults]) == nil) == (within == "30d"))
         let problem = retention.problem(["rfm.intake": ["max.compaction.lag.ms": "\(Int64.max)"]])
         #expect(problem?.contains("--entity-name rfm.intake --add-config") == true)
+        #expect(retention.problem(["rfm.intake": [:]])?.contains("do not support max.compaction.lag.ms") == true)
+        #expect(retention.tieringWarning(created) == nil)
+        #expect(retention.tieringWarning(["rfm.intake": ["redpanda.remote.write": "true"]]) != nil)
+        created["rfm.identity"]?["retention.ms"] = "-1"
+        #expect(retention.problem(created)?.contains(/--add-config retention.ms=\d+$/) == true)
         #expect(KafkaRequirements(configuration).text.contains("Delete --topic rfm.journal --topic rfm.events"))
     }
 }

@@ -34,6 +34,8 @@ package enum LogCode: String, Sendable, CaseIterable {
     case topicSingleReplica = "topic_single_replica"
     case topicMinInsyncReplicas = "topic_min_insync_replicas"
     case topicUncleanElection = "topic_unclean_election"
+    case topicSettingsLimited = "topic_settings_limited"
+    case topicTieredStorage = "topic_tiered_storage"
     case deadLetterTopicTooSmall = "dead_letter_topic_too_small"
     case stateBounded = "state_bounded"
     case stateUnbounded = "state_unbounded"

@@ -46,6 +46,8 @@ final class TestCluster: @unchecked Sendable {
     private var password: String?
     /// Further broker properties.
     private let settings: [(String, String)]
+    /// A Java source file that starts each broker, in place of Kafka's script.
+    var mainProgram: String?
 
     var count: Int { ports.count }
     var bootstrap: String { ports.indices.map { "\(address($0)):\(ports[$0].client)" }.joined(separator: ",") }
@@ -139,6 +141,12 @@ final class TestCluster: @unchecked Sendable {
             program: "\(Kafka.home ?? "")/bin/kafka-server-start.sh",
             arguments: [folder.url("broker-\(broker).properties").path]
         )
+        if let mainProgram {
+            let java = [
+                "java", "-Xmx512m", "-XX:TieredStopAtLevel=1", "-cp", "\(Kafka.home ?? "")/libs/*", mainProgram,
+            ]
+            command = ("/usr/bin/env", java + command.arguments)
+        }
         if let network {
             command = network.command(on: TestCluster.host(broker), command.program, command.arguments)
         }

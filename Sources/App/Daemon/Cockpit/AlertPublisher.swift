@@ -121,7 +121,7 @@ final class AlertPublisher: Sendable {
         guard try admin.topics()[topic] == nil else { return }
         let specification = TopicSpecification(
             name: topic, partitions: 1, configuration: [("cleanup.policy", "delete")])
-        try admin.create([TopicPreparation.withDurableReplication(specification, admin.brokerConfiguration() ?? [:])])
+        try TopicCreation(admin: admin, brokers: admin.brokerConfiguration() ?? [:]).create([specification])
     }
 
     /// Publishes one record at a time, so that a crash can duplicate only the last record.

@@ -50,16 +50,30 @@ struct ErasureRetention: Sendable {
     /// Returns an error message if any existing topic would keep an erased id for too long. `configurations` maps topic
     /// names to their configurations.
     func problem(_ configurations: [String: [String: String]]) -> String? {
+        if let intake = configurations[outputs.intake], intake["max.compaction.lag.ms"] == nil {
+            return "the brokers do not support max.compaction.lag.ms, so '\(outputs.intake)' could keep an erased id "
+                + "for ever: erasure needs brokers that have this setting (docs/tasks/prepare-kafka.md)"
+        }
         let topics = configurations.filter { keepsTooLong($0.key, $0.value) }.keys.sorted()
         if topics.isEmpty { return nil }
         let commands = topics.map { topic -> String in
-            let values = settings(of: topic).map { "\($0.0)=\($0.1)" }.joined(separator: ",")
+            // A managed service may reject the whole command for a setting that it fixes, even at the same value.
+            let changed = settings(of: topic).filter { configurations[topic]?[$0.0] != $0.1 }
+            let values = changed.map { "\($0.0)=\($0.1)" }.joined(separator: ",")
             return "kafka-configs.sh --bootstrap-server \(ShellText.word(bootstrap)) --alter --entity-type topics "
                 + "--entity-name \(topic) --add-config \(values)"
         }
         let names = topics.map { "'\($0)'" }.joined(separator: ", ")
         return "\(names) would keep an erased id for longer than erasure.within. Raise that setting, or run: "
             + commands.joined(separator: " && ")
+    }
+
+    /// Returns a warning if Redpanda uploads the compacted topic that holds ids. This is no refusal, because the
+    /// outcome depends on the version of Tiered Storage, and on whether the cluster has it enabled.
+    func tieringWarning(_ configurations: [String: [String: String]]) -> String? {
+        guard configurations[outputs.intake]?["redpanda.remote.write"] == "true" else { return nil }
+        return "'\(outputs.intake)' has redpanda.remote.write=true, so erased ids can stay in object storage, where "
+            + "compaction may not reach them: turn Tiered Storage off for this topic"
     }
 
     private func keepsTooLong(_ topic: String, _ configuration: [String: String]) -> Bool {

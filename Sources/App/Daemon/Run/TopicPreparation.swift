@@ -34,7 +34,7 @@ struct TopicPreparation: Sendable {
         /// The largest message that any input accepts, in bytes. It is capped so that rfmd can still produce such a
         /// message with dead-letter headers added.
         var maxInputMessageBytes: Int
-        /// The largest record batch that all existing output topics accept, in bytes.
+        /// The largest record batch that all output topics accept, in bytes.
         var maxBatchBytes = Int.max
         var warnings: [Warning] = []
 
@@ -154,15 +154,6 @@ struct TopicPreparation: Sendable {
             let configuration = try admin.configuration(of: topic.name)
             if let problem = ownTopicProblem(topic.name, configuration) { return .failure(.refused(problem)) }
             configurations[topic.name] = configuration
-            guard let maxBytes = Int(configuration["max.message.bytes"] ?? "") else { continue }
-            result.maxBatchBytes = min(result.maxBatchBytes, maxBytes)
-            if topic.name == outputs.deadLetters, maxBytes < result.maxInputMessageBytes + Limits.deadLetterMarginBytes
-            {
-                let message =
-                    "max.message.bytes of '\(topic.name)' is \(maxBytes), so the dead letters of the largest input records would be truncated. "
-                    + "Raise it to \(result.maxInputMessageBytes + Limits.deadLetterMarginBytes)"
-                result.warnings.append(Warning(code: .deadLetterTopicTooSmall, message: message))
-            }
         }
         if let problem = checkIdentity(existing) { return .failure(problem) }
         if let problem = retention?.problem(configurations) { return .failure(.refused(problem)) }
@@ -172,13 +163,38 @@ struct TopicPreparation: Sendable {
         }
         let missingTopics = requiredTopics.filter { existing[$0.name] == nil }
         if createsTopics && !missingTopics.isEmpty {
-            try admin.create(missingTopics.map { TopicPreparation.withDurableReplication($0, brokers) })
+            let changes = try TopicCreation(admin: admin, brokers: brokers).create(missingTopics)
+            if !changes.isEmpty {
+                let message = "the brokers limit topic settings: \(changes.joined(separator: "; "))"
+                result.warnings.append(Warning(code: .topicSettingsLimited, message: message))
+            }
             try awaitTopics(missingTopics.map(\.name))
-            for topic in missingTopics { configurations[topic.name] = try admin.configuration(of: topic.name) }
+            // Some brokers silently ignore the settings that they do not know.
+            for topic in missingTopics {
+                let configuration = try admin.configuration(of: topic.name)
+                if let problem = ownTopicProblem(topic.name, configuration) { return .failure(.refused(problem)) }
+                configurations[topic.name] = configuration
+            }
+            if let problem = retention?.problem(configurations) { return .failure(.refused(problem)) }
+        }
+        limitMessageSizes(of: &result, configurations)
+        if let message = retention?.tieringWarning(configurations) {
+            result.warnings.append(Warning(code: .topicTieredStorage, message: message))
         }
         result.warnings += TopicPreparation.durabilityWarnings(
             requiredTopics.map(\.name), try admin.minReplicaCounts(), configurations)
         return .success(result)
+    }
+
+    private func limitMessageSizes(of result: inout Result, _ configurations: [String: [String: String]]) {
+        let limits = configurations.compactMapValues { Int($0["max.message.bytes"] ?? "") }
+        result.maxBatchBytes = limits.values.min() ?? .max
+        let needed = result.maxInputMessageBytes + Limits.deadLetterMarginBytes
+        guard let limit = limits[outputs.deadLetters], limit < needed else { return }
+        let message =
+            "max.message.bytes of '\(outputs.deadLetters)' is \(limit), so the dead letters of the largest input records would be truncated. "
+            + "Raise it to \(needed)"
+        result.warnings.append(Warning(code: .deadLetterTopicTooSmall, message: message))
     }
 
     /// Waits until the new topics appear in the metadata. Otherwise a client could request a topic that no broker knows

@@ -111,7 +111,14 @@ package final class KafkaAdmin: @unchecked Sendable {
 
     /// Creates topics. A topic that already exists is not an error, because another process may have created it first.
     package func create(_ topics: [TopicSpecification]) throws(TransportFailure) {
-        if topics.isEmpty { return }
+        if let (name, reason) = try tryCreate(topics).first { throw .fatal("create topic \(name): \(reason)") }
+    }
+
+    /// Creates the topics that the brokers' policy allows. Returns the brokers' reason for each topic that they reject.
+    package func tryCreate(
+        _ topics: [TopicSpecification], validateOnly: Bool = false
+    ) throws(TransportFailure) -> [String: String] {
+        if topics.isEmpty { return [:] }
         var list: [OpaquePointer?] = []
         defer { for topic in list { rd_kafka_NewTopic_destroy(topic) } }
         for topic in topics {
@@ -125,7 +132,9 @@ package final class KafkaAdmin: @unchecked Sendable {
             for (name, value) in topic.configuration { rd_kafka_NewTopic_set_config(new, name, value) }
             list.append(new)
         }
+        var rejections: [String: String] = [:]
         try request("create topics", RD_KAFKA_ADMIN_OP_CREATETOPICS) { options, queue in
+            rd_kafka_AdminOptions_set_validate_only(options, validateOnly ? 1 : 0, nil, 0)
             rd_kafka_CreateTopics(client.pointer, &list, list.count, options, queue)
         } read: { (event) throws(TransportFailure) -> Void in
             var count = 0
@@ -135,12 +144,18 @@ package final class KafkaAdmin: @unchecked Sendable {
                 let error = rd_kafka_topic_result_error(results[index])
                 if error == RD_KAFKA_RESP_ERR_NO_ERROR || error == RD_KAFKA_RESP_ERR_TOPIC_ALREADY_EXISTS { continue }
                 let reason = rd_kafka_topic_result_error_string(results[index]).map { String(cString: $0) } ?? ""
-                let text = "create topic \(String(cString: rd_kafka_topic_result_name(results[index]))): \(reason)"
+                let name = String(cString: rd_kafka_topic_result_name(results[index]))
+                if error == RD_KAFKA_RESP_ERR_POLICY_VIOLATION || error == RD_KAFKA_RESP_ERR_INVALID_CONFIG {
+                    rejections[name] = reason
+                    continue
+                }
+                let text = "create topic \(name): \(reason)"
                 // While a broker starts or stops, there can briefly be fewer brokers than the replication factor.
                 if error == RD_KAFKA_RESP_ERR_INVALID_REPLICATION_FACTOR { throw .retriable(text) }
                 throw TransportFailure(error, text)
             }
         }
+        return rejections
     }
 
     /// Deletes topics. A topic that does not exist is not an error. A deleted topic may briefly stay in the metadata.

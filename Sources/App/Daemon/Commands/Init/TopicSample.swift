@@ -83,7 +83,7 @@ struct TopicSample {
         let specification = TopicSpecification(
             name: topic, partitions: TopicPreparation.defaultPartitions,
             configuration: [("cleanup.policy", "delete"), ("retention.ms", "-1")])
-        try admin.create([TopicPreparation.withDurableReplication(specification, admin.brokerConfiguration() ?? [:])])
+        try TopicCreation(admin: admin, brokers: admin.brokerConfiguration() ?? [:]).create([specification])
         // Wait until the topic appears in the brokers' metadata, so that the next command finds it.
         let deadline = TrustedClock.monotonic() + maxMilliseconds
         while try admin.topics()[topic] == nil, TrustedClock.monotonic() < deadline { usleep(100_000) }
