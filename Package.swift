@@ -160,7 +160,7 @@ let package = Package(
             name: "Fuzzing",
             dependencies: [
                 "Model", "Rules", "Engine", "Codec", "Intake", "Import", "Worker", "SnapshotStore", "Settings",
-                "Options", "Daemon", "SlowRules", "TestSupport",
+                "Options", "Daemon", "Analysis", "Delivery", "HTTPClient", "SlowRules", "TestSupport",
             ], path: "Tests/Fuzzing", swiftSettings: strict),
         .target(name: "CFuzzer", path: "Tests/CFuzzer"),
         .executableTarget(

@@ -88,7 +88,8 @@ extension Engine {
         _ id: UnsafeRawBufferPointer, state bytes: UnsafeRawBufferPointer, isLast: Bool, followsSender: Bool,
         wasSentBefore: Bool
     ) -> Bool {
-        let state = bytes.isEmpty ? nil : try? MovedCustomer(encoded: bytes)
+        var state = bytes.isEmpty ? nil : try? MovedCustomer(encoded: bytes)
+        if rules.edition >= .second && state?.body?.isPlausible == false { state = nil }
         // The customer may not be suspended yet, because a rebuild of the state can start reading at an offset after
         // the record that requested the suspension.
         if suspensions[Array(id)] == nil { suspend(id, at: nil, mute: .none) }

@@ -162,6 +162,16 @@ extension MovedCustomer.Body {
             && entries.withUnsafeBytes { Engine.checkedUnpacked($0, rates: rates.count) } != nil
             && (playbookEntries.isEmpty || PlaybookState(entries: playbookEntries).isValid)
     }
+
+    /// True if real events could have led to these values. A state that is merely valid can push the survivor beyond
+    /// the limits of a snapshot or of the contact ledger, which could then not be read back.
+    var isPlausible: Bool {
+        let raises = entries.filter { $0.kind == .warning }.compactMap(\.announcedRaise?.time)
+        let sum = entries.reduce(0) { $0 + ($1.kind == .order ? abs($1.sum) : 0) }
+        return ([clock] + raises + playbookEntries.map(\.time)).allSatisfy(Engine.isValidTime)
+            && sum <= Int64(entries.count) * Limits.amountMinorUnits
+            && activity.map { max($0.sum0, $0.sum1) < Double(UInt32.max) } != false
+    }
 }
 
 extension PortraitSchema {

@@ -135,7 +135,10 @@ struct OrderRecords {
         if let order, !subset.isEmpty, subset.count == lines.count, !order.flags.contains(.refunded) {
             return order.sum
         }
-        return amounts(of: subset).reduce(0) { $0 + (paid?.rate.toBase(max(0, $1), places: places) ?? $1) }
+        // The cap prevents an overflow. It changes no result, because the caller clamps to the order limit.
+        return amounts(of: subset).reduce(0) {
+            min($0 + (paid?.rate.toBase(max(0, $1), places: places) ?? $1), 4 * Limits.orderMinorUnits)
+        }
     }
 
     /// Adds the lines and refunds that this order lacks. `other` must be in the same currency.
