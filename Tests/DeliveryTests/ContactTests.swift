@@ -74,6 +74,15 @@ private func reasons(_ simulation: SenderSimulation) throws -> [String: String] 
         #expect(try simulation.queue.counts().done == 20)
     }
 
+    @Test func aNegativeLagCountsAsNone() throws {
+        let cockpit = SimulatedCockpit()
+        cockpit.lagMilliseconds = .min
+        let simulation = try cockpit.simulation(.webhook)
+        try simulation.add(0..<1, customers: 1)
+        try simulation.run(for: 1_000)
+        #expect(try simulation.queue.counts().done == 1)
+    }
+
     @Test func aWebhookGetsTheContactInItsSignedBodyEvenAfterARefusal() throws {
         let cockpit = SimulatedCockpit()
         cockpit.refusing = ["c0"]

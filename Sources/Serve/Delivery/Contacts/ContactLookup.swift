@@ -47,7 +47,7 @@ struct ContactLookup {
             guard behind <= ContactLookup.maxLag else {
                 return .failure(Failure(text: "the cockpit is \(behind / 1_000) s behind the daemon"))
             }
-            var answer = Answer(behind: behind)
+            var answer = Answer(behind: max(0, behind))
             answer.unknown = Set(unknown.children.map { Array($0.bytes) })
             for id in answer.unknown { answer.customers[id] = (nil, nil) }
             for customer in found.children {
