@@ -27,7 +27,7 @@ extension FuzzTarget {
         check: { bytes throws(Finding) in try ConfigurationCheck([UInt8](bytes)).run() })
 }
 
-private struct ConfigurationCheck {
+struct ConfigurationCheck {
     private let bytes: [UInt8]
     /// The length of each line, in Unicode scalars.
     private let lineLengths: [Int]
@@ -56,9 +56,7 @@ private struct ConfigurationCheck {
         do throws(SettingsProblems) {
             configuration = try Configuration.load(text: bytes, file: "rfmd.yaml", isForKafka: false)
         } catch {
-            try Finding.require(!error.problems.isEmpty, "rejected without a reported problem")
-            for problem in error.problems { try check(problem) }
-            return
+            return try check(error)
         }
         try VersionCheck.checkUsable(configuration.version)
         let reloaded: Configuration
@@ -67,6 +65,19 @@ private struct ConfigurationCheck {
         } catch { throw Finding("rejected on the second load: \(error)") }
         try Finding.require(
             reloaded.version == configuration.version, "the second load gives a different rules version")
+    }
+
+    /// Loads the fixed rules of another target.
+    static func loaded(_ rules: String) -> Configuration {
+        let text = Array("kafka: { bootstrap: b }\ninputs: [{ topic: t }]\n\(rules)".utf8)
+        do { return try Configuration.load(text: text, file: "rfmd.yaml", isForKafka: false) } catch {
+            preconditionFailure("the configuration is rejected: \(error)")
+        }
+    }
+
+    func check(_ error: SettingsProblems) throws(Finding) {
+        try Finding.require(!error.problems.isEmpty, "rejected without a reported problem")
+        for problem in error.problems { try check(problem) }
     }
 
     private func check(_ problem: SettingsProblem) throws(Finding) {

@@ -6,6 +6,13 @@ struct FuzzInputReader {
 
     init(_ bytes: UnsafeRawBufferPointer) { rest = bytes }
 
+    static let separator = "NEXT"
+
+    /// Splits an input into several records. Unlike a length prefix, a separator survives insertions and deletions.
+    static func parts(of bytes: UnsafeRawBufferPointer) -> [[UInt8]] {
+        Array(bytes).split(separator: Array(separator.utf8)).map(Array.init)
+    }
+
     var isEmpty: Bool { rest.isEmpty }
 
     /// The bytes that have not been consumed yet.

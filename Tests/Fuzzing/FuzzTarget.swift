@@ -19,6 +19,17 @@ package struct FuzzTarget: Sendable {
     /// The maximum length of an input, in bytes.
     package let maxLength: Int
     package let check: @Sendable (UnsafeRawBufferPointer) throws(Finding) -> Void
+    /// Runs `check`, and returns whether the parser accepted the input. It is nil if the target does not report that.
+    package private(set) var accepts: (@Sendable (UnsafeRawBufferPointer) throws(Finding) -> Bool)?
+
+    init(
+        _ name: String, tokens: [String], maxLength: Int = 4_096,
+        accepts: @escaping @Sendable (UnsafeRawBufferPointer) throws(Finding) -> Bool
+    ) {
+        self.init(
+            name, tokens: tokens, maxLength: maxLength, check: { bytes throws(Finding) in _ = try accepts(bytes) })
+        self.accepts = accepts
+    }
 
     init(
         _ name: String, tokens: [String] = [], maxLength: Int = 4_096,
@@ -38,7 +49,7 @@ package struct FuzzTarget: Sendable {
 
     package static let all: [FuzzTarget] = [
         .decoder, .rules, .configuration, .state, .snapshot, .journal, .version, .deadLetters, .arguments,
-        .avro, .mapping, .tables,
+        .avro, .mapping, .tables, .fits, .control, .moved, .contacts, .events, .responses,
     ]
 }
 

@@ -80,7 +80,7 @@ struct StateCheck {
         try Finding.require(finalCopy.stateDigest() == engine.stateDigest(), "the last digest differs")
     }
 
-    private func restore(
+    func restore(
         _ engine: Engine, _ header: UnsafeRawBufferPointer, _ customers: UnsafeRawBufferPointer
     ) throws(Engine.CorruptState) {
         try engine.restoreHeader(header, oldRules: hasOldRules ? StateCheck.oldRules : nil)

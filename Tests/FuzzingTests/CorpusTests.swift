@@ -1,6 +1,7 @@
 // Runs each fuzz target's corpus, and random mutations of it, through the same checks that libFuzzer uses.
 import Foundation
 import Fuzzing
+import Model
 import TestSupport
 import Testing
 
@@ -27,6 +28,24 @@ import Testing
         let corpus = try CorpusTests.corpus(target)
         #expect(corpus.count >= 5)
         for (name, bytes) in corpus { CorpusTests.check(target, bytes, name) }
+    }
+
+    /// A seed that its parser rejects exercises little, so a change of format must not make seeds stale unnoticed.
+    @Test func seedsAreAcceptedOrRejectedAsNamed() throws {
+        for target in FuzzTarget.all {
+            guard let accepts = target.accepts else { continue }
+            for (name, bytes) in try CorpusTests.corpus(target) where name.contains("valid-") {
+                let isAccepted = try bytes.withUnsafeBytes { try accepts($0) }
+                #expect(isAccepted == name.hasPrefix("valid-"), "\(target.name), \(name)")
+            }
+        }
+    }
+
+    /// The first edition must still accept these states, which shows the harm that rejecting them prevents.
+    @Test(arguments: ["clock", "raise", "playbook-entry", "sum", "activity"])
+    func anImplausibleStateDamagesAShardOfTheFirstEdition(name: String) throws {
+        let bytes = try Data(contentsOf: Repository.root.appending(path: "Tests/Corpus/moved/invalid-\(name)"))
+        #expect(throws: Finding.self) { try bytes.withUnsafeBytes { try ControlCheck(edition: .first).join($0) } }
     }
 
     /// A trap kills the test process. The stack trace and the test name show where the trap occurred, and `make fuzz`

@@ -21,11 +21,12 @@ package struct FitDocument {
     package var statistics: [(name: String, value: Located<String>?)] = []
     package var statisticsLocation: FileLocation
 
-    /// Loads the file at `path` and returns the result of `convert`. All problems are reported together.
+    /// Loads `text`, or else the file at `path`, and returns the result of `convert`. All problems are reported together.
     package static func load<Result>(
-        path: String, convert: (FitDocument, Problems) -> Result
+        path: String, text: [UInt8]?, convert: (FitDocument, Problems) -> Result
     ) throws(SettingsProblems) -> Result {
-        try SettingsLoader.loadMapping(text: try SettingsLoader.contents(of: path), file: path) { root in
+        let text = if let text { text } else { try SettingsLoader.contents(of: path) }
+        return try SettingsLoader.loadMapping(text: text, file: path) { root in
             convert(FitDocument(&root), root.problems)
         }
     }

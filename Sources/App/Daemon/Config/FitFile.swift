@@ -6,12 +6,12 @@ import Model
 import Rules
 import Settings
 
-enum FitFile {
+package enum FitFile {
     /// Keys longer than this many bytes are written with a `?` before them. Without it, YAML allows at most 1,024
     /// characters.
     private static let maxSimpleKey = 1_000
 
-    static func text(_ fit: Fit) -> String {
+    package static func text(_ fit: Fit) -> String {
         var lines = [
             "# Model and statistics that 'rfmd fit' computed for one shop. Use it with 'rfmd replay --fit'.",
             "# Amounts are in major units of the currency, and durations in statistics are in milliseconds.",
@@ -36,9 +36,11 @@ enum FitFile {
     }
 
     /// Loads a fit for `configuration`. The fit must use the configured currency and contain every statistic that the
-    /// rules need.
-    static func load(_ path: String, for configuration: Configuration) throws(SettingsProblems) -> Fit {
-        try FitDocument.load(path: path) { document, problems in
+    /// rules need. If `text` is given, it stands in for the file's contents.
+    package static func load(_ path: String, text: [UInt8]? = nil, for configuration: Configuration)
+        throws(SettingsProblems) -> Fit
+    {
+        try FitDocument.load(path: path, text: text) { document, problems in
             let currency = configuration.version.money.currency
             if let written = document.currency, written.value != currency {
                 problems.add(
