@@ -55,3 +55,9 @@ static inline long rfmd_curl_status(CURL *transfer) {
   curl_easy_getinfo(transfer, CURLINFO_RESPONSE_CODE, &status);
   return status;
 }
+
+static inline long rfmd_curl_connect_status(CURL *transfer) {
+  long status = 0;
+  curl_easy_getinfo(transfer, CURLINFO_HTTP_CONNECTCODE, &status);
+  return status;
+}
