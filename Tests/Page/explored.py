@@ -62,17 +62,21 @@ def check_overview(visit: Visit, orders: Orders) -> None:
 
 
 def check(place: Place, orders: Orders) -> None:
-    """Reads Overview, the call list and Rules, and then opens each in both languages."""
+    """Reads Overview, the call list, Rules and Operations, and then opens each in both languages."""
     with Visit(place) as visit:
         check_overview(visit, orders)
         visit.open("follow-up").answered("follow-up")
         expect(visit.customer_id("main tbody .person") == f"c{STOPPED}", "the largest loss does not lead the call list")
         visit.open("rules").answered("rules")
         expect(re.search(r"top 20 ?%.*€[\d,]+", visit.text(), re.IGNORECASE), "the top tier lacks today's amount")
+        reading = visit.open("operations", ".reading").text()
+        expect(f"add up to EUR {sum(order[2] for order in orders):,}.00" in reading, "the orders' total is missing")
+        expect(re.search(r"Row \d+: amount (\S+)\s+= EUR \1", reading), "no order is worked out")
+        expect(re.search(r"Order time\s+date\s+Amount\s+amount\s+Portrait\s+region", reading), "roles are missing")
         visit.quiet()
     for language, width in (("en-US", 1280), ("zh-CN", 390)):
         with Visit(place, language, width=width) as visit:
-            for view in ("overview", "follow-up", "rules"):
+            for view in ("overview", "follow-up", "rules", "operations"):
                 visit.open(view).answered(view)
                 visit.picture(f"explored-{view}-{language}")
                 expect(not re.search(r"undefined|null|NaN|\{\w+\}", visit.text()), f"{view} shows what is absent")

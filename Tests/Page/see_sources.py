@@ -75,6 +75,22 @@ def own_files_on_a_phone(place: Place) -> None:
         visit.quiet()
 
 
+def own_files_show_their_reading(place: Place) -> None:
+    """The notice links to the totals, the worked order and the columns, in the reader's language."""
+    for language, width, unread, row in (("en-US", 1280, "Not read", "Row 2"), ("zh-CN", 390, "未读取", "第 2 行")):
+        with Visit(place, language, width=width, state="files") as visit:
+            visit.open("overview").page.click(".source a")
+            visit.page.wait_for_selector(".reading")
+            expect_text(visit, "main", "EUR 12,345.60 + KWD 30.125", "in 12 rows", row, "5.00 × Qty 2", "= EUR 10.00")
+            expect_text(visit, ".reading tr:has-text('EUR 9,876.50')", "--amount Net")
+            found = visit.page.locator(f".reading tr:has-text('{unread}') bdi").all_inner_texts()
+            expect(found == ["Note <i>", "Net"], f"the unread columns are {found}")
+            visit.picture(f"reading-{language}")
+            visit.fits()
+            visit.usable()
+            visit.quiet()
+
+
 def own_the_demo(place: Place) -> None:
     """Only the demo says that its rejected records are intended."""
     with Visit(place, state="demo") as visit:

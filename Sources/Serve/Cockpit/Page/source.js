@@ -1,6 +1,6 @@
 // Says where the customers come from, if that is not a running daemon: from files, or from the demo.
-import { session, isDemo, isFiles } from './api.js';
-import { h, t, rich, icon, card, day } from './ui.js';
+import { session, href, isDemo, isFiles } from './api.js';
+import { h, t, rich, icon, card, table, day, dated } from './ui.js';
 
 const MAX_NAMES = 3;
 
@@ -30,15 +30,63 @@ export function sourceNotice() {
   if (isDemo()) return strip('info', t('source.demo'), t('source.demo.note'));
   if (!isFiles()) return null;
   const words = { n: session.source.files.length, names: h('bdi', {}, fileNames()), day: until() };
-  return strip('file', rich('source.files', words), t('source.files.note'));
+  const link = h('a', { class: 'text', href: href('operations') }, t('reading.check'));
+  return strip('file', rich('source.files', words), [t('source.files.note'), ' ', link]);
 }
+
+// Separates the thousands in a total such as `EUR 1234.50 + USD 30.00`, without rounding it.
+const grouped = total => total.replace(/(?<= )\d+/g, digits => BigInt(digits).toLocaleString('en'));
+
+/** @returns {HTMLElement} The orders' total, and the totals that other columns would give. */
+function totalCard({ total, warnings, rivals }) {
+  const columns = [
+    { head: t('reading.rival'), cell: rival => rival.formula },
+    { head: t('rival.total'), cell: rival => grouped(rival.total ?? t('rival.unknown')) },
+    { head: t('rival.options'), cell: rival => h('code', {}, rival.options) },
+  ];
+  return card(
+    { title: t('reading.total', { total: grouped(total) }), kind: 'reading' },
+    h('p', {}, t('reading.total.note')),
+    warnings.map(text => h('p', {}, h('b', {}, t('reading.doubt')), ' ', h('span', { lang: 'en' }, text))),
+    rivals.length ? table(columns, rivals, { caption: t('reading.rival'), kind: 'plain' }) : null,
+  );
+}
+
+/** @returns {HTMLElement} The cells of one order, and the amount that they give. */
+function orderCard(order) {
+  const note = t('reading.order.note', { customer: order.customer_id, day: dated(order.day, true) });
+  return card(
+    { title: t('reading.order'), note, kind: 'reading' },
+    order.rows.map(row => h('p', {}, t('reading.row', { number: `${row.number}` }), h('bdi', {}, row.formula))),
+    h('p', {}, h('b', {}, `= ${grouped(order.amount)}`)),
+  );
+}
+
+/** @returns {HTMLElement} A table's columns by role. The unread ones come last. */
+function columnsCard({ name, columns }) {
+  const having = role => columns.filter(({ roles }) => (roles.length ? roles.includes(role) : role === 'none')),
+    found = [...new Set(columns.flatMap(column => column.roles)), 'none'].filter(role => having(role).length);
+  const list = role => having(role).map((column, i) => [i ? t('comma') : '', h('bdi', {}, column.name)]);
+  const heads = [
+    { head: t('reading.role'), cell: role => t(`role.${role}`) },
+    { head: t('reading.names'), cell: list },
+  ];
+  return card(
+    { title: t('reading.columns'), note: name, kind: 'reading' },
+    table(heads, found, { caption: name, kind: 'plain' }),
+  );
+}
+
+const readingCards = reading =>
+  reading && [totalCard(reading), reading.order && orderCard(reading.order), reading.tables.map(columnsCard)];
 
 /** @returns {HTMLElement} The Operations view for files. */
 export const fileReport = () =>
   h(
     'div',
     { class: 'stack' },
-    h('header', {}, h('h1', {}, t('report.title')), h('p', { class: 'lead' }, t('report.lead'))),
+    h('header', {}, h('h1', {}, t('report.title'))),
+    readingCards(session.source.reading),
     card(
       { title: t('report'), note: session.source.files.join(t('comma')), kind: 'report' },
       h('pre', { lang: 'en', tabindex: 0 }, session.source.report),
