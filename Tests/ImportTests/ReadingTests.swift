@@ -1,0 +1,53 @@
+// Tests that the import's report accounts for every column, works one order out, and totals the rival amounts.
+import Testing
+
+@testable import Import
+
+struct ReadingTests {
+    private static let items = """
+        Order,Date,Customer,Unit price,Quantity,Discount %,Shipping,Note,
+        1,2025-01-14,ann,5.00,1,0,0.00,ring twice,x
+        2,2025-01-15,bob,20.00,2,10,4.90,,y
+        2,2025-01-15,bob,7.50,4,0,4.90,,z
+
+        """
+
+    @Test func everyColumnHasARoleOrIsListedWithoutItsValues() throws {
+        let importer = try Importer.read([MemoryFile(Self.items)], currency: "EUR")
+        let roles = importer.columnRoles[0].columns.map { $0.roles.joined() }
+        #expect(roles == ["order", "time", "customer", "amount", "quantity", "amount", "amount", "", ""])
+        #expect(importer.summary.contains("  not read  Note, #9\n"), "\(importer.summary)")
+        #expect(!importer.report.contains("ring twice"))
+    }
+
+    @Test func anOrderOfSeveralItemsIsWorkedOut() throws {
+        let summary = try Importer.read([MemoryFile(Self.items)], currency: "EUR").summary
+        let expected = """
+            One order worked out: bob on 2025-01-15, in orders.csv
+              row 3: Unit price 20.00 × Quantity 2 − Discount % 10%
+              row 4: Unit price 7.50 × Quantity 4 − Discount % 0% + Shipping 4.90
+              = EUR 70.90
+            """
+        #expect(summary.contains(expected), "\(summary)")
+    }
+
+    @Test func aRepeatedTotalIsShownOnce() throws {
+        let table = "Order,Date,Customer,Item,Total\n1,2025-01-14,ann,Tea,9.00\n1,2025-01-14,ann,Cup,9.00\n"
+        let summary = try Importer.read([MemoryFile(table)], currency: "EUR").summary
+        #expect(summary.contains("orders.csv\n  row 2: Total 9.00\n  = EUR 9.00\n"), "\(summary)")
+    }
+
+    /// The table is longer than the sample, and every third order is cancelled.
+    @Test func aRivalIsTotalledOverAllOrdersThatCount() throws {
+        let endings = ["20.00,20.00,paid", "30.00,25.00,paid", "50.00,40.00,cancelled"]
+        let rows = (0..<1_200).map { "\($0 + 1),2025-01-14,c\($0 % 7),\(endings[$0 % 3])\n" }
+        let files = [MemoryFile("Order,Date,Customer,Total,Net amount,Status\n" + rows.joined())]
+        var choices = ImportChoices()
+        choices.columns[.amount] = "Total"
+        let importer = try Importer.read(files, choices, currency: "EUR")
+        importer.totalRivals(in: files, customers: nil)
+        let summary = importer.summary
+        #expect(summary.contains("instead of EUR 20000.00\n  EUR 18000.00 with --amount 'Net amount'\n"), "\(summary)")
+        #expect(summary.contains("\nWarning: "), "\(summary)")
+    }
+}
