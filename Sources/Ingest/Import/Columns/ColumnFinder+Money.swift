@@ -328,7 +328,7 @@ extension ColumnFinder {
         let amounts = columns.amounts
         columns.currency = bestColumn { column in
             if names[column].has(.currency) {
-                if names[column].has(.converted) { return 0 }
+                if names[column].has(.converted) { return scoreOfSecondCurrency(column, for: amounts.first) }
                 // A currency column whose values are not recognised is the last resort. If it is chosen, the import
                 // later reports those values as an error.
                 if profiles[column].currencyWords == 0 { return isNamedAsCurrency(column) ? 1 : 0 }
@@ -346,6 +346,26 @@ extension ColumnFinder {
             let isOther = names[column].hasAny([.item, .name, .customer, .incidental, .status, .company, .otherParty])
             return isOther || profiles[column].currencies < profiles[column].filledRows ? 0 : 2
         }
+    }
+
+    /// Scores a column such as `Settlement currency`. It belongs to the amount that is named like it. Without such an
+    /// amount, it applies only if nothing else states the currency.
+    private func scoreOfSecondCurrency(_ column: Int, for amount: Int?) -> Int {
+        guard let amount, profiles[column].currencyWords > 0 else { return 0 }
+        let qualifiers = names[column].normalised.split(separator: " ").filter {
+            ColumnName(String($0)).has(.converted)
+        }
+        let owners = names.indices.filter {
+            profiles[$0].isAmount && !names[$0].mentionsRate
+                && qualifiers.contains(where: names[$0].normalised.contains)
+        }
+        if !owners.isEmpty { return owners.contains(amount) ? 5 : 0 }
+        let isStated =
+            CellCurrency.code(in: names[amount]) != nil
+            || ["shop", "store", "base", "home"].contains(where: names[amount].normalised.contains)
+            || (names[amount].text + profiles[amount].example).contains(where: \.isCurrencySymbol)
+        // A single settlement currency is that of the bank account, whatever the customers paid in.
+        return !isStated && (qualifiers == ["presentment"] || profiles[column].valueCounts.count > 1) ? 1 : 0
     }
 
     /// Returns true for `Currency` and `Currency ID`, but not for `Currency rate`, `Amount in currency`, a flag, or the

@@ -6,6 +6,7 @@ enum CellCurrency {
     /// Returns the currencies that the text may stand for, or nil if it names none. The text may be a code, a symbol or
     /// a name. It may also contain one code among other words, as in `EUR - Euro` and `US Dollar (USD)`.
     static func codes(_ text: String) -> [String]? {
+        let text = text.utf8.contains(0xEF) ? String(text.map(\.halfWidth)) : text
         if let codes = CurrencySymbols.currencies(text) { return codes }
         let codes = Set(
             text.utf8.split { !(0x41...0x5A).contains($0 & ~0x20) }.filter { $0.count == 3 }
@@ -14,4 +15,23 @@ enum CellCurrency {
         guard codes.count == 1, !text.contains(where: \.isNumber), !MoneyParser.mentionsUnit(text) else { return nil }
         return Array(codes)
     }
+
+    /// Returns the code that ends a name such as `Total (EUR)` or `amount_usd`.
+    static func code(in name: ColumnName) -> String? {
+        let word = name.normalised.split(separator: " ").last?.uppercased() ?? ""
+        return word != "ALL" && Currencies.exponent(word) != nil ? word : nil
+    }
+
+    /// Returns whether an amount in the currency `code` may have a symbol that usually stands for `codes`.
+    static func allows(_ code: String, symbolOf codes: [String]) -> Bool {
+        if codes.contains(code) { return true }
+        if codes.count > 1 && codes[0] == "USD" && code.hasSuffix("D") { return true }
+        return codes != ["USD"] && symbolBorrowers[codes[0]]?.contains(code) == true
+    }
+
+    /// The currencies that are locally written with the symbol of a better-known one.
+    private static let symbolBorrowers = [
+        "USD": "BRL UYU DOP CUP MOP NIO CVE", "GBP": "EGP GIP FKP SHP LBP SYP SSP", "CHF": "XOF XAF XPF CDF RWF",
+        "RON": "MDL", "RUB": "BYN", "CAD": "NIO", "CNY": "MOP",
+    ]
 }

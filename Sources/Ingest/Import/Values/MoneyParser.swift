@@ -20,6 +20,10 @@ final class MoneyParser {
     private var currencyBySymbol: [[String]: Int16] = [:]
     /// The candidate currencies if the current row's symbol is ambiguous and could not be resolved.
     private var undecidedCodes: [String] = []
+    /// The currencies that the symbol of the current row's amount may stand for.
+    private var symbolCodes: [String] = []
+    /// The currency that each column's name states, or an empty list.
+    private let headerCodes: [[String]]
     /// Whether the current row falls back to the default currency.
     private(set) var usesFallback = false
 
@@ -34,6 +38,7 @@ final class MoneyParser {
             })
         var impliedZeros: [Int: Int] = [:]
         for (column, name) in table.columns.enumerated() { impliedZeros[column] = MoneyParser.impliedZeros(of: name) }
+        headerCodes = table.columns.map { CellCurrency.code(in: $0).map { [$0] } ?? [] }
         self.impliedZeros = impliedZeros
         self.fallback = fallback.map(ledger.currency) ?? -1
     }
@@ -72,7 +77,7 @@ final class MoneyParser {
     /// Begins a row and returns the value of its currency column, or -1 if there is none. The table's default is
     /// applied later, when the amount is parsed.
     func currency(_ row: Row) -> Int16 {
-        (undecidedCodes, usesFallback) = ([], false)
+        (undecidedCodes, symbolCodes, usesFallback) = ([], [], false)
         guard let column, !row[column].isEmpty else { return -1 }
         let bytes = row[column]
         if bytes.elementsEqual(lastCode) { return lastCurrency }
@@ -81,8 +86,8 @@ final class MoneyParser {
         return lastCurrency
     }
 
-    /// Throws if the current row names a currency that is unknown or ambiguous, because the default would otherwise be
-    /// used in its place. `amountColumn` is the column whose amount was read.
+    /// Throws if the current row names a currency that is unknown or ambiguous, or two that contradict each other.
+    /// `amountColumn` is the column whose amount was read.
     func checkCurrency(_ row: Row, _ amountColumn: Int) throws(Refusal) {
         func cell(_ column: Int) -> String {
             "\(table.name): '\(row.text(column))' in '\(table.columns[column].text)', row \(row.number),"
@@ -101,6 +106,19 @@ final class MoneyParser {
             if usesFallback { throw ambiguity(column, codes) }
         }
         if !undecidedCodes.isEmpty { throw ambiguity(amountColumn, undecidedCodes) }
+        let stated = symbolCodes.isEmpty ? headerCodes[amountColumn] : symbolCodes
+        guard let column, !stated.isEmpty, lastCurrency >= 0, !row[column].isEmpty,
+            !CellCurrency.allows(ledger.currencies[Int(lastCurrency)].code, symbolOf: stated)
+        else { return }
+        // A number format that a workbook applies to the whole column says nothing about one row.
+        let symbol = row.text(amountColumn).drop { $0 != " " }
+        let isColumnFormat =
+            row.isNumber(amountColumn) && !symbol.isEmpty
+            && table.profiles[amountColumn].valueCounts.keys.allSatisfy { $0.hasSuffix(symbol) }
+        if isColumnFormat { return }
+        throw Refusal(
+            "\(cell(amountColumn)) contradicts '\(row.text(column))' in '\(table.columns[column].text)': correct one of them. "
+                + "If that currency belongs to another amount, choose it with --amount, or remove the currency column")
     }
 
     private func chooseCurrency(_ codes: [String]) -> String? {
@@ -125,6 +143,7 @@ final class MoneyParser {
         -> Decimal?
     {
         guard let amount = try? AmountText(bytes, decimalSeparator: decimalSeparator ?? 0x2E) else { return nil }
+        if symbolCodes.isEmpty { symbolCodes = amount.currencies }
         if !amount.currencies.isEmpty && currency < 0 {
             if let known = currencyBySymbol[amount.currencies] {
                 currency = known
