@@ -48,6 +48,8 @@ import Testing
         ("Newsletter,Abgemeldet am", "ja,", "ja,2025-02-13"),
         ("Accepts Email Marketing,SMS Opt Out", "yes,yes", "no,no"),
         ("Newsletter (No/Yes)", "yes", "no"), ("Unsubscribed at", "", "45123.53"),
+        ("Unsubscribed via link", "no", "yes"), ("Opted out by link", "", "2025-02-13"),
+        ("Newsletter,Unsubscribe link", "yes,https://x.de/1", "no,https://x.de/2"),
     ])
     func onlyTheSecondCustomerRefuses(header: String, first: String, second: String) throws {
         let table = customers(header, first, second)

@@ -88,6 +88,25 @@ import Testing
         #expect(values.first == #""product":["Tea","Cup \"XL\""],"attributes":{"country":"AT"}"#)
     }
 
+    @Test func aSpreadsheetsChangesToCustomersAreUndoneOrReported() throws {
+        let importer = try read(
+            "Order ID,Customer ID,Order Date,Total\n1,K1,2025-09-14,5.00\n2,K2,2025-09-14,6.00\n",
+            customers: """
+                Customer ID;Phone;Date of birth;Points
+                K1;4,47701E+11;03/04/1980;1\u{A0}200,5
+                K2;447700900123.0;05/06/1975;
+                Total;;;1200,5
+                """,
+            schema: PortraitSchema(attributes: [
+                .init("phone", .contact), .init("born", .date), .init("points", .number),
+            ]))
+        #expect(
+            profiles(importer) == [#"K1 2025-09-14 {"points":"1200.5"}"#, #"K2 2025-09-14 {"phone":"447700900123"}"#])
+        #expect(importer.summary.contains("'Phone'; 1 unusable value dropped\n"))
+        #expect(importer.summary.contains("2 unusable values dropped: pass --dates dmy"))
+        #expect(!importer.summary.contains("not in customers.csv"))
+    }
+
     @Test func valuesAreConvertedOrDroppedAndCounted() throws {
         let schema = PortraitSchema(attributes: [
             .init("born", .date), .init("points", .number), .init("marketing", .consent), .init("city", .text),

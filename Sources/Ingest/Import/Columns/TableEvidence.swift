@@ -236,7 +236,7 @@ struct TruncationDetector {
     }
 
     /// Returns true for scientific notation, such as `2.3E+15`.
-    private static func isScientific(_ bytes: UnsafeRawBufferPointer) -> Bool {
+    static func isScientific(_ bytes: UnsafeRawBufferPointer) -> Bool {
         var hasPoint = false
         var exponent: Int?
         for (index, byte) in bytes.enumerated() {

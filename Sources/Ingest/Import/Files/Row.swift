@@ -132,6 +132,11 @@ final class Row {
         return Vocabulary.mentionsTotal(text(first)) && !cells.indices.contains { CellTime(self[$0]) != nil }
     }
 
+    /// Whether the row is a total below a list of people. A person's row may lack a date too, so the label must be exact.
+    var isListFooter: Bool {
+        Vocabulary.isTotal(text(0)) && isTotalRow && !texts.dropFirst().contains { $0.contains(where: \.isLetter) }
+    }
+
     func text(_ column: Int) -> String { String(decoding: self[column], as: UTF8.self) }
 
     var texts: [String] { cells.indices.map(text) }

@@ -5,6 +5,8 @@ struct KnownCustomers {
     private(set) var file = ""
     /// Customer numbers by lower-cased e-mail address, telephone number or user name.
     private var numbers: [String: String] = [:]
+    /// All customer numbers, including those without an address of their own.
+    private var ids: Set<String> = []
 
     init() {}
 
@@ -27,7 +29,8 @@ struct KnownCustomers {
         try table.rewind()
         while let row = try table.rows.next() {
             guard let id = CustomerText.identifier(row[numberColumn]) else { continue }
-            for column in aliasColumns {
+            ids.insert(id)
+            for column in aliasColumns where !TruncationDetector.isScientific(row[column]) {
                 // If two customers share an address, the first one wins.
                 let name = CustomerText.identifier(row[column], isPhone: table.columns[column].has(.phone))
                 if let name = name?.lowercased(), numbers[name] == nil,
@@ -39,14 +42,16 @@ struct KnownCustomers {
         }
     }
 
-    mutating func add(_ prefixes: ShopPrefixes) { numbers = numbers.mapValues(prefixes.customer) }
+    mutating func add(_ prefixes: ShopPrefixes) {
+        numbers = numbers.mapValues(prefixes.customer)
+        ids = Set(ids.map(prefixes.customer))
+    }
 
     /// Returns the customer number for `name`, or nil if the name is unknown.
     func number(of name: String) -> String? { numbers.isEmpty ? nil : numbers[name.lowercased()] }
 
     /// Returns the names that neither match nor resemble the export's customer numbers.
     func unmatched(among names: some Sequence<String>) -> [String] {
-        let ids = Set(numbers.values)
         let commonKind = CustomerNames.mostCommonKind(of: ids)
         return names.filter { !ids.contains($0) && (commonKind == .other || CustomerIDKind($0) != commonKind) }
     }

@@ -71,7 +71,7 @@ final class ConsentColumn {
 
     private func knownMeaning(of value: String) -> ConsentMeaning? {
         let word = ConsentHeader.compact(value)
-        if let isYes = yesOrNo(value) {
+        if let isYes = Self.yesOrNo(value, beside: Array(table.profiles[index].valueCounts.keys)) {
             switch polarity {
             case .optIn: return isYes ? .grant : isCheckoutBox ? .nothing : .refusal
             // Somebody who has not opted out has not thereby agreed.
@@ -88,13 +88,12 @@ final class ConsentColumn {
         return ConsentColumn.undecided.contains(word) ? .nothing : nil
     }
 
-    private func yesOrNo(_ value: String) -> Bool? {
+    /// Reads a word or a mark. `others` are the values of the same column.
+    static func yesOrNo(_ value: String, beside others: [String]) -> Bool? {
         func plain(_ text: String) -> String {
             String(String(text.unicodeScalars.filter { $0 != "\u{FE0F}" }).map(\.halfWidth)).lowercased()
         }
-        func isBeside(_ marks: [String]) -> Bool {
-            table.profiles[index].valueCounts.keys.contains { marks.contains(plain($0)) }
-        }
+        func isBeside(_ marks: [String]) -> Bool { others.contains { marks.contains(plain($0)) } }
         let text = plain(value)
         let ticks = ["✓", "✔", "√", "☑", "✅", "○", "◯", "〇", "⭕"]
         let crosses = ["x", "×", "✗", "✘", "✕", "✖", "❌"]
@@ -182,7 +181,7 @@ extension StandardColumns {
         return table.columns.indices.filter { column in
             let profile = table.profiles[column]
             if chosen?.contains(column) == true { return true }
-            let header = ConsentHeader(table.columns[column].text)
+            let header = ConsentHeader(table.columns[column].text, values: profile)
             // A spreadsheet's time of an opt-out, such as 45123.53, looks like an amount.
             if profile.isMoney && header.polarity != .optOut { return false }
             if named.contains(column) { return chosen == nil }

@@ -16,7 +16,8 @@ struct ConsentHeader {
 
     var coversEmail: Bool { otherChannels.isEmpty || mentionsMail }
 
-    init(_ header: String) {
+    /// `values` decides about a header such as `Unsubscribed via link`, which may state an opt-out or only describe one.
+    init(_ header: String, values: ColumnProfile? = nil) {
         let name = ColumnName.normalised(header).replacing("e mail", with: "email")
             .replacing(" yes no", with: " yes").replacing(" no yes", with: " yes")
         let words = name.split(separator: " ").map(String.init)
@@ -32,15 +33,21 @@ struct ConsentHeader {
         let isNegated = words.dropLast().contains(where: Self.negations.contains)
         var rest = words.filter { !Self.fillers.contains($0) && !Self.negations.contains($0) }.joined()
         for stem in Self.optInStems { rest = rest.replacing(stem, with: "") }
+        let isEvent = has(Self.events)
+        let hasYes = values?.valueCounts.keys.contains {
+            ConsentColumn.yesOrNo($0, beside: []) ?? ($0.lowercased() == "x")
+        }
+        let isFlag = hasYes == true && (values?.valueCounts.count ?? 0) <= 4 && !has(["id", "rate"])
+        let isDetail = has(Self.details) && !isFlag && !(isEvent && values?.isSerialTime == true && !has(["id"]))
         if has(Self.prohibitions) {
             polarity = .optOut
-            isRecognised = !has(Self.details)
+            isRecognised = !isDetail
         } else if has(Self.optOuts) || has(Self.objections) || hasTopic && has(["cancel", "kundig"]) {
             let isMixed = isNegated || words.contains("in") || has(["optin", "未退订", "未退訂"])
             // `Email rejected` may describe one message.
             let isCertain = has(Self.optOuts) || hasTopic || has(Self.consents)
-            polarity = isMixed || !isCertain ? .unclear : .optOut
-            isRecognised = !has(Self.details) && (isCertain || hasChannel)
+            polarity = isMixed || !isCertain || has(Self.details) && !isEvent ? .unclear : .optOut
+            isRecognised = !isDetail && (isCertain || hasChannel)
         } else {
             let isUnderstood = rest.isEmpty && (hasTopic || has(Self.agreements))
             polarity = !isUnderstood ? .unclear : isNegated ? .optOut : .optIn
@@ -104,7 +111,9 @@ struct ConsentHeader {
         sperr, widerspr, widerruf, verbot, opposition, baja, rechaz, revoca, sprzeciw, rezygn, отказ, 拒绝, 拒絕, 拒收, \
         不接受, 不同意, 拒否, 停止, 不要, 不可, 거부, 철회
         """)
-    /// A column with one of these words only describes an opt-out, or offers one.
+    /// These words say that an opt-out has happened.
+    private static let events = list("unsubscribed, opted out, abgemeldet, via, by, per, through")
+    /// A column with one of these words usually only describes an opt-out, or offers one.
     private static let details = list(
         "reason, link, url, token, hash, key, id, ip, campaign, source, method, rate, grund, motif, motivo, 原因, 理由, 사유")
 }

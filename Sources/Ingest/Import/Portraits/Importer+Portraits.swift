@@ -165,7 +165,11 @@ extension Importer {
                 ? headers.joined(separator: consents.isEmpty ? ", falling back to " : " and ")
                 : choices.portraitColumns[name] == nil
                     ? "no column found: choose one with --column \(name)=COLUMN" : "not read"
-            let dropped = portraits.dropped[field].map { "; \($0.counted("unusable value")) dropped" } ?? ""
+            let advice = portraits.columns.filter { $0.field == field }.compactMap(\.formatAdvice).first.map {
+                ": " + $0
+            }
+            let dropped =
+                portraits.dropped[field].map { "; \($0.counted("unusable value")) dropped\(advice ?? "")" } ?? ""
             text += "  \(name)\(String(repeating: " ", count: width - name.count))  \(source)\(dropped)\n"
             text += consents.map(\.report).joined()
         }

@@ -82,6 +82,18 @@ struct PortraitColumn {
         }
     }
 
+    /// The report's advice for values that were dropped because they can be read in two ways.
+    var formatAdvice: String? {
+        func occurs(_ test: (UnsafeRawBufferPointer) -> Bool?) -> Bool {
+            table.sample.contains { Array($0[sources[0].columns[0]].utf8).withUnsafeBytes(test) == true }
+        }
+        if type == .date, dateOrder == nil, occurs({ CellTime($0)?.isAmbiguous }) {
+            return "pass --dates dmy if the day comes first, or --dates mdy if the month does"
+        }
+        let isAmbiguous = type == .number && decimalSeparator == nil && occurs { CellAmount.shape($0)?.isAmbiguous }
+        return isAmbiguous ? "name the decimal separator with --decimal" : nil
+    }
+
     /// Returns the usable values from the first source that has any, along with the number of dropped values.
     func values(_ row: Row) -> (texts: [String], dropped: Int) {
         if type == .consent { return (consent(row), 0) }
@@ -123,7 +135,10 @@ struct PortraitColumn {
         switch type {
         case .text, .contact:
             if PortraitValue.isPlaceholder(PortraitValue.trimmed(row[column]), of: .init(name, type)) { return nil }
-            guard type == .contact && name == "email" else { return text }
+            // A spreadsheet shortens a telephone number to 4.47701E+11, or appends `.0` to it.
+            if TruncationDetector.isScientific(row[column]) { return nil }
+            guard type == .contact else { return text }
+            guard name == "email" else { return IDSpelling.number(text) }
             return text.contains("@") && !CustomerText.isPlaceholderAddress(text) ? text : nil
         case .date:
             let date = date(text, row[column], row.serialDateOffset)
@@ -164,8 +179,8 @@ struct PortraitColumn {
         if !isCellNumber, let shape = CellAmount.shape(bytes) {
             let separator = shape.decimalSeparator ?? decimalSeparator
             if separator == nil && shape.isAmbiguous { return nil }
-            let grouping: [UInt8] = [0x20, 0x27, separator == 0x2C ? 0x2E : 0x2C]
-            plain = plain.filter { !grouping.contains($0) }.map { $0 == 0x2C ? 0x2E : $0 }
+            let grouping = separator == 0x2C ? "'’." : "'’,"
+            plain = text.filter { !$0.isWhitespace && !grouping.contains($0) }.utf8.map { $0 == 0x2C ? 0x2E : $0 }
         }
         let isNumber = plain.withUnsafeBytes { PortraitValue.integer($0, as: .number) != nil }
         return isNumber ? String(decoding: plain, as: UTF8.self) : nil

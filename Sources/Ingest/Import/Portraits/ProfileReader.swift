@@ -48,6 +48,7 @@ struct ProfileReader {
     private func identifier(_ cells: [String], _ source: PortraitSource) -> String? {
         var text = cells.filter { !$0.isEmpty }.joined(separator: " ")
         let isPhone = table.columns[source.columns[0]].has(.phone)
+        if text.withUTF8({ TruncationDetector.isScientific(UnsafeRawBufferPointer($0)) }) { return nil }
         return text.withUTF8 { CustomerText.identifier(UnsafeRawBufferPointer($0), isPhone: isPhone) }
     }
 
@@ -66,7 +67,7 @@ struct ProfileReader {
         var latest: Int64?
         try table.rewind()
         while let row = try table.rows.next() {
-            if row.isBlank || table.isRepeatedHeader(row) { continue }
+            if row.isBlank || table.isRepeatedHeader(row) || row.isListFooter { continue }
             let refusals = columns.flatMap { $0.readRefusals(row) }
             // A refusal is kept under any id, because its person may become a customer later.
             let refuser = refusals.isEmpty ? nil : customer(row, acceptsAnyID: true)
