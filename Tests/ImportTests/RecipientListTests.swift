@@ -52,6 +52,8 @@ import Testing
             "id,arm,sent\nc1,a,2026-01-02\nc1,b,2026-01-02\n",
             "list.csv, row 3: this customer is in group 'b' here, but in group 'a' in row 2"
         ),
+        ("id,Email sent,SMS sent\nc1,2026-01-02,2026-01-05\n", "list.csv, row 2: several columns may say when"),
+        ("id,arm,holdout\nc1,a,1\nc2,control,0\n", "list.csv, row 3: '0' in 'holdout' contradicts the group"),
         ("id,sent\n2.31085E+18,2026-01-02\n", "list.csv, row 2: a spreadsheet has truncated the id"),
     ])
     func errorsSayWhereAndWhatToDo(text: String, message: String) { #expect(problem(text).hasPrefix(message)) }
@@ -71,6 +73,34 @@ import Testing
         #expect(named.contains("add --group 'cell'"))
         let ungrouped = try read(text) { $0.groupColumn = "none" }
         #expect(ungrouped == ["c1 action 2026-01-02T00:00", "c2 action 2026-01-02T00:00"])
+    }
+
+    @Test(arguments: [
+        ("Holdout", "0", "1"), ("is_control", "f", "t"), ("In control group?", "", "x"), ("Treatment", "1", "0"),
+        ("Kontrollgruppe", "FALSCH", "WAHR"), ("是否对照组", "否", "是"), ("Variant,Holdout", "action,no", ",yes"),
+        ("Segment,Holdout", "VIP,0.0", "VIP,1.0"), ("Treatment,Control", "1,0", "0,1"), ("Group", "", "Control"),
+    ])
+    func aFlagMarksTheControlGroup(header: String, treated: String, heldOut: String) throws {
+        let rows = try read("id,sent,\(header)\nc1,2026-01-02,\(treated)\nc2,,\(heldOut)\nTotal,,2\n```\n")
+        #expect(rows == ["c1 action 2026-01-02T00:00", "c2 holdout 2026-01-02T00:00"])
+    }
+
+    @Test(arguments: [("Mailed", "1", "0"), ("Not control", "yes", "no"), ("Holdout", "a", "b")])
+    func anUnclearFlagNeedsOptions(header: String, treated: String, heldOut: String) throws {
+        let text = "id,sent,\(header)\nc1,2026-01-02,\(treated)\nc2,,\(heldOut)\n"
+        #expect(problem(text).contains("--control"))
+        let rows = try read(text) { ($0.groupColumn, $0.control) = (header, heldOut) }
+        #expect(rows.last == "c2 holdout 2026-01-02T00:00")
+    }
+
+    @Test(arguments: ["Last email sent,Send date", "Welcome mail sent,Sent at", "Previous send date,Campaign date"])
+    func theDateOfAnotherMessageIsNotTheSendTime(header: String) throws {
+        #expect(try read("id,\(header)\nc1,2025-12-24,2026-01-02\n") == ["c1 action 2026-01-02T00:00"])
+    }
+
+    @Test func spellingsOfAGroupAreOneGroup() throws {
+        let rows = try read("id,group,sent\nc1,ab,2026-01-02\nc2,Ab.,\nc3,ａｂ,\nc4,ab+,\n")
+        #expect(rows.map { $0.split(separator: " ")[1] } == ["ab", "ab", "ab", "ab+"])
     }
 
     @Test func onlyTheControlGroupCanBeCalledControl() {

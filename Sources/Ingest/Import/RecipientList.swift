@@ -38,19 +38,14 @@ package struct RecipientList {
     private var sheets: [Sheet] = []
     private var entries: [Entry] = []
     private var ambiguousDate: (text: String, entry: Int)?
-    /// The first cell outside the group column that names a control group.
-    private var strayControl: (text: String, column: String, entry: Int)?
+    /// The error for the first unread column that seems to mark a control group.
+    private var overlookedControl: Refusal?
 
-    private static let maxGroups = 20
+    static let maxGroups = 20
     private static let headerSearchRows = 60
     private static let customerNames: Set<String> = ["id", "recipient", "recipient id", "external id", "收件人"]
     private static let groupNames: Set<String> = [
         "group", "arm", "variant", "variation", "treatment", "test group", "gruppe", "variante", "组", "组别", "分组",
-    ]
-    private static let sentWords = ["sent", "send date", "send time", "gesendet", "versand", "发送"]
-    private static let timeNames: Set<String> = ["date", "time", "timestamp", "datum", "日期", "时间"]
-    private static let controlNames: Set<String> = [
-        "control", "control group", "holdout", "hold out", "held out", "kontrolle", "kontrollgruppe", "对照", "对照组",
     ]
 
     /// `zone` is the default for times without a time zone. `now` is the wall-clock time in ms.
@@ -80,7 +75,9 @@ package struct RecipientList {
             try read(header.sheet, below: header.row, header.columns, isOneOfMany: headers.count > 1)
         }
         if entries.isEmpty { throw Refusal("\(file.shortName) has no recipients") }
-        try requireNoOverlookedControl()
+        if let overlookedControl, !Set(entries.compactMap(\.group)).contains(where: isControl) {
+            throw overlookedControl
+        }
         let (arms, times) = (try arms(), try times(zone: zone, now: now))
         try collect(arms, times)
     }
@@ -141,31 +138,59 @@ package struct RecipientList {
         // `segment` is used as the group only if there is no column such as `group`. If there is one, `segment` just
         // describes the customer.
         let segment: Int? = columns.firstIndex { hasGroups && $0.normalised == "segment" }
-        let group =
+        var group =
             try chosen(hasGroups ? choices.groupColumn : nil, "--group does not match any column")
             ?? columns.firstIndex { hasGroups && Self.groupNames.contains($0.normalised) }
             ?? segment
-        let detected = try sentColumn(columns, rows, below: headerRow)
-        let sent =
-            try chosen(choices.sentColumn, "--sent is neither a date such as 2026-11-23 nor a column name") ?? detected
         let isPhone = customer < columns.count && columns[customer].has(.phone)
+        func nextRow() throws(Refusal) -> Row? {
+            while let row = try rows.next() {
+                let isHeader =
+                    row.number <= headerRow || !columns.isEmpty && row.text(customer) == columns[customer].text
+                if !isHeader && !row.isBlank { return row }
+            }
+            return nil
+        }
+        func id(_ row: Row) -> String? {
+            guard !row.isListFooter, row.text(customer).contains(where: { !"`-=_*".contains($0) }) else { return nil }
+            return CustomerText.identifier(row[customer], isPhone: isPhone)
+        }
+        var profiles = columns.map(RecipientColumn.init)
+        try rows.rewind()
+        while let row = try nextRow() {
+            if id(row) == nil { continue }
+            for column in profiles.indices where column != customer { profiles[column].add(row, column) }
+        }
+        let sentColumns =
+            try chosen(choices.sentColumn, "--sent is neither a date such as 2026-11-23 nor a column name").map { [$0] }
+            ?? bestSentColumns(profiles)
+        let sent = sentColumns.first
+        let flag = hasGroups ? flagColumn(profiles, group: group) : nil
+        let heldOutAnswer = flag.map { profiles[$0].flag == .heldOut }
+        if let column = group, flag != nil, column == flag || profiles[column].flag == .treated { group = nil }
+        // The groups of a segment column would each be compared with the holdout of all segments.
+        if flag != nil && group == segment && choices.groupColumn == nil { group = nil }
+        let unused = columns.indices.filter {
+            ![customer, group, flag, sent].contains($0) && !profiles[$0].values.isEmpty
+        }
+        if choices.groupColumn == nil {
+            overlookedControl = overlookedControl ?? unused.compactMap { controlAdvice(profiles[$0], in: name) }.first
+        }
 
-        let used: [Int?] = [customer, group, sent]
-        let unused: [Int] = choices.groupColumn == nil ? columns.indices.filter { !used.contains($0) } : []
-
+        // A column may mark only the control group, and leave the other rows empty.
+        let isGroupMarked = group.map { profiles[$0].values.map(isControl) == [true] } == true
         var (truncation, rowsWithoutCustomer) = (TruncationDetector(customer), [Int]())
         try rows.rewind()
-        while let row = try rows.next() {
-            if row.number <= headerRow || row.isBlank { continue }
-            if customer < columns.count && row.text(customer) == columns[customer].text { continue }
+        while let row = try nextRow() {
             truncation.add(row)
-            guard let id = CustomerText.identifier(row[customer], isPhone: isPhone) else {
+            guard let id = id(row) else {
                 rowsWithoutCustomer.append(row.number)
                 continue
             }
             var entry = Entry(
                 customer: id, group: group.map(row.text) ?? (isOneOfMany && hasGroups ? title : nil), sheet: sheet,
                 row: row.number)
+            if entry.group == "" && isGroupMarked { entry.group = ListedRecipient.defaultArm }
             if let sent, !row[sent].isEmpty {
                 entry.sent = Self.time(row, sent)
                 guard let time = entry.sent else {
@@ -175,8 +200,14 @@ package struct RecipientList {
                 }
                 if time.isAmbiguous && ambiguousDate == nil { ambiguousDate = (row.text(sent), entries.count) }
             }
-            for column in unused where strayControl == nil && isControl(row.text(column)) {
-                strayControl = (row.text(column), columns[column].text, entries.count)
+            for rival in sentColumns.dropFirst() where !row[rival].isEmpty {
+                if Self.time(row, rival)?.day(.dayFirst) == entry.sent?.day(.dayFirst) { continue }
+                let options = sentColumns.map { "--sent \(columns[$0].text.shellQuoted)" }.joined(separator: " or ")
+                throw refusal(entry, "several columns may say when the campaign was sent: add \(options)")
+            }
+            if let flag {
+                entry.group = try flaggedGroup(
+                    of: entry, row.text(flag), profiles[flag], heldOutIf: heldOutAnswer == true)
             }
             entries.append(entry)
         }
@@ -186,38 +217,41 @@ package struct RecipientList {
             )
         }
 
-        let roles: [(String, Int?)] = [("the customer", customer), ("the group", group), ("the date", sent)]
+        let roles: [(String, Int?)] = [
+            ("the customer", customer), ("the group", group), ("the control group's flag", flag), ("the date", sent),
+        ]
         let read = roles.compactMap { role, column in
             column.flatMap { $0 < columns.count ? "'\(columns[$0].text)' is \(role)" : nil }
         }
         report += "\(name): \(read.isEmpty ? "each row is a customer" : read.joined(separator: ", "))\n"
+        if !unused.isEmpty { report += "Not read: \(unused.map { "'\(columns[$0].text)'" }.joined(separator: ", "))\n" }
         if let first = rowsWithoutCustomer.first {
             report +=
                 "Left out: \(rowsWithoutCustomer.count.counted("row")) without a customer (the first is row \(first))\n"
         }
     }
 
-    /// Returns the first column that is named like a send time and contains a date. Requiring a date rules out counts
-    /// such as `Emails sent`.
-    private func sentColumn(_ columns: [ColumnName], _ rows: any RowSource, below headerRow: Int) throws(Refusal)
-        -> Int?
-    {
-        let named = columns.indices.filter { index in
-            let name = " " + columns[index].normalised
-            return Self.sentWords.contains { name.contains(" " + $0) }
-        }
-        let candidates = named + columns.indices.filter { Self.timeNames.contains(columns[$0].normalised) }
-        if candidates.isEmpty { return nil }
-        try rows.rewind()
-        while let row = try rows.next() {
-            if row.number > headerRow, let column = candidates.first(where: { Self.time(row, $0) != nil }) {
-                return column
-            }
-        }
-        return nil
+    /// Returns the columns whose names fit the send time best. `--sent DATE` outranks a column such as `Last email sent`.
+    private func bestSentColumns(_ columns: [RecipientColumn]) -> [Int] {
+        let fits = columns.map(\.sendTimeFit)
+        guard let best = fits.compactMap(\.self).max(), best > .otherMessage || choices.sentAt == nil else { return [] }
+        return fits.indices.filter { fits[$0] == best }
     }
 
-    private static func time(_ row: Row, _ column: Int) -> CellTime? {
+    /// Returns the column whose yes or no marks the control group, unless the options already name that group.
+    private func flagColumn(_ columns: [RecipientColumn], group: Int?) -> Int? {
+        if choices.control != nil { return nil }
+        if let group, choices.groupColumn != nil {
+            if columns[group].values.contains(where: isControl) { return nil }
+            if [.heldOut, .treated].contains(columns[group].flag) { return group }
+        }
+        return columns.firstIndex { $0.flag == .heldOut }
+            // Beside a named control group, `Treated` only says whom the message reached.
+            ?? (columns.contains { $0.values.contains(where: isControl) }
+                ? nil : columns.firstIndex { $0.flag == .treated })
+    }
+
+    static func time(_ row: Row, _ column: Int) -> CellTime? {
         if row[column].isEmpty { return nil }
         return CellTime(row[column]) ?? CellTime(number: row[column], serialDateOffset: row.serialDateOffset)
     }
@@ -228,21 +262,40 @@ package struct RecipientList {
         Refusal("\(sheets[entry.sheet].name), row \(entry.row): \(problem)")
     }
 
-    private func isControl(_ text: String) -> Bool {
-        let name = text.lowercased()
-        return Self.controlNames.contains(name) || name == choices.control?.lowercased()
+    /// Returns the form in which group names are compared. It ignores case, width, blanks and a final full stop.
+    private static func key(_ group: String) -> String {
+        let key = String(group.map(\.halfWidth)).lowercased().filter { !$0.isWhitespace }
+        return key.hasSuffix(".") ? String(key.dropLast()) : key
     }
 
-    /// Throws if a control group is mentioned only in an unused column.
-    private func requireNoOverlookedControl() throws(Refusal) {
-        guard let stray = strayControl, !entries.contains(where: { isControl($0.group ?? "") }) else { return }
+    private func isControl(_ text: String) -> Bool {
+        RecipientColumn.isControl(text) || Self.key(text) == choices.control.map(Self.key)
+    }
+
+    private func flaggedGroup(of entry: Entry, _ value: String, _ flag: RecipientColumn, heldOutIf answer: Bool)
+        throws(Refusal) -> String?
+    {
+        let isYes = flag.isYes(value)
+        if isYes == answer { return Assignment.holdoutName }
+        if isYes != nil && !isControl(entry.group ?? "") { return entry.group ?? ListedRecipient.defaultArm }
+        let problem = isYes == nil ? "is neither yes nor no" : "contradicts the group '\(entry.group ?? "")'"
         throw refusal(
-            entries[stray.entry],
-            "'\(stray.text)' in '\(stray.column)' looks like a control group: add --group '\(stray.column)', or --group none to ignore it"
+            entry,
+            "'\(value)' in '\(flag.name.text)' \(problem): correct it, or add --group COLUMN --control VALUE, or --group none"
         )
     }
 
-    /// Returns each entry's arm. Group names are compared case-insensitively.
+    /// Returns an error if the column, which is not read, seems to mark a control group.
+    private func controlAdvice(_ column: RecipientColumn, in sheet: String) -> Refusal? {
+        let value = column.values.first(where: isControl)
+        if value == nil && column.flag == nil { return nil }
+        let control = value == nil ? " and --control with that group's value" : ""
+        return Refusal(
+            "\(sheet): \(value.map { "'\($0)' in " } ?? "")'\(column.name.text)' looks like a control group: "
+                + "add --group \(column.name.text.shellQuoted)\(control), or --group none to ignore it")
+    }
+
+    /// Returns each entry's arm.
     private mutating func arms() throws(Refusal) -> [String] {
         var names: [String] = []
         var indices: [String: Int] = [:]
@@ -250,7 +303,7 @@ package struct RecipientList {
         for entry in entries {
             let name = entry.group ?? ListedRecipient.defaultArm
             if name.isEmpty { throw refusal(entry, "the group is empty: fill it in, or add --group none") }
-            let index = indices[name.lowercased()] ?? names.count
+            let index = indices[Self.key(name)] ?? names.count
             if index == Self.maxGroups {
                 throw refusal(
                     entry,
@@ -258,7 +311,7 @@ package struct RecipientList {
                 )
             }
             if index == names.count {
-                indices[name.lowercased()] = index
+                indices[Self.key(name)] = index
                 names.append(name)
             }
             groups.append(index)
@@ -266,7 +319,7 @@ package struct RecipientList {
         let listed = names.map { "'\($0)'" }.joined(separator: ", ")
         var arms = names
         if let control = choices.control {
-            guard let index = indices[control.lowercased()], entries[0].group != nil else {
+            guard let index = indices[Self.key(control)], entries[0].group != nil else {
                 let known =
                     entries[0].group == nil ? "Choose the group column with --group" : "Its groups are \(listed)"
                 throw Refusal("--control: the list has no group '\(control)'. \(known)")
@@ -280,7 +333,7 @@ package struct RecipientList {
                 )
             }
         } else {
-            arms = names.map { Self.controlNames.contains(ColumnName.normalised($0)) ? Assignment.holdoutName : $0 }
+            arms = names.map { isControl($0) ? Assignment.holdoutName : $0 }
             if names.count > 1 && !arms.contains(Assignment.holdoutName) {
                 report += "If one of \(listed) is a control group, specify it with --control\n"
             }
