@@ -127,6 +127,20 @@ extension BrokerTests {
             try sender.stop()
         }
 
+        @Test func klaviyoAcceptsALoneRepeatAndSegmentSourcesGetDifferentIDs() throws {
+            let kinds = ["crm": "klaviyo", "one": "segment", "two": "segment"]
+            let fixture = try DeliveryFixture("deliver-repeats", kinds)
+            try fixture.receivers.set("crm", .init(faults: ["fail"], every: 2))
+            for name in kinds.keys { try fixture.add(name) }
+            let sender = try fixture.start()
+            try fixture.topics.producer().send(
+                (0..<2).map { DeliveryFixture.change($0, of: "c1") }, to: fixture.tierTopic)
+            for name in kinds.keys { #expect(try fixture.awaitSettled(name, read: 2)["done"] == 2) }
+            #expect(try fixture.receivers.requests("crm").flatMap(\.events).map(\.number) == [0, 1, 1])
+            #expect(Set(try ["one", "two"].flatMap { try fixture.receivers.events($0).map(\.id) }).count == 4)
+            try sender.stop()
+        }
+
         @Test func eventsLostToRetentionAreCounted() throws {
             let fixture = try DeliveryFixture("deliver-lost", partitions: 1, ["hook": "webhook"])
             try fixture.add("hook")

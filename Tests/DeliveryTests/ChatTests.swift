@@ -84,14 +84,17 @@ private typealias S = ChatSamples
 
     @Test func everyCodeHasItsVerdict() {
         let table: [(KindName, [Int], (String) -> Verdict)] = [
-            (.dingtalk, [-1], Verdict.unavailable), (.dingtalk, [410100, 130101], { _ in .slowDown(600_000) }),
-            (.dingtalk, [310000, 300005, 400013, 400101, 400102, 400106], Verdict.misconfigured),
-            (.dingtalk, [430101, 430102, 430103, 430104, 460101, 7], Verdict.refused),
+            (.dingtalk, [-1], Verdict.unavailable),
+            (.dingtalk, [410100, 130101, 660026, 90030], { _ in .slowDown(600_000) }),
+            (.dingtalk, [310000, 300001, 300005, 400013, 400101, 400102, 400106], Verdict.misconfigured),
+            (.dingtalk, [430101, 430102, 430103, 430104, 460101], Verdict.refused),
             (.wecom, [-1], Verdict.unavailable), (.wecom, [45009], { _ in .slowDown(nil) }),
-            (.wecom, [93000], Verdict.misconfigured), (.wecom, [40058, 7], Verdict.refused),
-            (.feishu, [11232], { _ in .slowDown(nil) }), (.feishu, [9499, 7], Verdict.refused),
-            (.feishu, [19001, 19021, 19022, 19024], Verdict.misconfigured),
+            (.wecom, [93000, 93001, 93004], Verdict.misconfigured), (.wecom, [40058], Verdict.refused),
+            (.feishu, [11232], { _ in .slowDown(nil) }), (.feishu, [9499], Verdict.refused),
+            (.feishu, [19001, 19007, 19021, 19022, 19024], Verdict.misconfigured),
+            (.dingtalk, [7], Verdict.rejected), (.wecom, [7], Verdict.rejected), (.feishu, [7], Verdict.rejected),
         ]
+        #expect(verdict(.feishu, 400, #"{"code":9499,"msg":"too many request"}"#) == .slowDown(nil))
         for (kind, codes, expected) in table {
             for code in codes {
                 let body = #"{"\#(kind == .feishu ? "code" : "errcode")":\#(code)}"#

@@ -74,7 +74,7 @@ private final class ErasureFixture {
 @Suite struct ErasureDeliveryTests {
     @Test func anErasedCustomerIsRemovedFromTheQueueOfAPausedDestination() throws {
         let fixture = try ErasureFixture()
-        fixture.answer { $0 == 1 ? 422 : 410 }
+        fixture.answer { $0 == 1 ? 422 : $0 < 0 ? 200 : 410 }
         for id in 1...3 { try fixture.add(id, marker) }
         try fixture.simulation.run(for: 2_000)
         try fixture.add(4, "other")
@@ -129,7 +129,7 @@ private final class ErasureFixture {
 
     @Test func anUndeliveredErasedEventExpiresInTime() throws {
         let fixture = try ErasureFixture()
-        fixture.answer { _ in 422 }
+        fixture.answer { $0 == 1 ? 422 : 200 }
         fixture.erase()
         try fixture.add(1, marker, type: OutputEvent.erasedType)
         try fixture.simulation.run(for: 2_000)

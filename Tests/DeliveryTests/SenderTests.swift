@@ -10,7 +10,7 @@ import Testing
 @testable import Delivery
 
 /// Runs a sender against a simulated destination, which is a webhook by default. The clock advances only while the
-/// sender waits. Event number n has the id "n".
+/// sender waits. Event number n has the id "n". Any other request, such as a sample, has the number -1.
 final class SenderSimulation {
     var now: Int64 = 1_767_225_600_000
     var respond: (_ number: Int) -> (outcome: WebPool.Outcome, delay: Int64) = { _ in (status(200), 10) }
@@ -156,6 +156,7 @@ private func parsedEvent(id: String = "1", type: String = "rfm.tier.changed.v1",
         var (taken, total) = (Set<Int>(), 0)
         simulation.respond = { number in
             let delay = random.int64(1...400)
+            if number < 0 { return (status(200), delay) }
             if number % 37 == 36 { return (status(422), delay) }
             if random.one(in: 6) {
                 let faults = [status(500), status(429, retryAfter: 2_000), .notSent("refused"), .unanswered("reset")]
@@ -180,7 +181,8 @@ private func parsedEvent(id: String = "1", type: String = "rfm.tier.changed.v1",
         #expect(taken == Set(0..<total).subtracting(refused))
         #expect(counts.done == Int64(taken.count) && counts.stored == Int64(refused.count))
         #expect(counts.refused == Int64(refused.count))
-        for numbers in Dictionary(grouping: simulation.requests.map(\.number), by: { $0 % customers }).values {
+        let events = simulation.requests.map(\.number).filter { $0 >= 0 }
+        for numbers in Dictionary(grouping: events, by: { $0 % customers }).values {
             #expect(numbers == numbers.sorted())
         }
     }

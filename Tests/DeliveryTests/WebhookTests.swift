@@ -34,7 +34,7 @@ import Testing
         }
         #expect(verdict(200) == .done() && verdict(204) == .done())
         #expect(verdict(307) == .misconfigured("HTTP 307") && verdict(401) == .misconfigured("HTTP 401"))
-        #expect(verdict(400) == .refused("HTTP 400") && verdict(410) == .gone("HTTP 410"))
+        #expect(verdict(400) == .rejected("HTTP 400") && verdict(410) == .gone("HTTP 410"))
         #expect(verdict(429) == .slowDown(nil) && verdict(503, retryAfter: 5_000) == .slowDown(5_000))
         #expect(verdict(500) == .unavailable("HTTP 500") && verdict(504) == .unknown("HTTP 504"))
     }

@@ -146,6 +146,7 @@ def slack(request: Request) -> None:
 
 
 def klaviyo(request: Request) -> None:
+    from openapi_client.models.event_create_query_v2 import EventCreateQueryV2
     from openapi_client.models.events_bulk_create_job import EventsBulkCreateJob
     from openapi_client.models.profile_import_job_create_query import ProfileImportJobCreateQuery
 
@@ -159,13 +160,20 @@ def klaviyo(request: Request) -> None:
         for profile in profiles:
             request.add_profile(identity(profile["attributes"], "external_id"), profile["attributes"]["properties"])
         return
-    body = request.parse("/api/event-bulk-create-jobs", 5_000_000, "application/vnd.api+json")
-    EventsBulkCreateJob.from_dict(body)
-    for item in body["data"]["attributes"]["events-bulk-create"]["data"]:
-        profile = item["attributes"]["profile"]["data"]["attributes"]
+    if request.path == "/api/events":
+        body = request.parse(request.path, 5_000_000, "application/vnd.api+json")
+        EventCreateQueryV2.from_dict(body)
+        items = [(body["data"], [body["data"]])]
+    else:
+        body = request.parse("/api/event-bulk-create-jobs", 5_000_000, "application/vnd.api+json")
+        EventsBulkCreateJob.from_dict(body)
+        entries = body["data"]["attributes"]["events-bulk-create"]["data"]
+        items = [(entry, entry["attributes"]["events"]["data"]) for entry in entries]
+    for item, events in items:
+        profile = item["attributes"].pop("profile")["data"]["attributes"]
         if profile.get("properties"):
             request.add_profile(identity(profile, "external_id"), profile["properties"])
-        for event in (each["attributes"] for each in item["attributes"]["events"]["data"]):
+        for event in (each["attributes"] for each in events):
             require(len(event["metric"]["data"]["attributes"]["name"]) < 128, "the metric's name is too long")
             require(len(event["properties"]) <= 400, "more than 400 properties")
             # Klaviyo's own schema lets a misspelt unique_id pass.

@@ -15,6 +15,8 @@ package struct Destination: Sendable, Equatable {
 
     package var name: String
     package var kind: KindName
+    /// Whether another destination has the same kind. It is set only for `segment`.
+    package var sharesKind = false
     /// The receiver's address. For a marketing system it replaces the vendor's default base URL, and may be nil.
     package var url: Secret?
     /// The secrets that sign a request. A webhook has several during a rotation, and a chat robot has at most one.

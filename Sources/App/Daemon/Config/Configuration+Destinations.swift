@@ -91,6 +91,7 @@ extension Configuration {
             }
         }
         var destination = Destination(name: written.name.value, kind: written.kind)
+        destination.sharesKind = written.kind == .segment && settings.destinations.count { $0.kind == .segment } > 1
         destination.identifier = written.identifier?.value ?? (written.kind.isMarketing ? written.contact?.value : nil)
         destination.contact = written.contact(socket: settings.cockpit.socket.value)
         destination.policy.consent = version.contact.consent

@@ -121,6 +121,10 @@ struct DeliverCommand {
         case .done(let refused) where refused.isEmpty: return
         case .done(let refused): (reason, advice) = (refused.values.first ?? "", "Check the receiver's settings")
         case .refused(let text): (reason, advice) = (text, "Check that the receiver accepts events of type \(type)")
+        case .rejected(let text):
+            reason = text
+            advice =
+                "Check the secret, the clocks of both machines, and that the receiver accepts events of type \(type)"
         case .slowDown: (reason, advice) = ("the receiver is rate limiting requests", "Try again later")
         case .unavailable(let text): (reason, advice) = (text, "Check that the receiver is running and reachable")
         case .unknown(let text): (reason, advice) = (text, "The sample may have arrived: check the receiver")

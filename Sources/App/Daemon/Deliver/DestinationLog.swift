@@ -76,7 +76,7 @@ extension Verdict {
         case .unknown: "unknown"
         case .misconfigured: "misconfigured"
         case .gone: "gone"
-        case .refused: "refused"
+        case .refused, .rejected: "refused"
         }
     }
 }

@@ -37,9 +37,10 @@ extension ChatKind {
             }
         }
         if let byStatus = Verdict(status: response) {
+            if case .refused(let text) = byStatus { return code.flatMap(meaning) ?? .rejected(text) }
             return (400..<500).contains(response.status) ? code.flatMap(meaning) ?? byStatus : byStatus
         }
         guard let code else { return .unknown(response.summary) }
-        return code == 0 ? .done() : meaning(code) ?? .refused(response.summary)
+        return code == 0 ? .done() : meaning(code) ?? .rejected(response.summary)
     }
 }

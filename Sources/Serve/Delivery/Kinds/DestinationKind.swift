@@ -15,6 +15,8 @@ package struct Message: Sendable {
     package var sendsEvent = true
     /// Whether a marketing system should update the customer's profile properties from the event.
     package var updatesProfile = false
+    /// Whether an earlier attempt is on record.
+    package var isRepeat = false
     /// The customer's contact, such as an email address, once the sender has looked it up. It is never stored.
     package var contact: Secret?
 
@@ -41,6 +43,8 @@ package enum Verdict: Sendable, Equatable {
     case gone(String)
     /// The receiver will never accept this request.
     case refused(String)
+    /// The receiver did not accept the request, and either the message or the configuration may be at fault.
+    case rejected(String)
 }
 
 package struct KindTraits: Sendable {
@@ -54,6 +58,9 @@ package struct KindTraits: Sendable {
     package var deduplicatesEvents: Bool
     /// Whether the receiver keeps profile properties, which later events must then update.
     package var keepsProfiles = false
+    /// Whether the receiver may refuse an event that it already has, unless it is sent alone and as a repeat. A crash
+    /// leaves no record of an attempt, so the refusal of a first attempt is not final either.
+    package var refusesRepeats = false
 }
 
 package protocol DestinationKind: Sendable {

@@ -21,9 +21,9 @@ enum DingTalk: ChatKind {
             switch code {
             case -1: .unavailable(response.summary)
             // DingTalk blocks a robot for ten minutes after it exceeds the rate limit.
-            case 410100, 130101: .slowDown(max(600_000, response.retryAfter ?? 0))
+            case 410100, 130101, 660026, 90030: .slowDown(max(600_000, response.retryAfter ?? 0))
             // The signature, time, keyword or address is wrong, or the token, group or robot is gone.
-            case 310000, 300005, 400013, 400101, 400102, 400106: .misconfigured(response.summary)
+            case 310000, 300001, 300005, 400013, 400101, 400102, 400106: .misconfigured(response.summary)
             // The content is not allowed, or too long.
             case 430101...430104, 460101: .refused(response.summary)
             default: nil

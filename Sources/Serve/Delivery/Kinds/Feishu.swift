@@ -20,8 +20,9 @@ enum Feishu: ChatKind {
         verdict(on: response, member: "code") { code in
             switch code {
             case 11232: .slowDown(response.retryAfter)
-            // The token, the signature or time, the address, or the keyword is wrong.
-            case 19001, 19021, 19022, 19024: .misconfigured(response.summary)
+            case 9499 where response.summary.lowercased().contains("too many request"): .slowDown(response.retryAfter)
+            // The token, the signature or time, the address, or the keyword is wrong, or the bot is disabled.
+            case 19001, 19007, 19021, 19022, 19024: .misconfigured(response.summary)
             // The body is malformed.
             case 9499: .refused(response.summary)
             default: nil

@@ -11,16 +11,19 @@ package enum Segment: EventKind {
     package static func request(
         for messages: [Message], to destination: Destination, now: Int64
     ) -> (request: WebPool.Request, included: [Int]) {
+        // Segment drops a repeated id across all sources. The name is hashed, because an id has at most 100 characters.
+        let suffix = destination.sharesKind ? "-" + String(Digest(of: Array(destination.name.utf8)).low, radix: 16) : ""
         let batch = MarketingBatch(messages, to: destination, operationLimit: 2_500, byteLimit: 500_000) { event in
             // With `active: false`, a call does not count as a visit by the customer.
             let common = #"\#(event.identity),"timestamp":"\#(CivilTime.text(event.time))","context":{"active":false}"#
+            let id = event.id + suffix
             // The two calls need different ids, or the second would be dropped as a duplicate.
             let identify = event.profile.map {
-                #"{"type":"identify","messageId":\#((event.id + "-profile").quotedJSON),\#(common),"traits":{\#($0)}}"#
+                #"{"type":"identify","messageId":\#((id + "-profile").quotedJSON),\#(common),"traits":{\#($0)}}"#
             }
             let track = event.properties.map {
                 """
-                {"type":"track","messageId":\(event.id.quotedJSON),\(common),"event":\(event.name.quotedJSON),\
+                {"type":"track","messageId":\(id.quotedJSON),\(common),"event":\(event.name.quotedJSON),\
                 "properties":{\($0)}}
                 """
             }

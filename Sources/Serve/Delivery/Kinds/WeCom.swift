@@ -14,8 +14,8 @@ enum WeCom: ChatKind {
             switch code {
             case -1: .unavailable(response.summary)
             case 45009: .slowDown(response.retryAfter)
-            // The URL's key is wrong.
-            case 93000: .misconfigured(response.summary)
+            // The URL's key is wrong, the group forbids posts, or the robot is disabled.
+            case 93000, 93001, 93004: .misconfigured(response.summary)
             // The text is too long.
             case 40058: .refused(response.summary)
             default: nil

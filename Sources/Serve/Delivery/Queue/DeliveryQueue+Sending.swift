@@ -40,6 +40,7 @@ extension DeliveryQueue {
     static func claimed(_ row: Database.Row) -> Claimed {
         var message = Message(number: row.number(0), id: row.text(5), body: row.bytes(6))
         (message.sendsEvent, message.updatesProfile) = (row.number(3) == 1, row.number(4) == 1)
+        message.isRepeat = row.number(2) > 0
         let type = row.text(7)
         let claim = Claim(
             number: message.number, customerHash: row.number(1), attempts: row.number(2), state: .ready,
@@ -211,6 +212,14 @@ extension DeliveryQueue {
         try settle(claims.map { ($0, .inDoubt("the sender stopped before the response arrived")) })
         try makeAllDue()
         return claims.count
+    }
+
+    func makeDue(_ numbers: Set<Int64>) throws(DatabaseFailure) {
+        try writing { database, _ throws(DatabaseFailure) in
+            for number in numbers {
+                try database.run("UPDATE messages SET due = 1 WHERE number = ? AND state = 0", .number(number))
+            }
+        }
     }
 
     func makeAllDue() throws(DatabaseFailure) {

@@ -74,7 +74,7 @@ struct Pace {
         // A request that was already in flight when the pause began provides no new information.
         let isNewInformation = pause == nil || wasProbe
         switch verdict {
-        case .done, .refused:
+        case .done, .refused, .rejected:
             (failedCustomers, hasSucceeded) = ([], true)
             if isNewInformation && pause != .gone { (pause, probeDelay) = (nil, 0) }
         case .slowDown(let delay):

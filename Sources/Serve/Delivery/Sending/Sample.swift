@@ -11,7 +11,11 @@ extension Destination {
     /// Sends one `rfm.test.v1` event, and waits for the receiver's verdict. `now` is in ms since 1970. A marketing
     /// system gets `address`, if there is one, as the configured identifier.
     package func sendSample(to address: String? = nil, now: Int64) -> Verdict {
-        send(id: "test-\(now)", type: OutputEvent.testType, members: "", to: address, now: now)
+        send(sampleRequest(to: address, now: now), now: now)
+    }
+
+    func sampleRequest(to address: String? = nil, now: Int64) -> WebPool.Request {
+        request(id: "test-\(now)", type: OutputEvent.testType, members: "", to: address, now: now)
     }
 
     /// Sends one action event for an arm (a variant) of a playbook (an automated campaign). `parameters` holds the
@@ -25,11 +29,13 @@ extension Destination {
             "trial":"test-\(now)","with":{\(with.joined(separator: ","))},"triggered_at":"\(CivilTime.text(now))",\
             "expires_at":"\(CivilTime.text(now + 3_600_000))"
             """
-        return send(id: "test-action-\(now)", type: OutputEvent.actionType, members: members, to: address, now: now)
+        let id = "test-action-\(now)"
+        return send(request(id: id, type: OutputEvent.actionType, members: members, to: address, now: now), now: now)
     }
 
     /// `members` holds additional JSON members for `data`, with a leading comma.
-    private func send(id: String, type: String, members: String, to address: String?, now: Int64) -> Verdict {
+    private func request(id: String, type: String, members: String, to address: String?, now: Int64) -> WebPool.Request
+    {
         let customer = Destination.sampleCustomer
         let json = """
             {"specversion":"1.0","id":"\(id)","source":"/rfmd/test","type":"\(type)","subject":"\(customer)",\
@@ -37,7 +43,6 @@ extension Destination {
             """
         var message = Message(number: 0, id: id, body: Array(json.utf8))
         message.contact = address.map { Secret($0) }
-        let pool = WebPool(for: self)
         switch kind.implementation {
         case let chat as any ChatKind.Type:
             var digest = ChatDigest()
@@ -48,11 +53,16 @@ extension Destination {
                     digest = ChatDigest(actions: [event], names: [:], for: self)
                 }
             }
-            pool.start(chat.request(for: digest, to: self, now: now), tag: 0)
+            return chat.request(for: digest, to: self, now: now)
         case let kind as any EventKind.Type:
-            pool.start(kind.request(for: [message], to: self, now: now).request, tag: 0)
+            return kind.request(for: [message], to: self, now: now).request
         default: preconditionFailure("a destination kind must be a ChatKind or an EventKind")
         }
+    }
+
+    private func send(_ request: WebPool.Request, now: Int64) -> Verdict {
+        let pool = WebPool(for: self)
+        pool.start(request, tag: 0)
         while true {
             if let (_, outcome) = pool.poll(1_000).first { return verdict(on: outcome, count: 1, now: now) }
         }

@@ -12,22 +12,6 @@ import HTTPClient
 import History
 import Intake
 
-/// Sends HTTP requests. The tests replace libcurl with a simulated receiver.
-package protocol Transport: AnyObject {
-    func start(_ request: WebPool.Request, tag: Int)
-    func poll(_ milliseconds: Int64) -> [(tag: Int, outcome: WebPool.Outcome)]
-}
-
-extension WebPool: Transport {
-    package convenience init(for destination: Destination) {
-        var options = Options()
-        (options.timeoutMilliseconds, options.certificates) = (destination.timeout, destination.certificates)
-        options.proxy = destination.proxy?.revealed()
-        options.reusesConnections = destination.kind.implementation.traits.deduplicatesEvents
-        self.init(options)
-    }
-}
-
 /// Only one thread may use a sender. After an error, the sender must be replaced, and the new one resumes from the
 /// queue.
 final class Sender {
@@ -35,7 +19,8 @@ final class Sender {
     private struct Flight {
         var claims: [Claim]
         var isProbe: Bool
-        var tag: Int
+        /// The highest tag that had been accepted when the request started.
+        var acceptedTag: Int
         /// The contact details in the request, which the receiver may quote in its response.
         var contacts: [Secret]
     }
@@ -73,9 +58,8 @@ final class Sender {
     private var outcomes: [(claim: Claim, outcome: DeliveryOutcome)] = []
     /// The messages in `buffer`, `flights` or `outcomes`, as a map from message number to customer hash.
     private var held: [Int64: Int64] = [:]
-    private var (lastTag, lastSuccessfulTag) = (0, 0)
-    /// Maps each message that got a response such as 404 to the value of `lastTag` at that time.
-    private var rejectedAt: [Int64: Int] = [:]
+    private var lastTag = 0
+    private var rejections = Rejections()
     /// The size of the next batch. It is halved to isolate the message that causes a batch to be refused.
     private var batchLimit: Int
     /// Whether some due actions did not fit in the latest action digest.
@@ -119,7 +103,8 @@ final class Sender {
         }
     }
 
-    var pause: Pause? { pace.pause }
+    var pause: Pause? { pace.pause ?? rejections.problem.map(Pause.misconfigured) }
+    private var requestCount: Int { flights.count + (rejections.sampleTag == nil ? 0 : 1) }
     var lookupProblem: String? { resolver?.problem }
     /// Why the latest request failed, if it will be retried.
     private(set) var retryReason: String?
@@ -128,13 +113,13 @@ final class Sender {
     func step() throws(DatabaseFailure) {
         if now() - checkedAt >= 1_000 { try checkQueue() }
         try applyErasures()
-        var wait = pace.wait(inFlight: flights.count, now: now())
+        var wait = pace.wait(inFlight: requestCount, now: now())
         while wait == 0 {
             guard try startRequest() else {
                 wait = nil
                 break
             }
-            wait = pace.wait(inFlight: flights.count, now: now())
+            wait = pace.wait(inFlight: requestCount, now: now())
         }
         try collect(waiting: min(wait ?? .max, outcomes.isEmpty ? Sender.idleInterval : Sender.storeInterval))
     }
@@ -240,6 +225,10 @@ final class Sender {
     /// Returns false if nothing is due.
     private func startRequest() throws(DatabaseFailure) -> Bool {
         if isScrubDue || erasure?.known.isCurrent(at: now()) == false { return false }
+        if pace.pause == nil && rejections.beginSample(tag: lastTag + 1, now: now()) {
+            start(destination.sampleRequest(now: now()))
+            return true
+        }
         var next: Prepared?
         if let eventKind { next = try nextBatch(eventKind) }
         if let chatKind { next = try nextDigest(chatKind) }
@@ -255,11 +244,16 @@ final class Sender {
         // limit. The time is an estimate, because storing takes time too.
         if pace.spacing >= 100 { try queue.set(.notBefore, to: now() + Int64(pace.spacing)) }
         let claims = isRepeatable ? waiting : try queue.markSending(waiting)
+        start(request)
+        flights[lastTag] = Flight(
+            claims: claims, isProbe: pace.pause != nil, acceptedTag: rejections.acceptedTag, contacts: contacts)
+        return true
+    }
+
+    private func start(_ request: WebPool.Request) {
         pace.didStart(now: now())
         lastTag += 1
-        flights[lastTag] = Flight(claims: claims, isProbe: pace.pause != nil, tag: lastTag, contacts: contacts)
         transport.start(request, tag: lastTag)
-        return true
     }
 
     private func nextBatch(_ kind: any EventKind.Type) throws(DatabaseFailure) -> Prepared? {
@@ -368,10 +362,19 @@ final class Sender {
     private func collect(waiting milliseconds: Int64) throws(DatabaseFailure) {
         var isUrgent = false
         for (tag, outcome) in transport.poll(milliseconds) {
+            let before = pause?.name
+            defer { if pause?.name != before { report(pause.map { .paused($0) } ?? .resumed) } }
+            if tag == rejections.sampleTag {
+                let verdict = destination.verdict(on: outcome, count: 1, now: now())
+                if case .done = verdict { try didAccept(nil, tag: tag) }
+                if case .slowDown = verdict { pace.record(verdict, customerHashes: [], wasProbe: false, now: now()) }
+                rejections.endSample()
+            }
             guard let flight = flights.removeValue(forKey: tag) else { continue }
             var verdict = destination.verdict(
                 on: outcome, count: flight.claims.count, contacts: flight.contacts, now: now())
             if case .response(let response) = outcome {
+                if case .done = verdict { try didAccept(flight.claims[0].number, tag: tag) }
                 verdict = refusingIfOnlyThisMessageFails(verdict, flight)
                 if case .unknown = verdict, let delay = response.retryAfter {
                     pace.hold(for: delay, now: now())
@@ -390,21 +393,26 @@ final class Sender {
         if isUrgent || now() - storedAt >= Sender.storeInterval { try store() }
     }
 
-    /// Turns `misconfigured` into `refused` if only this message fails. Some receivers return 403 or 404 for an unknown
-    /// customer. If a receiver rejects the same message twice and accepts another in between, the message is at fault
-    /// rather than the configuration.
+    private func didAccept(_ number: Int64?, tag: Int) throws(DatabaseFailure) {
+        let due = rejections.accept(number, tag: tag, now: now())
+        if due.isEmpty { return }
+        try store()
+        try queue.makeDue(due)
+    }
+
     private func refusingIfOnlyThisMessageFails(_ verdict: Verdict, _ flight: Flight) -> Verdict {
-        if case .done = verdict { lastSuccessfulTag = max(lastSuccessfulTag, flight.tag) }
         guard flight.claims.count == 1, chatKind == nil else { return verdict }
-        let earlier = rejectedAt.removeValue(forKey: flight.claims[0].number)
-        guard case .misconfigured(let reason) = verdict else { return verdict }
-        if let earlier, lastSuccessfulTag > earlier { return .refused(reason) }
-        if rejectedAt.count < 10_000 { rejectedAt[flight.claims[0].number] = lastTag }
-        return verdict
+        switch verdict {
+        case .misconfigured(let reason), .rejected(let reason):
+            let number = flight.claims[0].number
+            let isBad = rejections.blames(number, acceptedBefore: flight.acceptedTag, lastTag: lastTag, now: now())
+            return isBad ? .refused(reason) : verdict
+        default: return verdict
+        }
     }
 
     private func handle(_ verdict: Verdict, _ flight: Flight) throws(DatabaseFailure) {
-        let (claims, before, isChat) = (flight.claims, pace.pause, chatKind != nil)
+        let (claims, isChat) = (flight.claims, chatKind != nil)
         let lastDigest: DeliveryQueue.Fact = claims[0].isAction ? .lastActionDigestAt : .lastDigestAt
         // A failed digest counts as enough failures to pause the destination, no matter how few customers it covers. An
         // in-doubt digest is not retried, so it counts as a single failure.
@@ -415,7 +423,8 @@ final class Sender {
             : isChat
                 ? [claims[0].number]
                 : claims.prefix(Pace.failuresBeforePause).map(\.customerHash)
-        pace.record(verdict, customerHashes: customerHashes, wasProbe: flight.isProbe, now: now())
+        let paced: Verdict = if isChat, case .rejected(let reason) = verdict { .misconfigured(reason) } else { verdict }
+        pace.record(paced, customerHashes: customerHashes, wasProbe: flight.isProbe, now: now())
         report(.response(verdict))
         retryReason = nil
         func settleAll(_ outcome: (Claim) -> DeliveryOutcome) { outcomes += claims.map { ($0, outcome($0)) } }
@@ -432,9 +441,15 @@ final class Sender {
             let hasMore =
                 claims[0].isAction ? hasMoreActions : claims.count >= min(Sender.digestSize, destination.queueLimit)
             if isChat && !hasMore { try queue.set(lastDigest, to: now()) }
-        case .refused(let reason) where claims.count > 1 && !isChat:
-            batchLimit = claims.count / 2
-            sendAgainSoon(reason)
+        case .rejected(let reason):
+            retryReason = reason
+            let due = isChat ? 1 : rejections.postpone(claims[0], reason: reason, now: now())
+            func isSpent(_ claim: Claim) -> Bool { isChat && claim.attempts + 1 >= Rejections.digestAttempts }
+            settleAll { isSpent($0) ? .refused(reason) : .later(due: due, attempts: $0.attempts + 1, reason: reason) }
+            if claims.contains(where: isSpent) { report(.refused(count: claims.count(where: isSpent), reason: reason)) }
+        case .refused(let reason) where claims.count > 1 && !isChat || traits.refusesRepeats && claims[0].attempts == 0:
+            batchLimit = max(1, claims.count / 2)
+            settleAll { .later(due: 1, attempts: max(1, $0.attempts), reason: reason) }
             // Empty the buffer, so that the two halves are sent next and the refused message is found before the
             // batches grow again.
             emptyBuffer()
@@ -465,31 +480,6 @@ final class Sender {
         case .gone(let reason):
             try queue.set(.goneAt, to: now())
             sendAgainSoon(reason)
-        }
-        if pace.pause?.name != before?.name { report(pace.pause.map { .paused($0) } ?? .resumed) }
-    }
-}
-
-extension Destination {
-    /// Returns the verdict for an outcome, with all secrets and contacts redacted from its error messages.
-    func verdict(on outcome: WebPool.Outcome, count: Int, contacts: [Secret] = [], now: Int64) -> Verdict {
-        let verdict: Verdict =
-            switch outcome {
-            case .response(let response): kind.implementation.verdict(on: response, count: count, now: now)
-            case .notSent(let text): .unavailable(text)
-            case .unanswered(let text): .unknown(text)
-            case .forbidden(let text): .misconfigured(text)
-            }
-        let mask = contacts.isEmpty || verdict == .done() ? nil : ContactMask(contacts)
-        func redacted(_ text: String) -> String { self.redacted(text, mask: mask) }
-        switch verdict {
-        case .done(let refused): return .done(refused: refused.mapValues(redacted))
-        case .slowDown: return verdict
-        case .unavailable(let text): return .unavailable(redacted(text))
-        case .unknown(let text): return .unknown(redacted(text))
-        case .misconfigured(let text): return .misconfigured(redacted(text))
-        case .gone(let text): return .gone(redacted(text))
-        case .refused(let text): return .refused(redacted(text))
         }
     }
 }
