@@ -128,6 +128,34 @@ import Testing
                 "--refunded none": ["ann 5.00", "bo 4.00", "cy 3.00"],
             ]),
         AmbiguousTable(
+            "a payment below the order amount",
+            table("Order amount,Payment", "50,40", "30,30", "20,18"),
+            ["--amount 'Payment'": orders(40, 30, 18), "--amount 'Order amount'": orders(50, 30, 20)]),
+        AmbiguousTable(
+            "an unknown column below the total", table("Total,Xyzzy", "50,40", "30,30", "20,18"),
+            ["--amount 'Xyzzy'": orders(40, 30, 18)]),
+        AmbiguousTable(
+            "a net amount after a discount on every order", table("Total,Discount,Net amount", "50,7,43", "30,2,28"),
+            ["--amount 'Net amount'": orders(43, 28)]),
+        AmbiguousTable(
+            "a net amount after a discount rate", table("Total,Discount %,Net", "50,10,45", "30,50,15"),
+            ["--amount 'Net'": orders(45, 15)]),
+        AmbiguousTable(
+            "an unknown column below price times quantity",
+            table("Quantity,Price,Xyzzy", "2,50,90", "3,10,30", "1,20,18"),
+            ["--amount 'Xyzzy'": orders(90, 30, 18), "--amount 'Price' --quantity 'Quantity'": orders(100, 30, 20)]),
+        AmbiguousTable(
+            "a reduced price on every row", table("Quantity,Price,Discount price", "2,50,40", "1,20,18"),
+            ["--amount 'Discount price' --quantity 'Quantity'": orders(80, 18)]),
+        AmbiguousTable(
+            "recurring amounts beside costs, without products",
+            table("quantidade,valor_custo,valor_venda", "1,9,20", "2,9,20", "4,9,20", "1,8,30", "2,8,30", "5,8,30"),
+            ["--amount 'valor_venda' --quantity 'quantidade'": orders(20, 40, 80, 30, 60, 150)]),
+        AmbiguousTable(
+            "distinct amounts that do not rise with the quantity",
+            "Date,Customer,Quantity,Amount\n" + (100..<130).map { "2025-01-14,ann,\($0 % 3 + 1),\($0)\n" }.joined(),
+            ["--amount 'Amount'": (100..<130).map { "ann \($0).00" }]),
+        AmbiguousTable(
             "an amount under an unknown header", "Date,Customer,Xyzzy\n2025-01-14,ann,5.50\n",
             ["--amount COLUMN: perhaps 'Xyzzy'": ["ann 5.50"]]),
     ]
@@ -141,6 +169,48 @@ import Testing
             let events = try ImportResults.events(ambiguous.table) { $0.applyOptions(option) }
             #expect(ImportResults.orders(events) == orders, "\(option)")
         }
+    }
+
+    private static func table(_ columns: String, _ rows: String...) -> String {
+        "Order no,Date,Customer,\(columns)\n"
+            + rows.enumerated().map { "\($0 + 1),2025-01-2\($0),ann,\($1)\n" }.joined()
+    }
+
+    private static func orders(_ amounts: Int...) -> [String] { amounts.map { "ann \($0).00" } }
+
+    static let clearTables: [(String, [String])] = [
+        (table("Quantity,Price,Discount price", "2,50,40", "1,30,30"), orders(80, 30)),
+        (table("Quantity,Price,Discount price", "2,50,5", "1,30,0"), orders(95, 30)),
+        (table("Total,Xyzzy,Shipping", "50,45,5", "90,90,0", "20,15,5"), orders(50, 90, 20)),
+        (table("Gross,Net,Fee", "50,48,-2", "90,90,0", "20,19,-1"), orders(50, 90, 20)),
+        (table("Brutto,Netto", "119,100", "90,90", "214,200"), orders(119, 90, 214)),
+        (table("Total,Xyzzy", "60,20", "90,90", "40,20"), orders(60, 90, 40)),
+        (
+            table("Total,Amount paid,Refund", "50,50,0", "90,60,30", "20,0,20"),
+            ["ann 50.00", "ann 90.00 -30.00", "ann 20.00 -20.00"]
+        ),
+        (table("Xyzzy,Total,Refund", "50,50,0", "90,60,30"), ["ann 50.00", "ann 90.00 -30.00"]),
+        (table("Subtotal,Discount,Total,Refund", "50,0,50,0", "90,10,80,10"), ["ann 50.00", "ann 80.00 -10.00"]),
+    ]
+
+    @Test(arguments: clearTables) func numbersWithOneReadingNeedNoOption(table: String, orders: [String]) throws {
+        #expect(try ImportResults.orders(table) == orders)
+    }
+
+    @Test func namedAmountOnlyGetsAWarning() throws {
+        var choices = ImportChoices()
+        choices.columns[.amount] = "Total"
+        let file = MemoryFile(Self.table("Total,Payment", "50,40", "30,30", "20,18"))
+        #expect(try Importer.read([file], choices, currency: "EUR").report.contains("If so, pass --amount 'Payment'"))
+    }
+
+    @Test(arguments: [
+        table("freight,Month,ship_via", "4.50,1,3", "7.25,1,2"),
+        "Order no,Date,Buyer paid amount\n1,2025-01-14,80.00\n",
+    ])
+    func implausibleColumnsAreNotProposed(table: String) {
+        let refusal = #expect(throws: Refusal.self) { try ImportResults.events(table) }
+        #expect(refusal?.message.contains("perhaps") == false && refusal?.questions.isEmpty == true)
     }
 
     @Test func tableInAnUnknownLanguageIsReadWithOptions() throws {

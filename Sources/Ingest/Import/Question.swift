@@ -93,13 +93,13 @@ extension Question {
     /// the role.
     static func column(_ role: ImportChoices.Role, in table: Table, among candidates: [Int]? = nil) -> Question {
         let columns =
-            candidates
+            candidates ?? (role == .amount ? table.possibleAmounts : nil)
             ?? table.columns.indices.filter { column in
                 let profile = table.profiles[column]
                 return switch role {
                 case .time: profile.times + profile.serialTimes > 0
                 case .amount, .quantity, .refunded: profile.nonzeroRows > 0 && !profile.isTime
-                case .order, .buyer: profile.filledRows > 0 && !profile.isTime
+                case .order, .buyer: profile.filledRows > 0 && !profile.isTime && !table.holdsMoney(column)
                 }
             }
         var values = columns.filter { !table.columns[$0].text.isEmpty }.map {
@@ -118,19 +118,24 @@ extension Question {
         return .values(role.rawValue, "Which column of \(table.name) \(subject)?", values)
     }
 
-    /// Asks whether a row's amount comes from the `total` column or from `price` times `quantity`.
-    static func amount(in table: Table, total: Int, orPrice price: Int, times quantity: Int) -> Question {
-        let (total, price, quantity) = (
-            table.columns[total].text, table.columns[price].text, table.columns[quantity].text
-        )
-        return Question(
-            option: "amount", text: "What is the amount of each row in \(table.name)?",
-            choices: [
-                Choice(
-                    name: "product", detail: "'\(price)' times '\(quantity)'",
-                    options: ["amount": price, "quantity": quantity]),
-                Choice(name: "total", detail: "'\(total)' only", options: ["amount": total]),
-            ])
+    /// Asks which of several readings gives a row's amount.
+    static func amount(in table: Table, among readings: [Columns.Amount]) -> Question {
+        let choices = readings.map { reading in
+            let (column, quantity) = (reading.columns[0], reading.quantity.map { table.columns[$0].text })
+            var options = ["amount": table.columns[column].text]
+            options["quantity"] = quantity
+            return Choice(
+                name: table.columns[column].text + (quantity.map { " times \($0)" } ?? ""),
+                detail: "such as \(table.profiles[column].example.prefix(32))\(quantity == nil ? "" : " each")",
+                options: options)
+        }
+        return Question(option: "amount", text: "Which column of \(table.name) contains the amount?", choices: choices)
+    }
+
+    /// The options of all choices, as they are typed on a command line.
+    var advice: String {
+        choices.map { $0.options.map { "--\($0) \($1.shellQuoted)" }.sorted().joined(separator: " ") }
+            .joined(separator: " or ")
     }
 
     static func sheet(among names: [String], because reason: String = "") -> Question {

@@ -20,7 +20,7 @@ extension ColumnFinder {
         }
     }
 
-    private func singleColumn(of columns: Columns) -> Int? {
+    func singleColumn(of columns: Columns) -> Int? {
         switch columns.amount {
         case .column(let amount): amount
         case .parts(let plus, let minus): plus.count == 1 && minus.isEmpty && columns.quantity == nil ? plus[0] : nil
@@ -32,19 +32,12 @@ extension ColumnFinder {
         if names[amount].hasAny([.total, .paid]) { return }
         if let quantity = userColumn(for: .quantity) {
             columns.amount = .product(price: amount, quantity: quantity)
-        } else if let quantity = columns.quantity {
-            guard isUnitPrice(amount, quantity) else { return }
-            throw Refusal(
-                "\(table.name): '\(names[amount].text)' has the same value for a product regardless of the quantity. If it is the unit price, pass "
-                    + "--amount \(quoted(amount)) --quantity \(quoted(quantity)). If it is the row's total, pass --amount \(quoted(amount))",
-                asking: [.amount(in: table, total: amount, orPrice: amount, times: quantity)])
-        } else if !choices.isDeclaredAbsent(.quantity), let price = price(beside: amount) {
+        } else if columns.quantity == nil, !choices.isDeclaredAbsent(.quantity), let price = price(beside: amount) {
             let (proportionalCount, constantCount) = priceScaling(of: price, with: amount) ?? (0, 0)
             guard proportionalCount != constantCount else {
-                throw Refusal(
-                    "\(table.name): '\(names[amount].text)', such as '\(profiles[amount].example)', may be a quantity. If it is, pass --amount "
-                        + "\(quoted(price)) --quantity \(quoted(amount)). If it is an amount of money, pass --amount \(quoted(amount))",
-                    asking: [.amount(in: table, total: amount, orPrice: price, times: amount)])
+                throw refusal(
+                    "'\(names[amount].text)', such as '\(profiles[amount].example)', may be a quantity or money",
+                    [.product(price: price, quantity: amount), .column(amount)])
             }
             columns.amount =
                 proportionalCount > constantCount ? .column(price) : .product(price: price, quantity: amount)
@@ -75,10 +68,9 @@ extension ColumnFinder {
             isCount(amount) || !names[amount].hasAny([.amount, .total]),
             let money = unknown.first(where: { profiles[$0].isMoney && isMostlyLess(amount, than: $0) })
         else { return }
-        throw Refusal(
-            "\(table.name): two columns could be the amount, '\(names[amount].text)' (judging by its name) and '\(names[money].text)' (judging by its "
-                + "values, such as '\(profiles[money].example)'): choose one with --amount \(quoted(amount)) or --amount \(quoted(money))",
-            asking: [.column(.amount, in: table, among: [amount, money])])
+        throw refusal(
+            "two columns could be the amount, '\(names[amount].text)' (judging by its name) and '\(names[money].text)' (judging by its "
+                + "values, such as '\(profiles[money].example)')", [.column(amount)] + readings(of: money))
     }
 
     /// Counts how often a product's price is proportional to its quantity (`proportionalCount`) and how often it is
@@ -112,16 +104,6 @@ extension ColumnFinder {
             }
         }
         return (proportionalCount, constantCount)
-    }
-
-    private func isUnitPrice(_ amount: Int, _ quantity: Int) -> Bool {
-        let hasPrice = names.indices.contains { $0 != amount && names[$0].has(.price) && profiles[$0].isAmount }
-        guard !hasPrice, let (proportionalCount, constantCount) = priceScaling(of: amount, with: quantity) else {
-            return false
-        }
-        // Two orders may have the same amount by chance, so require several matches.
-        let multiUnitRows = table.parsed.numbers(quantity).count { $0 ?? 0 > 1 }
-        return constantCount >= 3 && constantCount > 10 * proportionalCount && constantCount * 4 > multiUnitRows
     }
 
     /// Returns the price column if `amount` looks like a quantity. In many languages the word for "amount" also means
@@ -183,10 +165,11 @@ extension ColumnFinder {
         var summary: String
         /// True if the formula includes taxes, shipping or a discount.
         var hasAdjustments = false
+        var hasDiscount = false
     }
 
     /// Returns the candidate formulas for a total. The first formula is the `base` column unchanged.
-    private func formulas(startingFrom base: Int) -> [Formula] {
+    func formulas(startingFrom base: Int) -> [Formula] {
         let parsed = table.parsed
         var formulas = [Formula(sums: parsed.numbers(base), summary: "'\(names[base].text)'")]
         if let quantity {
@@ -208,7 +191,7 @@ extension ColumnFinder {
                 }
                 return Formula(
                     sums: sums, summary: "\(formula.summary) \(isSubtracted ? "minus" : "plus") '\(names[part].text)'",
-                    hasAdjustments: true)
+                    hasAdjustments: true, hasDiscount: formula.hasDiscount || isSubtracted)
             }
         }
         return formulas
@@ -230,18 +213,7 @@ extension ColumnFinder {
         }
         if isConfirmed { return }
         let isPerUnit = name.normalised.split(separator: " ").contains { ["per", "pro", "por", "par"].contains($0) }
-        let countColumn = unknownColumns(given: columns).first {
-            guard profiles[$0].valueCounts.count > 1, profiles[$0].filledRows * 10 >= profiles[price].filledRows * 9
-            else {
-                return false
-            }
-            // Skip a column of distinct values unless it is near the price. It may hold row numbers, which are small
-            // integers too if the table is short.
-            if profiles[$0].isMostlyDistinct && abs($0 - price) > 2 { return false }
-            let isAdjacent = abs($0 - price) <= 2
-            return isCount($0, upTo: isAdjacent ? 200 : 10) && table.parsed.numbers($0).contains(1)
-                && !rises(price, with: $0)
-        }
+        let countColumn = unknownCount(beside: columns)
         guard countColumn != nil && userColumn(for: .amount) == nil || isPerUnit else { return }
         let advice = countColumn.map { "If '\(names[$0].text)' is the quantity, pass --quantity \(quoted($0))" }
         throw Refusal(
@@ -250,12 +222,18 @@ extension ColumnFinder {
             asking: [.column(.quantity, in: table, among: countColumn.map { [$0] })])
     }
 
-    /// Returns true if the price rises with the count. The price is then a total, such as the price of a whole stay
-    /// rather than of one night.
-    private func rises(_ price: Int, with count: Int) -> Bool {
-        let rows = table.parsed.pairs(count, price).sorted { $0.0 < $1.0 }
-        let (lowestCounts, highestCounts) = (rows.prefix(rows.count / 3), rows.suffix(rows.count / 3))
-        return lowestCounts.count >= 5
-            && highestCounts.reduce(0) { $0 + $1.1 } > 1.5 * lowestCounts.reduce(0) { $0 + $1.1 }
+    /// Returns a column with an unrecognised name that may be the quantity. If the price rises with a count, it is
+    /// already a total, such as the price of a whole stay rather than of one night.
+    func unknownCount(beside columns: Columns) -> Int? {
+        let price = columns.amounts[0]
+        return unknownColumns(given: columns).first {
+            let (profile, isAdjacent) = (profiles[$0], abs($0 - price) <= 2)
+            // Distinct values far from the price may be row numbers, which are small too if the table is short.
+            guard profile.valueCounts.count > 1, profile.filledRows * 10 >= profiles[price].filledRows * 9,
+                isAdjacent || !profile.isMostlyDistinct, isCount($0, upTo: isAdjacent ? 200 : 10)
+            else { return false }
+            let rows = table.parsed.pairs($0, price).filter { $0 > 0 && $1 > 0 }
+            return rows.contains { $0.0 == 1 } && (rows.count < 15 || ParsedSample.elasticity(rows)?.slope ?? 0 < 0.3)
+        }
     }
 }

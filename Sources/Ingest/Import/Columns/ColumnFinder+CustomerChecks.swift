@@ -27,7 +27,8 @@ extension ColumnFinder {
     /// Asks which column identifies the customer, and lists the `preferred` columns first.
     func buyerQuestion(preferring preferred: [Int]) -> Question {
         let others = names.indices.filter {
-            !preferred.contains($0) && profiles[$0].filledRows > 0 && !profiles[$0].isTime
+            !preferred.contains($0) && profiles[$0].filledRows > 0 && !profiles[$0].isTime && !table.holdsMoney($0)
+                && names[$0].concepts != [.order, .number] && !names[$0].has(.quantity)
         }
         let columns = (preferred + others).filter { !names[$0].text.isEmpty }
         var question = Question.column(.buyer, in: table, among: columns)
@@ -201,6 +202,7 @@ extension ColumnFinder {
         let numbers = mostlyFilled.filter {
             names[$0].concepts == .number && !profiles[$0].isMostlyDistinct && profiles[$0].valueCounts.count > 1
         }
-        return suggestions(known + namedAsCustomer + unknown + numbers)
+        let hint = suggestions((known + namedAsCustomer + unknown + numbers).filter { !table.holdsMoney($0) })
+        return hint.isEmpty ? " if there is one; otherwise the export needs a customer column" : hint
     }
 }

@@ -12,9 +12,10 @@ extension ColumnFinder {
             columns.reasons[column] = reason
         }
         guard let price = priceBeforeDiscounts(in: columns.amount) else { return }
-        for column in names.indices where names[column].isDiscountedPrice && !priceCandidates.contains(column) {
+        for column in names.indices where isDiscountedPrice(column) && !priceCandidates.contains(column) {
             skip(column, "too many rows have no discounted price")
         }
+        if isDiscountedPrice(price) { columns.reasons[price] = "it is the price after discounts" }
         let isProduct = if case .product = columns.amount { true } else { false }
         for column in discountColumns {
             if let reason = reasonToSkip(column, deductedFrom: price) {
@@ -47,11 +48,26 @@ extension ColumnFinder {
         }
     }
 
+    /// Returns true if a column that mentions a discount holds the reduced price. Where a discount would be zero, such
+    /// a column repeats the full price or is empty, and elsewhere it is usually more than half of it.
+    func isDiscountedPrice(_ column: Int) -> Bool {
+        guard names[column].has(.discount) else { return false }
+        if names[column].isDiscountedPrice || column == userColumn(for: .amount) { return true }
+        guard names[column].has(.price), choices.discounts != .money, !isRate(column) else { return false }
+        let isSparse = profiles[column].nonzeroRows * 10 <= profiles[column].rows * 9
+        return names.indices.contains { price in
+            guard names[price].has(.price), !names[price].has(.discount) else { return false }
+            let rows = table.parsed.pairs(column, price).filter { $0.0 > 0 }
+            return rows.nearlyAll { $0 <= $1 } && rows.count { $0 * 2 > $1 } * 3 > rows.count * 2
+                && rows.contains { isSparse ? $0 < $1 : $0 == $1 }
+        }
+    }
+
     /// The columns that hold at least one discount.
     private var discountColumns: [Int] {
         names.indices.filter { column in
             var name = names[column]
-            guard name.has(.discount), !name.isDiscountedPrice else { return false }
+            guard name.has(.discount), !isDiscountedPrice(column) else { return false }
             // "Percent" and "rate" usually mark some other amount, but not in `Discount percent` or `Discount rate`.
             if isDiscountRate(column) {
                 name = ColumnName(
@@ -87,7 +103,7 @@ extension ColumnFinder {
             let (amount, count) = (abs(amounts[index] ?? 0), abs(counts?[index] ?? 1))
             return [0.01, 1, count / 100, count].contains { abs(abs(price) * share * $0 - amount) <= 0.011 * count }
         }
-        return matches.count(where: \.self) * 10 > matches.count * 9
+        return matches.nearlyAll { $0 }
     }
 
     /// Returns true if `total` is a discounted price, or an item total from which the discount is already deducted.
@@ -95,7 +111,7 @@ extension ColumnFinder {
     func isDiscount(_ discount: Int, includedIn total: Int) -> Bool {
         if names[discount].hasAny([.order, .shipping]) { return false }
         // A coupon or voucher is deducted after the item's own discount.
-        if names[total].isDiscountedPrice { return names[discount].normalised.contains("discount") }
+        if isDiscountedPrice(total) { return names[discount].normalised.contains("discount") }
         let (discounted, others) = comparisons(of: total, discount)
         return discounted.isMostly(-1) && !others.isMostly(-1)
     }

@@ -49,6 +49,7 @@ extension ColumnFinder {
             if name.has(.order) { score += 5 }
             // If a total is given in two currencies, prefer the shop's base currency to the buyer's.
             if name.normalised.hasSuffix("base") { score += 1 }
+            if name.isCost && score > 0 { score -= 1 }
             // A column that is never positive, such as `Payment charge`, is the last resort.
             if name.has(.paid), !name.has(.total), table.parsed.numbers(column).allSatisfy({ $0 ?? 0 <= 0 }) {
                 return 1
@@ -87,19 +88,6 @@ extension ColumnFinder {
         return ["sub", "cost"].contains(where: names[money[0]].normalised.contains) ? money[0] : nil
     }
 
-    /// A hint for the error message when no amount column was found.
-    var amountHint: String { suggestions(possibleAmounts) }
-
-    /// The numeric columns that could be the amount, with the likely ones first.
-    var possibleAmounts: [Int] {
-        let numbers = names.indices.filter {
-            profiles[$0].isAmount && profiles[$0].nonzeroRows * 2 > profiles[$0].rows
-                && !names[$0].hasAny([.number, .quantity, .phone, .time, .incidental, .tax, .discount, .name, .status])
-        }
-        let isLikely = { (column: Int) in profiles[column].isMoney || names[column].hasAny([.amount, .total, .price]) }
-        return numbers.filter(isLikely) + numbers.filter { !isLikely($0) }
-    }
-
     /// Refuses the table if the candidates have different values. Judging by their names, all candidates are equally
     /// likely to be the amount.
     private func refuseIfTheyDiffer(_ candidates: [Int]) throws(Refusal) {
@@ -110,11 +98,9 @@ extension ColumnFinder {
             guard let row = rows.first(where: { $0[first] != $0[other] && !isSameAmount($0[first], $0[other]) }) else {
                 continue
             }
-            throw Refusal(
-                "\(table.name): two columns could be the amount, '\(names[first].text)' and '\(names[other].text)', and their values "
-                    + "differ ('\(row[first])' and '\(row[other])' in the same row): choose one with --amount \(quoted(first)) "
-                    + "or --amount \(quoted(other))",
-                asking: [.column(.amount, in: table, among: candidates)])
+            throw refusal(
+                "two columns could be the amount, '\(names[first].text)' and '\(names[other].text)', and their values "
+                    + "differ ('\(row[first])' and '\(row[other])' in the same row)", candidates.flatMap(readings))
         }
     }
 
@@ -124,13 +110,9 @@ extension ColumnFinder {
         guard names[paid].has(.paid) else { return nil }
         return names.indices.first { column in
             guard column != paid, isCandidate(column), !names[column].has(.paid) else { return false }
-            let rows = table.sample.compactMap { row in
-                parseAmount(row[column]).map {
-                    (total: $0.coefficient, isSame: parseAmount(row[paid]) == $0, paid: parseAmount(row[paid]))
-                }
-            }
-            return rows.allSatisfy { $0.isSame || $0.paid?.coefficient ?? 0 == 0 }
-                && rows.contains { $0.isSame && $0.total != 0 } && rows.contains { !$0.isSame && $0.total > 0 }
+            let rows = zip(table.parsed.numbers(column), table.parsed.values(paid)).filter { $0.0 != nil }
+            return rows.allSatisfy { $0 == $1 || $1 == 0 } && rows.contains { $1 != 0 }
+                && rows.contains { $0 ?? 0 > 0 && $1 == 0 }
         }
     }
 
@@ -143,9 +125,7 @@ extension ColumnFinder {
         return names.indices.first { column in
             names[column].has(.total) && profiles[column].isAmount
                 && !names[column].hasAny([.otherAmount, .tax, .shipping, .returned])
-                && table.sample.contains { row in
-                    (parseAmount(row[column])?.coefficient ?? 0) < 0 && parseAmount(row[paid])?.coefficient ?? 0 == 0
-                }
+                && zip(table.parsed.values(column), table.parsed.values(paid)).contains { $0 < 0 && $1 == 0 }
         }
     }
 
@@ -160,19 +140,12 @@ extension ColumnFinder {
                 && profiles[column].valueCounts.keys.allSatisfy { (parseAmount($0)?.coefficient ?? 0) <= 0 }
         }
         guard costs.contains(where: isFee) else { return nil }
-        let grossAmounts = table.sample.compactMap { row -> (Decimal, [String])? in
-            guard var sum = parseAmount(row[total]), costs.contains(where: { !row[$0].isEmpty }) else { return nil }
-            for cost in costs.compactMap({ parseAmount(row[$0]) }) {
-                guard let newSum = sum.adding(Decimal(coefficient: -cost.coefficient, scale: cost.scale)) else {
-                    return nil
-                }
-                sum = newSum
-            }
-            return (sum, row)
-        }
+        let gross = costs.reduce(table.parsed.values(total)) { zip($0, table.parsed.values($1)).map(-) }
+        let rows = gross.indices.filter { row in costs.contains { !table.sample[row][$0].isEmpty } }
         return names.indices.first { column in
             column != total && profiles[column].isAmount && names[column].hasAny([.amount, .total, .item, .price])
-                && grossAmounts.count { parseAmount($1[column]) == $0 } * 2 > grossAmounts.count
+                && rows.count { ParsedSample.areEqual(table.parsed.numbers(column)[$0] ?? 0, gross[$0]) } * 2
+                    > rows.count
         }
     }
 
@@ -188,17 +161,12 @@ extension ColumnFinder {
             let discount = amounts.first(where: { names[$0].has(.discount) }),
             let net = amounts.first(where: { names[$0].has(.net) && !names[$0].hasAny([.tax, .shipping]) })
         else { return nil }
-        let (grossAmounts, deductions, netAmounts) = (
-            table.parsed.numbers(gross), table.parsed.numbers(discount), table.parsed.numbers(net)
-        )
-        let rowMatches = grossAmounts.indices.compactMap { row -> Bool? in
-            guard let grossAmount = grossAmounts[row], let deductions = deductions[row],
-                let netAmounts = netAmounts[row],
-                deductions != 0
-            else { return nil }
-            return ParsedSample.areEqual(abs(grossAmount) - abs(deductions), abs(netAmounts))
+        let (before, after) = (table.parsed.values(gross), table.parsed.values(net))
+        let deductions = table.parsed.values(discount)
+        let rows = before.indices.filter { deductions[$0] != 0 }
+        guard rows.nearlyAll({ ParsedSample.areEqual(abs(before[$0]) - abs(deductions[$0]), abs(after[$0])) }) else {
+            return nil
         }
-        guard rowMatches.count(where: \.self) * 10 > rowMatches.count * 9 else { return nil }
         let taxes = amounts.filter {
             names[$0].has(.tax) && !names[$0].hasAny([.otherAmount, .shipping, .returned]) && !isRate($0)
         }
@@ -247,11 +215,11 @@ extension ColumnFinder {
                 return 0
             }
             // A discounted price is what the customer paid, unless it is given only for the items on offer.
-            if names[column].isDiscountedPrice {
+            if isDiscountedPrice(column) {
                 return profiles[column].nonzeroRows * 10 > profiles[column].rows * 9 ? 5 : 0
             }
             if names[column].hasAny([.discount, .tax, .shipping, .otherAmount, .returned]) { return 0 }
-            if names[column].hasAny([.net, .original, .total]) { return 1 }
+            if names[column].hasAny([.net, .original, .total]) || names[column].isCost { return 1 }
             return names[column].has(.unit) ? 4 : names[column].has(.item) ? 3 : 2
         }
         guard let first = bestColumn(score) else { return [] }
@@ -275,7 +243,7 @@ extension ColumnFinder {
     func components(_ concept: ColumnName.Concepts) -> [Int] {
         names.indices.filter {
             // Exclude columns such as `Shipping zip`, which are numeric too.
-            profiles[$0].isAmount && names[$0].has(concept) && !names[$0].isDiscountedPrice
+            profiles[$0].isAmount && names[$0].has(concept) && !isDiscountedPrice($0)
                 && !names[$0].hasAny([.otherAmount, .incidental, .phone, .number, .status])
         }
     }

@@ -12,14 +12,13 @@ extension ColumnFinder {
         let isTravelTable = names.contains {
             ["aller", "hin", "hinfahrt", "hinreise", "heen", "outbound"].contains($0.normalised)
         }
-        // Ignore the refund column if the amount is already net of refunds. Otherwise they would be deducted twice.
         columns.refunded =
             isSpecified(.refunded)
             ? userColumn(for: .refunded)
             : returned.first {
                 profiles[$0].isAmount && !profiles[$0].isYesOrNo && !isRate($0) && !isTravelTable
-                    && !isAlreadyDeducted($0, columns.amount)
             }
+        avoidDeductingTwice(&columns)
         if columns.refunded == nil { findRemainingAmount(&columns) }
         // Rented items such as glasses are returned too. Returned quantities therefore count as refunds only if there
         // is also a refund status column.
@@ -74,28 +73,46 @@ extension ColumnFinder {
         }
     }
 
-    /// Returns true if the amount is already net of refunds. That is the case in sales reports, where gross minus
-    /// discounts and refunds equals net.
-    private func isAlreadyDeducted(_ returned: Int, _ amount: Columns.Amount) -> Bool {
-        func column(_ words: [String]) -> Int? {
-            names.indices.first { profiles[$0].isAmount && words.contains(where: names[$0].normalised.contains) }
+    /// If the amount is already net of the refunds, adds them back so that they are deducted once, and a fully refunded
+    /// order stops counting. If the rows cannot be added up in that way, ignores the refund column instead.
+    private func avoidDeductingTwice(_ columns: inout Columns) {
+        if case .product = columns.amount { return }
+        let amount = columns.amounts[0]
+        let isRowPerOrder =
+            columns.orderKey.map { key in Set(table.sample.map { $0[key] }).count == table.sample.count } ?? true
+        guard let refunded = columns.refunded, isDeducted(refunded, from: amount, isRowPerOrder) else { return }
+        let reason = "already deducted from '\(names[amount].text)'"
+        if isSpecified(.refunded) {
+            return columns.doubts.append(
+                "'\(names[refunded].text)' seems to be \(reason). If so, pass --refunded none.")
         }
-        guard let gross = column(["gross", "brutto"]), let net = column(["net "]), amount != .column(gross) else {
-            return false
+        columns.reasons[refunded] = "it is \(reason)"
+        if columns.amount == .column(amount),
+            isRowPerOrder, table.parsed.pairs(amount, refunded).allSatisfy({ $0 >= 0 && $1 >= 0 })
+        {
+            columns.amount = .parts(plus: [amount, refunded], minus: [])
+        } else {
+            columns.refunded = nil
         }
-        let discount = names.indices.first { names[$0].has(.discount) && profiles[$0].isAmount }
-        let rows = table.sample.filter { parseAmount($0[returned])?.coefficient ?? 0 != 0 }
-        func negated(_ cell: String) -> Decimal? {
-            parseAmount(cell).map { Decimal(coefficient: -abs($0.coefficient), scale: $0.scale) }
+    }
+
+    /// Returns true if other columns add up to the amount only once the refund is deducted, or if a full refund leaves
+    /// nothing paid.
+    private func isDeducted(_ refunded: Int, from amount: Int, _ isRowPerOrder: Bool) -> Bool {
+        let (amounts, refunds) = (table.parsed.values(amount), table.parsed.values(refunded).map(abs))
+        // If an order has several rows, one without an amount may be the refund's own.
+        let rows = refunds.indices.filter { refunds[$0] > 0 && (isRowPerOrder || amounts[$0] != 0) }
+        let others = refunds.indices.filter { refunds[$0] == 0 && amounts[$0] != 0 }
+        let emptied = rows.count { amounts[$0] == 0 }
+        if names[amount].has(.paid) && emptied > rows.count(where: { amounts[$0] == refunds[$0] }) { return true }
+        func matches(_ formula: Formula, _ rows: [Int], deducting: Bool = true) -> Int {
+            rows.count { ParsedSample.areEqual((formula.sums[$0] ?? 0) - (deducting ? refunds[$0] : 0), amounts[$0]) }
         }
-        return !rows.isEmpty
-            && rows.allSatisfy { row in
-                var rest = parseAmount(row[gross])
-                for column in [discount, returned].compactMap(\.self) where !row[column].isEmpty {
-                    rest = rest.flatMap { rest in negated(row[column]).flatMap(rest.adding) }
-                }
-                return rest != nil && rest == parseAmount(row[net])
-            }
+        return table.possibleAmounts.contains { base in
+            let formulas = base == amount || rows.isEmpty ? [] : formulas(startingFrom: base)
+            return !formulas.contains { matches($0, rows, deducting: false) * 2 > rows.count }
+                && formulas.contains { matches($0, rows) * 2 > rows.count && matches($0, others) * 3 >= others.count }
+        }
     }
 
     private func findRemainingAmount(_ columns: inout Columns) {

@@ -56,7 +56,7 @@ struct ColumnFinder {
             let missing = [
                 customers.isEmpty ? "the customer (use --buyer COLUMN\(customerHint))" : nil,
                 times.isEmpty ? "the order date\(unreadableTimeHint)" : nil,
-                lacksAmount ? "the amount (use --amount COLUMN\(amountHint))" : nil,
+                lacksAmount ? "the amount (use --amount COLUMN\(suggestions(table.possibleAmounts)))" : nil,
             ].compactMap { $0 }
             let questions: [Question] = [
                 customers.isEmpty ? buyerQuestion(preferring: []) : nil,
@@ -79,6 +79,7 @@ struct ColumnFinder {
         refusals.attempt { () throws(Refusal) in try checkAmount(&columns) }
         findSecondaryColumns(&columns)
         refusals.attempt { () throws(Refusal) in try findUnnamedRefunds(&columns) }
+        refusals.attempt { () throws(Refusal) in try checkRivals(&columns) }
         refusals.attempt { () throws(Refusal) in try checkCustomer(columns) }
         refusals.attempt { () throws(Refusal) in try checkTime(columns) }
         findGuestName(&columns)
@@ -90,7 +91,7 @@ struct ColumnFinder {
     /// Returns nil if the table has no times or no numbers.
     func assumedColumns() -> Columns? {
         guard let times = try? orderTimes(), !times.isEmpty,
-            let amount = (try? amount()) ?? possibleAmounts.first.map(Columns.Amount.column)
+            let amount = (try? amount()) ?? table.possibleAmounts.first.map(Columns.Amount.column)
         else { return nil }
         let customers = customers()
         var columns = Columns(customers: customers.isEmpty ? times : customers, times: times, amount: amount)
@@ -150,9 +151,8 @@ struct ColumnFinder {
     func unknownColumns(given columns: Columns) -> [Int] {
         let used = Set(columns.used)
         return names.indices.filter {
-            let nameBytes = Array(names[$0].normalised.utf8)
-            return names[$0].concepts.isEmpty && !nameBytes.isEmpty && profiles[$0].filledRows > 0 && !used.contains($0)
-                && !Vocabulary.irrelevantNumbers.contains { $0.occurs(in: nameBytes) }
+            names[$0].concepts.isEmpty && !names[$0].normalised.isEmpty && profiles[$0].filledRows > 0
+                && !used.contains($0) && !names[$0].isIrrelevantNumber
         }
     }
 

@@ -104,6 +104,13 @@ struct ColumnName {
             normalised.replacing("unit ", with: ""))
     }
 
+    /// True for a name that usually means what the shop paid, although it may be a table's only amount.
+    var isCost: Bool { ColumnName.costWords.contains { $0.occurs(in: Array(normalised.utf8)) } }
+
+    private static let costWords = Vocabulary.stems("=custo, =costo, =coste, =cout, =cogs, 成本, 原価")
+
+    var isIrrelevantNumber: Bool { Vocabulary.irrelevantNumbers.contains { $0.occurs(in: Array(normalised.utf8)) } }
+
     var refersToDelivery: Bool { has(.shipping) || normalised.contains("fulfil") }
 
     /// True if the name has a word that is not in the vocabulary, as in `Purchase month` or `Customer age`.

@@ -8,6 +8,16 @@ struct Columns {
         case product(price: Int, quantity: Int)
         /// The sum of the `plus` columns minus the sum of the `minus` columns.
         case parts(plus: [Int], minus: [Int])
+
+        /// The columns that hold money.
+        var columns: [Int] {
+            switch self {
+            case .column(let column), .product(let column, _): [column]
+            case .parts(let plus, let minus): plus + minus
+            }
+        }
+
+        var quantity: Int? { if case .product(_, let quantity) = self { quantity } else { nil } }
     }
 
     /// The column that has the same value on all rows of an order. If there is no such column, each row is an order
@@ -112,13 +122,7 @@ struct Columns {
 
     /// The columns that determine an order's amount and refunds. The first one is the main amount or the unit price.
     var amounts: [Int] {
-        let orderAmounts: [Int] =
-            switch amount {
-            case .column(let column): [column]
-            case .product(let price, _): [price]
-            case .parts(let plus, let minus): plus + minus
-            }
-        return orderAmounts + [refunded, remaining, shipping].compactMap { $0 } + discounts.map(\.column)
+        amount.columns + [refunded, remaining, shipping].compactMap { $0 } + discounts.map(\.column)
     }
 
     /// The columns that are used to describe an order, in file order.

@@ -26,6 +26,12 @@ final class ParsedSample {
         return found
     }
 
+    /// Returns the number in each row, or 0 if it has none, multiplied by the column `factor` if one is given.
+    func values(_ column: Int, times factor: Int? = nil) -> [Double] {
+        let values = numbers(column).map { $0 ?? 0 }
+        return factor.map { zip(values, numbers($0)).map { $0 * ($1 ?? 1) } } ?? values
+    }
+
     /// Returns the date in each row as days since 1970, or nil for a cell that is not a date. Dates are read day first
     /// unless the column shows otherwise.
     func days(_ column: Int) -> [Int64?] {
@@ -49,4 +55,25 @@ final class ParsedSample {
 
     /// Returns true if two amounts differ by no more than a rounding error.
     static func areEqual(_ one: Double, _ other: Double) -> Bool { abs(one - other) < 0.015 }
+
+    /// Regresses log amount on log quantity, which must both be positive, and returns the slope with its standard
+    /// error. The slope is near 1 for totals, and near 0 for unit prices. Returns nil if the quantity never varies.
+    static func elasticity(_ rows: [(Double, Double)]) -> (slope: Double, error: Double)? {
+        func centredLogs(_ values: [Double]) -> [Double] {
+            // Interpolating between powers of two is close enough, and gives the same result on every platform.
+            let logs = values.map { Double($0.exponent) + $0.significand }
+            let mean = logs.reduce(0, +) / Double(logs.count)
+            return logs.map { $0 - mean }
+        }
+        func dot(_ one: [Double], _ other: [Double]) -> Double { zip(one, other).map(*).reduce(0, +) }
+        let (x, y) = (centredLogs(rows.map(\.0)), centredLogs(rows.map(\.1)))
+        guard rows.count > 2, dot(x, x) > 0.01 else { return nil }
+        let slope = dot(x, y) / dot(x, x)
+        return (slope, (max(0, dot(y, y) / dot(x, x) - slope * slope) / Double(rows.count - 2)).squareRoot())
+    }
+}
+
+extension Array {
+    /// Returns true if more than 90% of the elements match, which is never so in an empty array.
+    func nearlyAll(_ matches: (Element) -> Bool) -> Bool { count(where: matches) * 10 > count * 9 }
 }

@@ -1,0 +1,178 @@
+// Looks for other readings of an imported table's amount. The numbers raise a doubt, and names can only dismiss it.
+// A doubt stops the import, unless `--amount` names the column or the evidence is weak. It is then a warning.
+
+extension ColumnFinder {
+    func checkRivals(_ columns: inout Columns) throws(Refusal) {
+        let (amount, chosen) = (columns.amounts[0], columns.amount)
+        let others = table.possibleAmounts.filter { $0 != amount && $0 != columns.remaining && !isOwed($0) }
+        var rivals: [Columns.Amount] = others.filter {
+            (names[$0].has(.total) || names[$0].hasAny([.amount, .paid]) && !names[$0].hasAny([.price, .unit]))
+                && !names[$0].hasAny([.otherAmount, .converted]) && table.parsed.pairs($0, amount).contains { $0 != $1 }
+        }.map { .column($0) }
+        defer { columns.rivalAmounts = rivals }
+        var (reasons, readings, isStrong) = ([String](), [Columns.Amount](), false)
+        let factor = chosen.quantity
+        guard factor != nil || singleColumn(of: columns) != nil else { return }
+        let rows = rowsWithOwnAmount(amount, columns.orderKey)
+        // A reading that deducts a discount is expected to have a lower column beside it.
+        let candidates = columns.discounts.isEmpty ? others : []
+        for other in candidates + names.indices.filter({ $0 != amount && mayBeDiscounted($0) }) {
+            if isReduced(other, from: amount, times: nil, in: rows, columns) {
+                readings += factor.map { [.product(price: other, quantity: $0)] } ?? self.readings(of: other)
+            } else if let factor, isReduced(other, from: amount, times: factor, in: rows, columns) {
+                readings.append(.column(other))
+            } else {
+                continue
+            }
+            reasons.append("'\(names[other].text)' looks like '\(names[amount].text)' after a discount")
+            isStrong = true
+        }
+        if factor == nil, let quantity = columns.quantity, let evidence = unitPriceEvidence(amount, quantity, in: rows)
+        {
+            reasons.append(
+                "'\(names[amount].text)' does not rise with '\(names[quantity].text)', so it may be a unit price")
+            readings.append(.product(price: amount, quantity: quantity))
+            isStrong = isStrong || evidence == .strong
+        } else if factor == nil, quantity == nil, !names[amount].hasAny([.total, .paid]),
+            let count = unknownCount(beside: columns)
+        {
+            rivals.append(.product(price: amount, quantity: count))
+        }
+        if readings.isEmpty { return }
+        rivals = readings + rivals.filter { !readings.contains($0) }
+        let reason = reasons.joined(separator: ", and ")
+        if isStrong && userColumn(for: .amount) == nil { throw refusal(reason, readings + [chosen]) }
+        columns.doubts.append("\(reason). If so, pass \(Question.amount(in: table, among: readings).advice).")
+    }
+
+    func refusal(_ reason: String, _ readings: [Columns.Amount]) -> Refusal {
+        let question = Question.amount(in: table, among: readings)
+        return Refusal("\(table.name): \(reason): choose with \(question.advice)", asking: [question])
+    }
+
+    /// Returns the ways to read a column as the amount, the likelier one first.
+    func readings(of column: Int) -> [Columns.Amount] {
+        guard let quantity, !priceCandidates.contains(column),
+            unitPriceEvidence(column, quantity, in: rowsWithOwnAmount(column, orderNumbers(time: nil).key)) != nil
+        else { return [.column(column)] }
+        return [.product(price: column, quantity: quantity), .column(column)]
+    }
+
+    /// Returns the sample rows with a positive amount, except those of orders whose lines share one total.
+    private func rowsWithOwnAmount(_ amount: Int, _ key: Int?) -> [Int] {
+        let amounts = table.parsed.numbers(amount)
+        let orders = Dictionary(grouping: amounts.indices) { row in key.map { table.sample[row][$0] } ?? "" }
+        return orders.filter { $0.isEmpty || $1.count == 1 || Set($1.compactMap { amounts[$0] }).count > 1 }
+            .values.joined().filter { amounts[$0] ?? 0 > 0 }.sorted()
+    }
+
+    /// Returns true for a name such as `Discount price` or `Total after discount`, which may hold what was paid.
+    private func mayBeDiscounted(_ column: Int) -> Bool {
+        let name = names[column]
+        return name.has(.discount) && profiles[column].isAmount && !isRate(column) && choices.discounts != .money
+            && (name.has(.price) || ["discounted", "after", "nach", "后"].contains(where: name.normalised.contains))
+    }
+
+    /// Returns true if `other` is the amount less a discount column. Also returns true if it equals the amount in some
+    /// rows and is below it in the rest, unless taxes, fees, refunds or currencies explain the gap.
+    private func isReduced(_ other: Int, from amount: Int, times factor: Int?, in rows: [Int], _ columns: Columns)
+        -> Bool
+    {
+        let (name, parsed) = (names[other], table.parsed)
+        let isPlainPrice = name.has(.price) && name.concepts.isSubset(of: [.price, .amount]) && !name.hasUnknownWord
+        if (isPlainPrice || name.hasAny([.unit, .item])) && !priceCandidates.contains(amount)
+            && !names[amount].has(.item)
+            || name.hasAny([.otherAmount, .converted, .original])
+        {
+            return false
+        }
+        let (full, reduced) = (parsed.values(amount, times: factor), parsed.values(other))
+        let filled = rows.filter { reduced[$0] > 0 }
+        let equal = filled.filter { ParsedSample.areEqual(full[$0], reduced[$0]) }
+        let lower = filled.filter { reduced[$0] < full[$0] && !ParsedSample.areEqual(full[$0], reduced[$0]) }
+        guard filled.count * 2 > rows.count else { return false }
+        if factor == nil, derivedTotal(from: [amount], among: [other])?.formula.hasDiscount == true {
+            return columns.discounts.isEmpty
+        }
+        guard lower.count >= 2, (equal.count + lower.count) * 20 >= filled.count * 19 else { return false }
+        for rates in components(.discount).map({ parsed.values($0) }) where columns.discounts.isEmpty {
+            for whole in [1.0, 100]
+            where lower.nearlyAll({ ParsedSample.areEqual(full[$0] * (1 - rates[$0] / whole), reduced[$0]) }) {
+                return true
+            }
+        }
+        // A column that is seldom more than half of the amount is a part of it, such as a deposit or a unit price.
+        guard equal.count * 50 >= filled.count || name.has(.discount), !names[amount].has(.paid),
+            lower.count(where: { reduced[$0] * 2 > full[$0] + 0.02 }) * 3 >= lower.count
+        else { return false }
+        let charges = names.indices.filter {
+            !names[$0].has(.discount) && (names[$0].hasAny([.tax, .shipping, .returned, .otherAmount]) || isOwed($0))
+        }.map { parsed.values($0) }.filter { charge in equal.nearlyAll { charge[$0] == 0 } }
+        func currency(_ row: Int) -> String {
+            columns.currency.map { table.sample[row][$0] } ?? table.sample[row][other].filter(\.isCurrencySymbol)
+        }
+        let currencies = Set(equal.map(currency))
+        return !lower.nearlyAll { row in
+            // An unlisted tax adds a whole percentage to a net amount. 25% is more often a discount of 20%.
+            let percent = (full[row] / reduced[row] * 100).rounded()
+            return charges.contains { $0[row] != 0 } || !equal.isEmpty && !currencies.contains(currency(row))
+                || name.has(.net) && percent < 125 && abs(reduced[row] * percent / 100 - full[row]) < 0.007
+        }
+    }
+
+    private enum Evidence { case weak, strong }
+
+    /// Returns how clearly the amount fails to rise with the quantity, or nil if it may well be a total.
+    private func unitPriceEvidence(_ amount: Int, _ quantity: Int, in rows: [Int]) -> Evidence? {
+        let (amounts, counts) = (table.parsed.values(amount), table.parsed.values(quantity))
+        let (rows, multiples) = (rows.filter { counts[$0] > 0 }, rows.filter { counts[$0] > 1 })
+        let others = table.possibleAmounts.filter { $0 != amount }
+        for products in others.map({ table.parsed.values($0, times: quantity) })
+        where multiples.count(where: { ParsedSample.areEqual(products[$0], amounts[$0]) }) * 2 > multiples.count {
+            return nil
+        }
+        let isTotal = names[amount].hasAny([.total, .paid]) || others.contains { names[$0].has(.price) }
+        // A column such as `Guest count` need not count what was sold.
+        let countsItems = !names[quantity].hasUnknownWord && !names[quantity].hasAny([.lifetime, .customer, .paid])
+        let (proportional, constant) = priceScaling(of: amount, with: quantity) ?? (0, 0)
+        // Two orders may have the same amount by chance, so require several matches.
+        if constant >= 3 && constant > 10 * proportional && constant * 4 > counts.count(where: { $0 > 1 }) {
+            return countsItems || !isTotal ? .strong : nil
+        }
+        guard proportional <= constant,
+            let (slope, error) = ParsedSample.elasticity(rows.map { (counts[$0], amounts[$0]) }),
+            slope < 0.25
+        else { return nil }
+        // Prices recur, so dividing a total by its quantity leaves few distinct values, and dividing a price many.
+        let quotients = Set(rows.map { (amounts[$0] / counts[$0] * 100).rounded() })
+        let recurs = Set(rows.map { amounts[$0] }).count * 3 / 2 + 2 <= quotients.count
+        guard recurs || rows.count >= 8 && slope + 2 * error < 1 else { return nil }
+        let isClear = recurs || rows.count >= 20 && slope + 3 * error < 0.8
+        return isClear && countsItems && !isTotal ? .strong : .weak
+    }
+}
+
+extension Table {
+    /// The columns that may be proposed as the amount, with the likely ones first.
+    var possibleAmounts: [Int] {
+        let numbers = columns.indices.filter { column in
+            let (name, profile) = (columns[column], profiles[column])
+            let isOther =
+                name.hasAny([.laterEvent, .customer, .time, .dueOrBirthDate]) || name.isIrrelevantNumber
+                || parsed.values(column).allSatisfy { $0 == $0.rounded() && $0 <= 12 }
+            return profile.isAmount && profile.nonzeroRows * 4 > profile.filledRows && !profile.isYesOrNo
+                && !name.hasAny([.number, .quantity, .phone, .incidental, .name, .status, .lifetime])
+                && (!name.hasAny([.tax, .discount, .shipping, .returned]) || name.normalised.contains(" incl"))
+                && !name.mentionsRate
+                && (name.has(.total) || !name.has(.otherAmount) && !name.isCost)
+                && (name.hasAny([.amount, .total, .price, .paid]) || !isOther)
+        }
+        return numbers.filter(holdsMoney) + numbers.filter { !holdsMoney($0) }
+    }
+
+    func holdsMoney(_ column: Int) -> Bool {
+        profiles[column].isMoney
+            || profiles[column].isAmount && !columns[column].has(.number)
+                && columns[column].hasAny([.amount, .total, .price, .paid, .discount])
+    }
+}
