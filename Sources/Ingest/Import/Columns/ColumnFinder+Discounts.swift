@@ -7,19 +7,15 @@ import Model
 extension ColumnFinder {
     /// Finds the discounts to deduct from a price or an item total. The amount paid already includes them.
     func findDiscounts(_ columns: inout Columns) throws(Refusal) {
-        func skip(_ column: Int, _ reason: String) {
-            columns.skippedDiscounts.append(column)
-            columns.reasons[column] = reason
-        }
         guard let price = priceBeforeDiscounts(in: columns.amount) else { return }
         for column in names.indices where isDiscountedPrice(column) && !priceCandidates.contains(column) {
-            skip(column, "too many rows have no discounted price")
+            columns.reasons[column] = "too many rows have no discounted price"
         }
         if isDiscountedPrice(price) { columns.reasons[price] = "it is the price after discounts" }
         let isProduct = if case .product = columns.amount { true } else { false }
         for column in discountColumns {
             if let reason = reasonToSkip(column, deductedFrom: price) {
-                skip(column, reason)
+                columns.reasons[column] = reason
                 continue
             }
             if !isProduct {
@@ -27,7 +23,8 @@ extension ColumnFinder {
                 guard isDiscountRate(column), !names[column].hasAny([.shipping, .tax]) else { continue }
                 // An item total is usually net of its rate.
                 if itemTotals.contains(price) && choices.discounts == nil && !isUndiscounted(price, despite: column) {
-                    skip(column, "'\(names[price].text)' is taken to be discounted; if not, pass --discounts percent")
+                    columns.reasons[column] =
+                        "'\(names[price].text)' is taken to be discounted; if not, pass --discounts percent"
                     continue
                 }
             }

@@ -105,8 +105,6 @@ struct Columns {
     var quantity: Int?
     /// The discounts that remain to be deducted from `amount`.
     var discounts: [Discount] = []
-    /// The discount columns that are not read, for example because their discount would be deducted twice.
-    var skippedDiscounts: [Int] = []
     var shipping: Int?
     /// The column that marks test orders, and the value that indicates a test order.
     var test: (column: Int, valueForTests: Bool)?
