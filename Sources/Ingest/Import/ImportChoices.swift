@@ -19,7 +19,7 @@ package struct ImportChoices: Sendable {
     package var columns: [Role: String] = [:]
     /// The column name for each declared customer attribute or order dimension (`--column`), or `none` to skip it.
     package var portraitColumns: [String: String] = [:]
-    /// If set, only this sheet of each workbook is read.
+    /// The sheets to read from each workbook, separated by commas, or `all`.
     package var sheet: String?
     /// When the files were exported, in ms since 1970. The files show each order's state at that time.
     package var exportTime: Int64?
@@ -77,12 +77,18 @@ package struct ImportChoices: Sendable {
     func sheets(of files: [[Table]]) throws(Refusal) -> [[Table]] {
         guard let sheet else { return files }
         let all = files.joined().compactMap(\.sheet)
-        guard all.isEmpty || all.contains(where: { $0.lowercased() == sheet.lowercased() }) else {
+        // A sheet's own name may contain commas.
+        func parts(_ list: String) -> [String] { list.split(separator: ",").map { String($0.drop { $0 == " " }) } }
+        let exact = all.filter { $0.lowercased() == sheet.lowercased() }
+        if all.isEmpty || exact.isEmpty && sheet.lowercased() == "all" { return files }
+        let chosen = exact.isEmpty ? all.filter { parts(sheet.lowercased()).contains(parts($0.lowercased())) } : exact
+        let known = chosen.flatMap { parts($0.lowercased()) }
+        if let unknown = chosen.isEmpty ? sheet : parts(sheet).first(where: { !known.contains($0.lowercased()) }) {
             throw Refusal(
-                "--sheet: there is no sheet '\(sheet)' with a table. The sheets are \(all.joined(separator: ", "))",
+                "--sheet: there is no sheet '\(unknown)' with a table. The sheets are \(all.joined(separator: ", "))",
                 asking: [.sheet(among: all)])
         }
-        return files.map { $0.filter { $0.sheet.map { $0.lowercased() == sheet.lowercased() } ?? true } }
+        return files.map { $0.filter { $0.sheet.map { chosen.contains($0) } ?? true } }
     }
 
     /// Throws if no table has the column that the user chose for `role`, because the name is probably a typo.

@@ -26,7 +26,9 @@ extension Importer {
         tables.indices.flatMap { table in
             ExclusionReason.allCases.map { reason -> Line in
                 let exclusion = ledger.reconciliation.exclusion(reason, table: table)
-                let rows = rowList(of: Set(exclusion.rowNumbers).sorted(), count: exclusion.tally.rows, tables[table])
+                let rows = rowList(
+                    of: Set(exclusion.rowNumbers).sorted(), count: exclusion.tally.rows, tables[table],
+                    ofOrders: reason == .noItems)
                 return (exclusion.tally, "left out, \(reason.rawValue): \(rows)")
             }
         }
@@ -51,13 +53,15 @@ extension Importer {
     }
 
     /// Formats the first few row numbers, followed by "and N more" if needed. `count` is the total number of rows.
-    func rowList(of rows: [Int], count: Int, _ parsed: ParsedTable) -> String {
+    /// The rows of a joined table are those of its items, unless `ofOrders` is set.
+    func rowList(of rows: [Int], count: Int, _ parsed: ParsedTable, ofOrders: Bool = false) -> String {
+        let name = (ofOrders ? parsed.table.orderTables : [parsed.table]).map(\.name).joined(separator: " or ")
         let listed = rows.prefix(Importer.maxListedRows)
         let count = max(count, rows.count)
         let suffix = count > listed.count ? " and \(count - listed.count) more" : ""
         let numbers = listed.map { "\($0)" }.joined(separator: ", ")
         return
-            "\(tables.count > 1 ? "\(parsed.table.name), " : "")row\(listed.count > 1 ? "s" : "") \(numbers)\(suffix)"
+            "\(tables.count > 1 || !parsed.table.orderTables.isEmpty ? "\(name), " : "")row\(listed.count > 1 ? "s" : "") \(numbers)\(suffix)"
     }
 
     /// A hint about `--named-once`, or an empty string. The hint is given only if a table seems to name the customer on

@@ -285,7 +285,7 @@ extension Importer {
     /// refunded amount.
     private var uncertainSection: String {
         let orders = finalOrders.partlyReturned.map { ledger.orders[Int($0.ledgerIndex)] }
-        var text = ""
+        var text = sharedNumberLines
         for (number, parsed) in tables.enumerated() {
             let rows = orders.filter { Int($0.table) == number }.map { Int($0.row) }.sorted()
             if rows.isEmpty { continue }

@@ -137,6 +137,7 @@ package final class Importer {
         }
         resolveAliases()
         ledger.resolveDuplicates(tables.map(\.exportTime), layouts)
+        ledger.sharedNumbers.find(in: ledger)
         for (index, skipped) in skippedTables.enumerated() {
             if case .returns(let key) = skipped.kind {
                 skippedTables[index].matchCount = try ledger.markReturned(namedIn: skipped.table, key: key)
@@ -270,7 +271,9 @@ package final class Importer {
         for source in sources {
             source.hasNamesake = sources.contains { $0 !== source && $0.name == source.name }
         }
-        byFile = try choices.sheets(of: byFile)
+        let selection = try TableSelection(byFile, choices)
+        byFile = selection.files
+        unreadParts += selection.unread
         for role in ImportChoices.Role.allCases {
             refusals.attempt { () throws(Refusal) in try choices.check(role, against: byFile.flatMap(\.self)) }
         }
@@ -302,7 +305,11 @@ package final class Importer {
                 // It is an error if a table may contain orders that cannot be read, unless another table in the same
                 // file has orders.
                 let fileHasOrders = tables.contains { $0.file == file && $0.columns != nil }
-                if fileHasOrders || hasOrders && skipped.kind != .unclear {
+                // A database export may have further tables about the joined orders, such as their payments or reviews.
+                let isDetail =
+                    tables.contains { !$0.table.orderTables.isEmpty } && !table.isReturnsTable
+                    && !table.columns.contains { $0.hasAny([.customer, .email, .returned]) }
+                if fileHasOrders || isDetail && table.orderTables.isEmpty || hasOrders && skipped.kind != .unclear {
                     skipped.rows = try table.countRows()
                     skippedTables.append(skipped)
                     continue

@@ -17,6 +17,16 @@ final class Row {
         var isPercent = false
     }
 
+    /// A row that outlives the next one.
+    struct Copy {
+        var number: Int
+        var serialDateOffset: Int64
+        var cells: [Cell]
+        var bytes: [UInt8]
+    }
+
+    /// Set if the row is left out whatever it holds, because a join found no partner for it.
+    var exclusion: ExclusionReason?
     /// The line number in the file or the row number in the sheet, starting at 1.
     var number = 0
     /// The number of days to add to this row's serial dates to make them relative to 1899-12-30.
@@ -35,7 +45,21 @@ final class Row {
         self.number = number
         cells.removeAll(keepingCapacity: true)
         bytes.removeAll()
-        start = 0
+        (start, exclusion) = (0, nil)
+    }
+
+    var copy: Copy { Copy(number: number, serialDateOffset: serialDateOffset, cells: cells, bytes: Array(bytes.bytes)) }
+
+    /// Begins a row with `width` cells, which are those of `copy` or empty. The cells of a repeat count as merged.
+    func begin(_ number: Int, from copy: Copy?, width: Int, isRepeat: Bool = false) {
+        begin(number)
+        if let copy {
+            append(copy.bytes)
+            cells += copy.cells.prefix(width)
+            (start, serialDateOffset) = (bytes.count, copy.serialDateOffset)
+        }
+        for index in cells.indices where isRepeat { cells[index].isMergedCopy = true }
+        while cells.count < width { endCell() }
     }
 
     @inline(__always)

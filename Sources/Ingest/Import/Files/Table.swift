@@ -59,7 +59,7 @@ final class Table {
         try rewind()
         var count = 0
         while count < Table.sampleRows, let row = try rows.next() {
-            if row.isBlank || row.isTotalRow || isHeading(row) { continue }
+            if row.exclusion != nil || isDecoration(row) { continue }
             for column in columns.indices { profiles[column].add(row, column) }
             if count < Table.retainedRows {
                 sample.append(columns.indices.map(row.text))
@@ -69,9 +69,9 @@ final class Table {
         }
     }
 
-    /// Returns whether the row is a section heading, such as the name of a month, or a repeat of the header.
-    private func isHeading(_ row: Row) -> Bool {
-        columns.count > 3 && row.filledCount == 1 || isRepeatedHeader(row)
+    /// Returns whether the row is blank, a total, a section heading such as a month, or a repeat of the header.
+    func isDecoration(_ row: Row) -> Bool {
+        row.isBlank || row.isTotalRow || columns.count > 3 && row.filledCount == 1 || isRepeatedHeader(row)
     }
 
     func isRepeatedHeader(_ row: Row) -> Bool {
@@ -94,6 +94,9 @@ final class Table {
     /// The table's name in messages: the file name, such as `orders.csv`, and the sheet if there is one.
     var name: String { file.label(sheet: sheet) + (isContinuation ? ", from row \(headerRow)" : "") }
 
+    /// The order tables that this table of items is joined with.
+    var orderTables: [Table] { (rows as? JoinedRows)?.orders.tables ?? [] }
+
     /// Returns whether both tables are parts of one sheet.
     func isInSameSheet(as other: Table) -> Bool { file === other.file && sheet == other.sheet }
 
@@ -108,7 +111,7 @@ final class Table {
     }
 
     /// The normalised name of the sheet or file. For a file in a zip archive, the archive's name is omitted.
-    private var baseName: String {
+    var baseName: String {
         ColumnName.normalised(sheet ?? String(file.name.split { "/:".contains($0) }.last ?? ""))
     }
 

@@ -75,7 +75,7 @@ extension Importer {
     ) throws(Failure) {
         for order in finalOrders.orders where order.time > since && !links.erasedOrders.contains(order.ledgerIndex) {
             let entry = ledger.orders[Int(order.ledgerIndex)]
-            try body(entry.id, customer(of: entry), order.updatedAt)
+            try body(orderID(order.ledgerIndex), customer(of: entry), order.updatedAt)
         }
     }
 
@@ -92,8 +92,9 @@ extension Importer {
     /// Appends a refund event. The order event already includes the amount, so this event only adds the date of the
     /// refund.
     private func append(_ refund: FinalRefund, to buffer: ByteBuffer) {
-        let order = ledger.orders[Int(finalOrders.orders[Int(refund.order)].ledgerIndex)]
-        append("refund", refund.id, of: order, refund.time, refund.minorUnits, to: buffer)
+        let index = finalOrders.orders[Int(refund.order)].ledgerIndex
+        let order = ledger.orders[Int(index)]
+        append("refund", refund.id, of: index, refund.time, refund.minorUnits, to: buffer)
         buffer.append(contentsOf: ",\"currency\":")
         buffer.appendJSON(ledger.currencies[Int(order.currency)].code)
         buffer.append(UInt8(ascii: "}"))
@@ -105,7 +106,9 @@ extension Importer {
         let currency = order.currency < 0 ? nil : ledger.currencies[Int(order.currency)]
         // The event is the order's state at export time. It supersedes every record about the order up to that time.
         let updatedAt = state.updatedAt
-        append("order", "\(order.id)@\(updatedAt)", of: order, state.time, state.amount, to: buffer)
+        append(
+            "order", "\(orderID(state.ledgerIndex))@\(updatedAt)", of: state.ledgerIndex, state.time, state.amount,
+            to: buffer)
         if !isCancelled && (parsed.reportsRefunds || state.returned > 0) {
             buffer.append(contentsOf: ",\"returned\":")
             buffer.appendMoney(state.returned, exponent: currency?.exponent ?? 2)
@@ -130,8 +133,9 @@ extension Importer {
 
     /// Appends the fields that all events share, up to and including the amount.
     private func append(
-        _ type: String, _ id: String, of order: Order, _ time: Int64, _ minorUnits: Int64, to buffer: ByteBuffer
+        _ type: String, _ id: String, of index: Int32, _ time: Int64, _ minorUnits: Int64, to buffer: ByteBuffer
     ) {
+        let order = ledger.orders[Int(index)]
         buffer.append(contentsOf: "{\"type\":\"")
         buffer.append(text: type)
         buffer.append(contentsOf: "\",\"event_id\":")
@@ -141,7 +145,7 @@ extension Importer {
         buffer.append(contentsOf: ",\"order_id\":")
         // The decoder treats a placeholder id such as 0 as missing, but a table may number its orders from 0. Such an
         // id therefore gets the prefix `#`.
-        var orderID = order.id
+        var orderID = orderID(index)
         buffer.appendJSON(orderID.withUTF8 { UnsafeRawBufferPointer($0).isPlaceholderID } ? "#\(orderID)" : orderID)
         buffer.append(contentsOf: ",\"occurred_at\":")
         buffer.appendTimestamp(time)

@@ -104,6 +104,7 @@ struct FinalOrders {
             if order.amount.isUniform { uniform[Int(order.table)] += 1 } else { varying[Int(order.table)] += 1 }
         }
         return tables.indices.map { table in
+            if !tables[table].table.orderTables.isEmpty { return true }
             // If each order is normally one row with a quantity, the few repeated rows are accidental copies.
             if tables[table].columns.hasOneRowPerOrder, varying[table] == 0, uniform[table] > 0,
                 uniform[table] * 20 < tables[table].rows,
@@ -140,7 +141,7 @@ struct FinalOrders {
         for order in ledger.orders where order.amount.rows > 2 {
             if order.amount.startsWithTotal { matching[Int(order.table)] += 1 } else { others[Int(order.table)] += 1 }
         }
-        return tables.indices.map { matching[$0] > 0 && matching[$0] > 10 * others[$0] }
+        return tables.indices.map { matching[$0] > 10 * others[$0] && tables[$0].table.orderTables.isEmpty }
     }
 
     /// Returns whether the refund column of a table of lines belongs to the order. Every refunded order must then have
@@ -328,7 +329,7 @@ struct FinalOrders {
         if namesSale {
             // A sale that is not in the files was not counted, so its refund must not reduce the customer's other
             // orders.
-            guard let sale = sales.sale(named: refund.original) else { return .orphanRefund }
+            guard let sale = sales.sale(refundedBy: refund) else { return .orphanRefund }
             guard sales.haveSameCurrency(refund, orders[sale]) else { return .otherCurrency }
             subtract(&rest, of: refund, from: sale)
         } else {

@@ -52,6 +52,8 @@ package final class LiveRecords {
     private var storedOwners: [Int32: Int32] = [:]
     /// The ledger's customers below this index come from the files.
     private let fileCustomerCount: Int
+    /// The orders whose shared number has a suffix that no record has shown so far, by their id with that suffix.
+    private var unusedSuffixes: [String: Int32] = [:]
 
     private static let maxSampledIDs = 100_000
     /// An order id of this many bytes is unlikely to be reused.
@@ -72,6 +74,7 @@ package final class LiveRecords {
             let id = ledger.orders[Int(order.ledgerIndex)].id
             orderIndexes[id] = orderIndexes[id] == nil ? order.ledgerIndex : -1
         }
+        for index in ledger.sharedNumbers.suffixes.keys { unusedSuffixes[importer.orderID(index)] = index }
     }
 
     /// Adds a record about an order, which may lack an id. Returns whether the files contain the order.
@@ -89,6 +92,7 @@ package final class LiveRecords {
             match(customer)
         }
         guard let order else { return false }
+        unusedSuffixes[order.id] = nil
         let isInSpan = !isImported && fileTimeRange.contains(order.time)
         let candidate = orderIndexes[order.id] ?? orderIndexes[LiveRecords.withoutDateSuffix(order)]
         guard let index = candidate, index >= 0, isSame(order, as: ledger.orders[Int(index)]) else {
@@ -166,7 +170,7 @@ package final class LiveRecords {
     /// Removes the date suffix that an earlier import added to a reused order number. Returns an empty string if there
     /// is none.
     private static func withoutDateSuffix(_ order: (id: String, time: Int64)) -> String {
-        let day = "/\(CivilTime.text(order.time).prefix(10))"
+        let day = Order.dateSuffix(order.time)
         return order.id.hasSuffix(day) ? String(order.id.dropLast(day.count)) : ""
     }
 
@@ -238,8 +242,10 @@ package final class LiveRecords {
         }
         for (index, customer) in idCollisions where ledger.orders[Int(index)].customer == customer {
             guard let time = ledger.orders[Int(index)].time else { continue }
-            ledger.orders[Int(index)].id += "/\(CivilTime.text(time).prefix(10))"
+            ledger.orders[Int(index)].id += Order.dateSuffix(time)
         }
+        // Sent events move no orders, so a shared number stays as the shop and earlier imports have it.
+        for index in unusedSuffixes.values { ledger.sharedNumbers.suffixes[index] = nil }
         importer.selectCancellations { self.owners[$0.ledgerIndex] != nil || assumesKnown }
         importer.links.postponesAllLinks = isTruncated
         importer.markErasedOrders()

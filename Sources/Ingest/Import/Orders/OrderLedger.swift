@@ -61,6 +61,9 @@ struct Order {
 
     static let quarterHour: Int64 = 900_000
 
+    /// Returns what is appended to a reused order number.
+    static func dateSuffix(_ time: Int64) -> String { "/\(CivilTime.text(time).prefix(10))" }
+
     /// Returns the date of a timestamp in the order's UTC offset, such as 2025-09-14.
     func day(of timestamp: Int64) -> Substring {
         CivilTime.text(timestamp + Int64(offsetQuarterHours) * Order.quarterHour).prefix(10)
@@ -129,6 +132,7 @@ struct SoldLine {
 
 final class OrderLedger {
     let reconciliation = Reconciliation()
+    let sharedNumbers = SharedNumbers()
     var orders: [Order] = []
     var returns: [Return] = []
     var datedRefunds: [DatedRefund] = []
@@ -270,7 +274,7 @@ final class OrderLedger {
             layout >= 0 && layout == layouts[Int(two.table)]
             ? CivilTime.millisecondsPerDay : OrderLedger.maxDateDifference
         if abs(time - otherTime) <= tolerance { return true }
-        if one.id == two.id { orders[index].id += "/\(CivilTime.text(time).prefix(10))" }
+        if one.id == two.id { orders[index].id += Order.dateSuffix(time) }
         return false
     }
 

@@ -54,7 +54,10 @@ extension OrderReader {
             return .failure(customer == nil ? .noCustomer : .noNumber)
         }
         if isReturnsTable {
-            let index = ledger.order("\(text)\nreturned", table: tableIndex, row: row.number)
+            var index = ledger.order("\(text)\nreturned", table: tableIndex, row: row.number)
+            if let customer, !matches(customer, index) {
+                index = order("\(text)\nreturned", of: customer, sharingNumberWith: index, row)
+            }
             ledger.orders[index].id = IDSpelling.number(text)
             return .success(index)
         }
@@ -109,12 +112,12 @@ extension OrderReader {
         var key = key
         var index = ledger.order(key, table: tableIndex, row: row.number)
         if let time, !matches(time, index) {
-            key += "/\(CivilTime.text(time).prefix(10))"
+            key += Order.dateSuffix(time)
             index = ledger.order(key, table: tableIndex, row: row.number)
         }
         if let customer, !matches(customer, index) { index = order(key, of: customer, sharingNumberWith: index, row) }
         guard let time, let customer, !matchesDay(time, index) else { return index }
-        return order("\(key)/\(CivilTime.text(time).prefix(10))", of: customer, sharingNumberWith: index, row)
+        return order(key + Order.dateSuffix(time), of: customer, sharingNumberWith: index, row)
     }
 
     /// Finds or creates this customer's order when its number is already taken by the order at index `other`.

@@ -124,7 +124,7 @@ final class OrderReader {
             return reconciliation.leaveOut(Tally(rows: 1, 0, in: -1), as: .total, table: tableIndex, row: row.number)
         }
         var values = values(row)
-        let reason = record(row, &values)
+        let reason = row.exclusion ?? record(row, &values)
         let amount = values.signed(values.amount ?? 0)
         reconciliation.read.add(rows: 1, amount, in: values.currency)
         if let reason {

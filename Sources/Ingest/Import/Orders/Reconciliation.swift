@@ -12,6 +12,8 @@ package enum ExclusionReason: String, CaseIterable, Error {
     case duplicate = "also in another table"
     case payment = "an invoice payment"
     case noNumber = "no order number"
+    case noItems = "an order without items"
+    case noOrder = "an item without an order"
     case noTime = "no readable time"
     case noAmount = "no readable amount"
     case otherCurrency = "not in the same currency as its order"

@@ -7,16 +7,21 @@ extension OrderLedger {
         let statusColumns = table.columns.indices.filter {
             table.columns[$0].has(.status) || table.columns[$0].has(.returned) && table.profiles[$0].isYesOrNo
         }
+        let customerColumns = table.columns.indices.filter { table.columns[$0].hasAny([.customer, .email]) }
+        func counts(_ index: Int) -> Bool { !orders[index].isReplaced && orders[index].status ?? .sale == .sale }
         var numbers: Set<String> = []
+        var indexes: Set<Int> = []
         try table.rewind()
         while let row = try table.rows.next() {
-            if statusColumns.allSatisfy({ OrderLedger.isApproved(row.text($0)) }) {
-                numbers.insert(IDSpelling.number(row.text(key)))
+            guard statusColumns.allSatisfy({ OrderLedger.isApproved(row.text($0)) }) else { continue }
+            let number = IDSpelling.number(row.text(key))
+            let named = customerColumns.compactMap { index(ofCustomer: row.text($0)) }
+            if !sharedNumbers.contains(number) { numbers.insert(number) }
+            if let index = sharedNumbers.refund(number, customers: named, at: nil, counts: counts) {
+                indexes.insert(index)
             }
         }
-        let indexes = orders.indices.filter {
-            numbers.contains(orders[$0].id) && !orders[$0].isReplaced && orders[$0].status ?? .sale == .sale
-        }
+        indexes.formUnion(orders.indices.filter { numbers.contains(orders[$0].id) && counts($0) })
         for index in indexes { orders[index].status = .returned }
         return indexes.count
     }

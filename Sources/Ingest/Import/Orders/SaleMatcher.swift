@@ -26,6 +26,16 @@ struct SaleMatcher {
         ledger.order(named: number).flatMap { finalIndexes[$0] < 0 ? nil : Int(finalIndexes[$0]) }
     }
 
+    /// Returns the sale that a return names, even if several orders have its number.
+    func sale(refundedBy refund: Return) -> Int? {
+        guard ledger.sharedNumbers.contains(refund.original) else { return sale(named: refund.original) }
+        let customer = ledger.orders[Int(refund.order)].customer
+        return ledger.sharedNumbers.refund(refund.original, customers: [customer], at: refund.time) {
+            finalIndexes[$0] >= 0
+        }
+        .map { Int(finalIndexes[$0]) }
+    }
+
     /// Returns whether the customer placed an order before the return.
     func hasOrder(before refund: Return, _ orders: [FinalOrder]) -> Bool {
         let first = ordersByCustomer[ledger.orders[Int(refund.order)].customer]?.first

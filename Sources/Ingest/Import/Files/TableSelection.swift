@@ -1,0 +1,152 @@
+// Decides which tables of an import belong together: an order table with its item table, and the sheets of a workbook.
+import Model
+
+struct TableSelection {
+    /// The tables to read, by file.
+    private(set) var files: [[Table]]
+    /// The sheets that are left out, each with the reason.
+    private(set) var unread: [String] = []
+    private let choices: ImportChoices
+
+    init(_ files: [[Table]], _ choices: ImportChoices) throws(Refusal) {
+        self.files = try choices.sheets(of: files)
+        self.choices = choices
+        guard self.files.joined().count > 1 else { return }
+        try joinItems()
+        if choices.sheet != nil { return }
+        for index in files.indices { try selectSheets(ofFile: index) }
+    }
+
+    /// Returns a finder whose refusals are discarded. They are raised again if the table is read.
+    private func finder(_ table: Table) -> ColumnFinder {
+        ColumnFinder(table: table, choices: choices, refusals: Refusals())
+    }
+
+    /// Replaces the order tables without amounts, and their item tables, with joined tables.
+    private mutating func joinItems() throws(Refusal) {
+        let finders = files.joined().filter { !$0.isReturnsTable && !$0.isQuotationOrCartTable }.map(finder)
+        let orderTables = finders.filter { $0.hasCustomerAndTime && !$0.hasAmount }
+        var joins: [(items: Table, rows: JoinedRows)] = []
+        for items in finders where !orderTables.isEmpty && items.listsItems {
+            var found = orderTables.compactMap { orders in
+                items.sharedKey(with: orders).map { (table: orders.table, key: $0) }
+            }
+            // Each export may have a workbook or a folder of its own, and may reuse the numbers of another.
+            let closest = found.map { $0.table.file.closeness(to: items.table.file) }.max()
+            found.removeAll { $0.table.file.closeness(to: items.table.file) != closest }
+            guard let key = found.first?.key else { continue }
+            let tables = found.map(\.table)
+            let earlier = joins.first { $0.rows.orders.tables.contains { $0 === tables[0] } }
+            try refuseRivals(tables, as: "the orders of \(items.table.name)")
+            try refuseRivals([earlier?.items ?? items.table, items.table], as: "the items of \(tables[0].name)")
+            let orders = if let earlier { earlier.rows.orders } else { try OrderRows(tables, key: key.orders) }
+            joins.append((items.table, try JoinedRows(items.table, key: key.items, orders)))
+        }
+        for (items, rows) in joins {
+            let joined = try Table(
+                file: items.file, sheet: items.sheet, rows: rows,
+                format: "\(items.format), joined with \(rows.orders.name) on '\(rows.header[rows.orders.key])'",
+                header: (items.headerRow, rows.header))
+            files = files.map { tables in
+                tables.filter { table in !rows.orders.tables.contains { $0 === table } }.compactMap {
+                    $0 === items ? joined : $0
+                }
+            }
+        }
+    }
+
+    private func refuseRivals(_ tables: [Table], as subject: String) throws(Refusal) {
+        guard let other = tables.first(where: { !$0.hasSameColumns(tables[0]) }) else { return }
+        throw Refusal(
+            "both \(tables[0].name) and \(other.name) could list \(subject), and their columns differ: name only the "
+                + "files to join, or the sheets with --sheet NAME,NAME")
+    }
+
+    /// Keeps sheets with different columns from being added up. A sheet whose header names neither an order nor a date
+    /// is left out. If different sheets remain, the user must choose.
+    private mutating func selectSheets(ofFile file: Int) throws(Refusal) {
+        var sheets: [(table: Table, layout: [String], isPlausible: Bool)] = []
+        for table in files[file] where table.sheet != nil && !table.isContinuation && !table.isReturnsTable {
+            let finder = finder(table)
+            if case .some(.none) = try? finder.find() { continue }
+            guard let columns = finder.assumedColumns() else { continue }
+            // The order of the columns does not matter, and neither does an extra column such as a note.
+            let names = [columns.customers[0], columns.times[0], columns.amounts[0]].map { table.columns[$0] }
+            let layout = sheets.first { $0.table.hasSameColumns(table) }?.layout ?? names.map(\.normalised)
+            sheets.append((table, layout, finder.namedOrderKey != nil || names[1].has(.time)))
+        }
+        let plausible = sheets.filter(\.isPlausible)
+        for (table, layout, _) in sheets where !plausible.isEmpty && !plausible.contains(where: { $0.layout == layout })
+        {
+            unread.append(
+                "\(table.name): \(try table.countRows().counted("row")), other columns than the orders (--sheet all adds it)"
+            )
+            files[file].removeAll { $0.isInSameSheet(as: table) }
+            sheets.removeAll { $0.table === table }
+        }
+        guard let other = sheets.first(where: { $0.layout != sheets[0].layout }) else { return }
+        // Each answer drops only the rival sheets, so that a sheet of returns or another workbook is still read.
+        var answers: [String] = []
+        for chosen in sheets {
+            let kept = files.joined().filter { table in
+                !sheets.contains { $0.table.isInSameSheet(as: table) && $0.layout != chosen.layout }
+            }
+            let answer = kept.flatMap { $0.orderTables + [$0] }.compactMap(\.sheet).joined(separator: ",")
+            if !answers.contains(answer) { answers.append(answer) }
+        }
+        let reason = "\(sheets[0].table.name) and \(other.table.name) have different columns. "
+        throw Refusal(
+            "\(reason)Choose the orders with \(answers.map { "--sheet \($0.shellQuoted)" }.joined(separator: " or ")), or add them up with --sheet all",
+            asking: [.sheet(among: answers + ["all"], because: reason)])
+    }
+}
+
+extension TableFile {
+    /// Returns 2 for the same file, 1 for a file in the same folder or archive, and otherwise 0.
+    fileprivate func closeness(to other: TableFile) -> Int {
+        let folders = [path, other.path].map { $0.split { "/:".contains($0) }.dropLast() }
+        return self === other ? 2 : folders[0] == folders[1] ? 1 : 0
+    }
+}
+
+extension ColumnFinder {
+    fileprivate var hasCustomerAndTime: Bool { !customers().isEmpty && (try? orderTimes())?.isEmpty == false }
+
+    /// Whether the table has an amount, or several columns that could be the amount.
+    fileprivate var hasAmount: Bool {
+        do { return try amount() != nil } catch { return true }
+    }
+
+    /// Whether the rows are sold items that cannot be imported without their orders.
+    fileprivate var listsItems: Bool {
+        !hasCustomerAndTime && !table.sample.isEmpty && !ColumnName(table.baseName).has(.returned)
+            && (hasAmount || quantity != nil)
+            && (userColumn(for: .amount) != nil || names.contains { $0.hasAny([.item, .quantity, .price]) })
+    }
+
+    /// The column that is named as an order number, which a bare `id` is not.
+    fileprivate var namedOrderKey: Int? {
+        orderNumbers(time: nil) { names[$0].hasAny([.order, .invoice, .transaction]) }.key
+    }
+
+    /// Returns the column by which these items refer to their orders, and its counterpart in the order table.
+    fileprivate func sharedKey(with orders: ColumnFinder) -> (items: Int, orders: Int)? {
+        // An item table may also have a number of its own, such as `OrderDetailID`.
+        let shared = orderNumbers(time: nil) {
+            names[$0].normalised != "id" && orders.table.column(named: names[$0].text) != nil
+        }
+        if let key = shared.key, let same = orders.table.column(named: names[key].text),
+            namedOrderKey == nil || key == namedOrderKey || same == orders.namedOrderKey
+        {
+            return (key, same)
+        }
+        guard let key = userColumn(for: .order) ?? table.column(named: "order id") ?? namedOrderKey else { return nil }
+        // A table of customers has an `id` too, so the table or a column must be named after orders.
+        let isOrderTable = (orders.names + [ColumnName(orders.table.baseName)]).contains {
+            $0.hasAny([.order, .invoice, .transaction]) && !$0.has(.lifetime)
+        }
+        let id = isOrderTable ? orders.table.column(named: "id") : nil
+        let other = names[key].normalised.hasSuffix("id") ? id ?? orders.namedOrderKey : orders.namedOrderKey ?? id
+        return (orders.userColumn(for: .order) ?? other).map { (key, $0) }
+    }
+}
