@@ -281,10 +281,11 @@ import Testing
     @Test func invoicesAndTheirPaymentsDoNotBothCount() throws {
         let path = Repository.root.appending(path: "Tests/ImportTests/Workbooks/invoices-and-payments.xlsx")
         let workbook = MemoryFile("books.xlsx", Array(try Data(contentsOf: path)))
-        let refusal = #expect(throws: Refusal.self) { try Importer.read([workbook], currency: "EUR") }
+        var choices = ImportChoices()
+        choices.sheet = "all"
+        let refusal = #expect(throws: Refusal.self) { try Importer.read([workbook], choices, currency: "EUR") }
         #expect(refusal?.message.contains("seem to list the same sales") == true)
         #expect(refusal?.message.contains("--sheet 'Invoices'") == true)
-        var choices = ImportChoices()
         choices.sheet = "invoices"
         #expect(
             try Importer.read([workbook], choices, currency: "EUR").events.map { $0["order_id"] } == [
