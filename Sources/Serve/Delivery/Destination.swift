@@ -103,7 +103,8 @@ extension Destination {
         }
         var safe = text
         for secret in (whole + parts + (basic ?? [])).sorted(by: { $0.count > $1.count }) where !secret.isEmpty {
-            safe = safe.replacing(secret, with: "***")
+            // Compare bytes, because a combining mark after the secret would change its last character.
+            safe = String(decoding: Array(safe.utf8).replacing(secret.utf8, with: "***".utf8), as: UTF8.self)
         }
         if let mask { safe = mask.applied(to: safe) }
         var kept = ""
