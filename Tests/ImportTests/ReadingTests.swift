@@ -20,6 +20,14 @@ struct ReadingTests {
         #expect(!importer.report.contains("ring twice"))
     }
 
+    @Test func unreadColumnsOfACustomerExportAreListed() throws {
+        var environment = ImportEnvironment(now: 1_796_083_200_000, zones: SystemZones.load, progress: { _, _ in })
+        environment.detectsStandardFields = true
+        let file = MemoryFile("people.csv", Array("Email,Country,Xyzzy\nann@x.de,DE,a\nbo@x.fr,FR,b\n".utf8))
+        let summary = try Importer([], customers: file, ImportChoices(), environment).summary
+        #expect(summary.hasPrefix("people.csv: not read as attributes: Xyzzy\n"), "\(summary)")
+    }
+
     @Test func anOrderOfSeveralItemsIsWorkedOut() throws {
         let summary = try Importer.read([MemoryFile(Self.items)], currency: "EUR").summary
         let expected = """

@@ -11,7 +11,8 @@ extension Importer {
     private func overview(isForKafka: Bool) -> String {
         var text = ""
         for index in tables.indices { text += describe(tables[index], isForKafka: isForKafka) + "\n" }
-        if tables.isEmpty { return portraitsSection.sanitised }
+        text += customerColumnsSection
+        if tables.isEmpty { return (text + portraitsSection).sanitised }
         text +=
             skippedTablesSection + totalsSection + unmatchedCustomersSection + duplicatesSection
             + amountsSection + reconciliationSection + uncertainSection + portraitsSection
@@ -102,8 +103,10 @@ extension Importer {
         addWithReason("owed", columns.owed, "unpaid if it is the full amount")
         addWithReason("paid", columns.balanceImpact, "unpaid if it says Memo")
         addWithReason("cancelled", columns.isCancelled ?? columns.cancelledAt)
+        let factor = columns.amount.quantity
+        addWithReason("quantity", factor ?? columns.quantity, factor == nil ? "the amount is not multiplied by it" : "")
         let others: KeyValuePairs<String, [Int?]> = [
-            "amount": [columns.creditNoteTotal], "quantity": [columns.quantity], "test": [columns.test?.column],
+            "amount": [columns.creditNoteTotal], "test": [columns.test?.column],
             "refund": [columns.refundedAt, columns.returnedQuantity, columns.isReturned, columns.originalOrderNumber],
             "item": [columns.product],
         ]
@@ -195,6 +198,15 @@ extension Importer {
     }
 
     // MARK: Customers
+
+    /// Lists the columns of customer exports that the section `Portraits` does not account for.
+    private var customerColumnsSection: String {
+        var seen = Set(tables.map { ObjectIdentifier($0.table) })
+        return portraits.columns.map(\.table).filter { seen.insert(ObjectIdentifier($0)).inserted }.map { table in
+            let names = table.labels.filter { !portraitColumns(of: table).contains($0.column) }.map(\.text)
+            return names.isEmpty ? "" : "\(table.name): not read as attributes: \(names.joined(separator: ", "))\n\n"
+        }.joined()
+    }
 
     private var skippedTablesSection: String {
         var text = ""

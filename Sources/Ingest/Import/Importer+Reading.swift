@@ -29,7 +29,7 @@ extension Importer {
         return sums.isEmpty ? "0" : sums.sorted().joined(separator: " + ")
     }
 
-    /// The warnings about options that contradict the numbers.
+    /// The warnings that the numbers allow another reading.
     package var doubts: [String] { tables.flatMap(\.columns.doubts) }
 
     private func money(_ units: Int64, in currency: Int16) -> String {
@@ -43,9 +43,9 @@ extension Importer {
             let names = parsed.table.columns
             for amount in parsed.columns.rivalAmounts where rivals.count < Importer.maxRivals {
                 var choices = choices
-                let column = Columns(amount: amount).amounts[0]
+                let column = amount.columns[0]
                 choices.columns[.amount] = names[column].text
-                if case .product(_, let quantity) = amount {
+                if let quantity = amount.quantity {
                     choices.columns[.quantity] = names[quantity].text
                 } else if choices.columns[.quantity] != nil || names[column].has(.unit) {
                     choices.columns[.quantity] = "none"
