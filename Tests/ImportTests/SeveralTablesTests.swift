@@ -44,6 +44,9 @@ struct SeveralTablesTests {
         let expected = ["K1 84.90", "K2 50.90"]
         #expect(totals(try read(["items": items, "orders": orders])) == expected)
         #expect(totals(try read(sheets: ["Orders": orders, "Items": items])) == expected)
+        let products = "productID,unitPrice,unitsOnOrder,reorderLevel\n11,18.00,1,10\n42,19.00,40,25\n"
+        let renamed = items.replacing("unit_price", with: "item_price")
+        #expect(totals(try read(["items": renamed, "orders": orders, "products": products])) == expected)
     }
 
     @Test func rowsWithoutAPartnerAreAccountedFor() throws {

@@ -259,9 +259,10 @@ extension ColumnFinder {
         let wrapping = names.indices.filter { profiles[$0].isAmount && names[$0].normalised.hasPrefix("gift wrap") }
         let costs = Set(components(.shipping) + components(.tax) + wrapping).subtracting(discounts + [price])
         let extras = costs.filter { !isRate($0) && (!pricesIncludeTax || !names[$0].has(.tax)) }.sorted()
-        // An invoice lists unit prices, even if it also has tax and shipping columns.
+        // An invoice or a joined item table lists unit prices, even beside tax and shipping columns.
         let isInvoiceTable = names.contains { $0.has(.invoice) } && !names.contains { $0.has(.order) }
-        if let quantity, itemTotal == nil, !isLineTotal(price, quantity, hasExtras: !extras.isEmpty && !isInvoiceTable)
+        if let quantity, itemTotal == nil,
+            !isLineTotal(price, quantity, hasExtras: !extras.isEmpty && !isInvoiceTable && table.orderTables.isEmpty)
         {
             return .product(price: price, quantity: quantity)
         }

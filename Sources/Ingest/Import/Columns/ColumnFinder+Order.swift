@@ -122,7 +122,7 @@ extension ColumnFinder {
     }
 
     /// Returns true for `Order no`, `Invoice` and Shopify's `Name`, but not for `Purchase month` or a bare `Number`.
-    private func isClearlyOrderNumber(_ column: Int) -> Bool {
+    func isClearlyOrderNumber(_ column: Int) -> Bool {
         let name = names[column]
         if name.normalised == "name" { return true }
         return name.hasAny([.order, .invoice, .transaction]) && (name.has(.number) || !name.hasUnknownWord)

@@ -124,9 +124,11 @@ extension ColumnFinder {
             && (userColumn(for: .amount) != nil || names.contains { $0.hasAny([.item, .quantity, .price]) })
     }
 
-    /// The column that is named as an order number, which a bare `id` is not.
+    /// The column that is named as an order number, which a bare `id` or `Units on order` is not.
     fileprivate var namedOrderKey: Int? {
-        orderNumbers(time: nil) { names[$0].hasAny([.order, .invoice, .transaction]) }.key
+        orderNumbers(time: nil) {
+            names[$0].hasAny([.order, .invoice, .transaction]) && !names[$0].has(.unit) && isClearlyOrderNumber($0)
+        }.key
     }
 
     /// Returns the column by which these items refer to their orders, and its counterpart in the order table.
