@@ -127,6 +127,20 @@ extension BrokerTests {
             try sender.stop()
         }
 
+        @Test func aWrongSecretKeepsEveryMessageWaiting() throws {
+            let fixture = try DeliveryFixture("deliver-secret", ["hook": "webhook"])
+            try fixture.receivers.set("hook", .init(secrets: [MockReceivers.nextSecret]))
+            try fixture.add("hook")
+            let sender = try fixture.start()
+            try fixture.topics.producer().send(
+                (0..<20).map { DeliveryFixture.change($0, of: "c\($0)") }, to: fixture.tierTopic)
+            try fixture.awaitStatus("hook") { $0.state == "misconfigured" && $0["waiting"] == 20 }
+            #expect(try fixture.page("/readyz").contains("misconfigured"))
+            try fixture.receivers.set("hook", .init())
+            try fixture.awaitStatus("hook") { $0.state == "ok" && $0["done"] == 20 }
+            try sender.stop()
+        }
+
         @Test func klaviyoAcceptsALoneRepeatAndSegmentSourcesGetDifferentIDs() throws {
             let kinds = ["crm": "klaviyo", "one": "segment", "two": "segment"]
             let fixture = try DeliveryFixture("deliver-repeats", kinds)
