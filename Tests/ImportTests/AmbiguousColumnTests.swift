@@ -145,6 +145,10 @@ import Testing
             table("Quantity,Price,Xyzzy", "2,50,90", "3,10,30", "1,20,18"),
             ["--amount 'Xyzzy'": orders(90, 30, 18), "--amount 'Price' --quantity 'Quantity'": orders(100, 30, 20)]),
         AmbiguousTable(
+            "a net price that is below the unit price",
+            table("Quantity,Unit price,Discount %,Net price", "2,50,20,40", "3,20,0,20"),
+            ["--amount 'Net price' --quantity 'Quantity'": orders(80, 60)]),
+        AmbiguousTable(
             "a reduced price on every row", table("Quantity,Price,Discount price", "2,50,40", "1,20,18"),
             ["--amount 'Discount price' --quantity 'Quantity'": orders(80, 18)]),
         AmbiguousTable(

@@ -109,8 +109,24 @@ extension ColumnFinder {
         if names[discount].hasAny([.order, .shipping]) { return false }
         // A coupon or voucher is deducted after the item's own discount.
         if isDiscountedPrice(total) { return names[discount].normalised.contains("discount") }
+        if table.possibleAmounts.contains(where: { names[$0].has(.price) && equals(total, $0, less: discount) }) {
+            return true
+        }
         let (discounted, others) = comparisons(of: total, discount)
         return discounted.isMostly(-1) && !others.isMostly(-1)
+    }
+
+    /// Returns true if `reduced` is `full` less the discount, whether that is money, a fraction or a percentage.
+    func equals(_ reduced: Int, _ full: Int, less discount: Int) -> Bool {
+        let (after, before) = (table.parsed.values(reduced).map(abs), table.parsed.values(full).map(abs))
+        let discounts = table.parsed.values(discount).map(abs)
+        return reduced != full
+            && discounts.indices.filter { discounts[$0] > 0 }.nearlyAll { row in
+                after[row] < before[row]
+                    && [1, before[row], before[row] / 100].contains {
+                        ParsedSample.areEqual(before[row] - $0 * discounts[row], after[row])
+                    }
+            }
     }
 
     /// Returns true if the item total equals price times quantity even in the rows that have a discount.

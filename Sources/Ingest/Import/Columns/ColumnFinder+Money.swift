@@ -159,14 +159,9 @@ extension ColumnFinder {
         let amounts = names.indices.filter { $0 != gross && profiles[$0].isAmount }
         guard ["gross", "brutto"].contains(where: names[gross].normalised.contains),
             let discount = amounts.first(where: { names[$0].has(.discount) }),
-            let net = amounts.first(where: { names[$0].has(.net) && !names[$0].hasAny([.tax, .shipping]) })
+            let net = amounts.first(where: { names[$0].has(.net) && !names[$0].hasAny([.tax, .shipping]) }),
+            equals(net, gross, less: discount)
         else { return nil }
-        let (before, after) = (table.parsed.values(gross), table.parsed.values(net))
-        let deductions = table.parsed.values(discount)
-        let rows = before.indices.filter { deductions[$0] != 0 }
-        guard rows.nearlyAll({ ParsedSample.areEqual(abs(before[$0]) - abs(deductions[$0]), abs(after[$0])) }) else {
-            return nil
-        }
         let taxes = amounts.filter {
             names[$0].has(.tax) && !names[$0].hasAny([.otherAmount, .shipping, .returned]) && !isRate($0)
         }

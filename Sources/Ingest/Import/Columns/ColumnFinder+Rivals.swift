@@ -12,6 +12,11 @@ extension ColumnFinder {
         defer { columns.rivalAmounts = rivals }
         var (reasons, readings, isStrong) = ([String](), [Columns.Amount](), false)
         let factor = chosen.quantity
+        if let factor {
+            rivals += others.filter { names[$0].has(.price) && !names[$0].has(.total) }.map {
+                .product(price: $0, quantity: factor)
+            }
+        }
         guard factor != nil || singleColumn(of: columns) != nil else { return }
         let rows = rowsWithOwnAmount(amount, columns.orderKey)
         // A reading that deducts a discount is expected to have a lower column beside it.
@@ -95,11 +100,11 @@ extension ColumnFinder {
             return columns.discounts.isEmpty
         }
         guard lower.count >= 2, (equal.count + lower.count) * 20 >= filled.count * 19 else { return false }
-        for rates in components(.discount).map({ parsed.values($0) }) where columns.discounts.isEmpty {
-            for whole in [1.0, 100]
-            where lower.nearlyAll({ ParsedSample.areEqual(full[$0] * (1 - rates[$0] / whole), reduced[$0]) }) {
-                return true
-            }
+        let discounts = components(.discount).filter { column in
+            lower.nearlyAll { parsed.numbers(column)[$0] ?? 0 != 0 }
+        }
+        if columns.discounts.isEmpty && discounts.contains(where: { equals(other, amount, less: $0) }) {
+            return true
         }
         // A column that is seldom more than half of the amount is a part of it, such as a deposit or a unit price.
         guard equal.count * 50 >= filled.count || name.has(.discount), !names[amount].has(.paid),
@@ -131,6 +136,15 @@ extension ColumnFinder {
         where multiples.count(where: { ParsedSample.areEqual(products[$0], amounts[$0]) }) * 2 > multiples.count {
             return nil
         }
+        // Several units cannot cost less than one.
+        let isPrice = names[amount].has(.price) && !names[amount].has(.total)
+        for price in priceCandidates where price != amount && (isPrice || names[price].has(.unit)) {
+            let prices = table.parsed.values(price)
+            if multiples.count > 1 && multiples.nearlyAll({ amounts[$0] <= prices[$0] && amounts[$0] * 3 > prices[$0] })
+            {
+                return .strong
+            }
+        }
         let isTotal = names[amount].hasAny([.total, .paid]) || others.contains { names[$0].has(.price) }
         // A column such as `Guest count` need not count what was sold.
         let countsItems = !names[quantity].hasUnknownWord && !names[quantity].hasAny([.lifetime, .customer, .paid])
@@ -147,7 +161,7 @@ extension ColumnFinder {
         let quotients = Set(rows.map { (amounts[$0] / counts[$0] * 100).rounded() })
         let recurs = Set(rows.map { amounts[$0] }).count * 3 / 2 + 2 <= quotients.count
         guard recurs || rows.count >= 8 && slope + 2 * error < 1 else { return nil }
-        let isClear = recurs || rows.count >= 20 && slope + 3 * error < 0.8
+        let isClear = recurs || rows.count >= 30 && slope + 3 * error < 0.8
         return isClear && countsItems && !isTotal ? .strong : .weak
     }
 }
