@@ -174,6 +174,14 @@ import Testing
         #expect(proxy.received.map(\.line) == ["POST \(server.url)/echo HTTP/1.1"] && server.received.isEmpty)
     }
 
+    @Test func aProxyThatWantsAPasswordIsAConfigurationError() throws {
+        let (server, proxy) = (try Server(), try Server())
+        defer { withExtendedLifetime(proxy) {} }
+        #expect(
+            try post(pool { $0.proxy = proxy.url }, server.url.replacing("http", with: "https")).name == "forbidden")
+        #expect(server.received.isEmpty)
+    }
+
     @Test func otherSchemeIsForbidden() throws {
         let server = try Server()
         #expect(try post(pool(), server.url.replacing("http", with: "ftp")).name == "forbidden")

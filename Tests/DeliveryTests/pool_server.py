@@ -41,6 +41,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
         else:
             self.respond(200, {}, body)
 
+    def do_CONNECT(self) -> None:
+        self.respond(407, {"Proxy-Authenticate": "Basic"})
+
     def respond(self, status: int, headers: dict[str, str], body: bytes = b"") -> None:
         self.send_response_only(status)
         for name, value in {**headers, "Content-Length": str(len(body))}.items():

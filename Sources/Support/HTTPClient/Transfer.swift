@@ -147,6 +147,12 @@ final class Transfer {
         if code == CURLE_OK || progress.isBodyTruncated { return .response(takeResponse()) }
         if !progress.mayHaveSent {
             if let refusal = progress.refusal, !progress.hasAllowedAddress { return .forbidden(refusal) }
+            let status = rfmd_curl_connect_status(handle)
+            if status >= 300 {
+                let text = "the proxy answered HTTP \(status)"
+                return status >= 500 || [408, 425, 429].contains(status)
+                    ? .notSent(text) : .forbidden("\(text); check `proxy`")
+            }
             switch code {
             case CURLE_PEER_FAILED_VERIFICATION:
                 return .forbidden(
