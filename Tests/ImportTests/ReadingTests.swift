@@ -39,6 +39,12 @@ struct ReadingTests {
         #expect(summary.contains(expected), "\(summary)")
     }
 
+    @Test(arguments: ["4.00", "9.00"]) func onlyAFullRefundLeavesFewerOrders(refund: String) throws {
+        let table = "Order,Date,Customer,Total,Refunded\n1,2025-01-14,ann,5.00,0\n2,2025-01-15,bob,9.00,\(refund)\n"
+        let summary = try Importer.read([MemoryFile(table)], currency: "EUR").summary
+        #expect(summary.contains("Full refunds leave 1 order of 1 customer\n") == (refund == "9.00"))
+    }
+
     @Test func aRepeatedTotalIsShownOnce() throws {
         let table = "Order,Date,Customer,Item,Total\n1,2025-01-14,ann,Tea,9.00\n1,2025-01-14,ann,Cup,9.00\n"
         let summary = try Importer.read([MemoryFile(table)], currency: "EUR").summary

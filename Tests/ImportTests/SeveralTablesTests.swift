@@ -68,7 +68,27 @@ struct SeveralTablesTests {
 
     @Test func anOrdersFreightCountsOnce() throws {
         let items = "order_id,product,item_price\n1,Mug,10.00\n1,Cup,20.00\n2,Mug,10.00\n"
-        #expect(totals(try read(["orders": orders, "items": items])) == ["K1 34.90", "K2 15.90"])
+        let importer = try read(["orders": orders, "items": items])
+        #expect(totals(importer) == ["K1 34.90", "K2 15.90"])
+        #expect(importer.summary.contains("10.00 + freight 4.90\n  row 3: item_price 20.00 + freight 0\n"))
+    }
+
+    @Test func aTableOfCustomersOffersItsLastingId() throws {
+        let people = "customer_id,customer_unique_id,customer_city\nK1,P1,franca\nK2,P1,franca\n"
+        let files = [orders, items, people].enumerated().map { MemoryFile("\($0).csv", Array($1.utf8)) }
+        let refusal = #expect(throws: Refusal.self) { try Importer.read(files, currency: "EUR") }
+        #expect(refusal?.questions.first?.choices.prefix(2).map(\.name) == ["customer_id", "customer_unique_id"])
+        var choices = ImportChoices()
+        choices.columns[.buyer] = "customer_unique_id"
+        let importer = try Importer.read(files, choices, currency: "EUR")
+        #expect(totals(importer) == ["P1 84.90", "P1 50.90"])
+        #expect(!importer.report.contains("distinguishes more customers"))
+    }
+
+    @Test(arguments: [1, 20]) func aJoinWithoutARepeatBuyerWarns(last: Int) throws {
+        let orders = orders + (3...20).map { "\($0),K\($0 == 20 ? last : $0),2025-05-16,1.00\n" }.joined()
+        let items = items + (3...20).map { "\($0),Mug,25.00,1\n" }.joined()
+        #expect(try read(["orders": orders, "items": items]).summary.contains("has a second order") == (last == 20))
     }
 
     @Test func reusedNumbersJoinOnlyWithinAFolder() throws {

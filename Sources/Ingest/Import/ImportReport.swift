@@ -193,6 +193,7 @@ extension Importer {
             }
             let hasMoreCustomers = profile.valueCounts.count > table.profiles[columns.customers[0]].valueCounts.count
             return name.has(.customer) && name.hasAny([.number, .name]) && hasMoreCustomers
+                && ColumnFinder(table: table, choices: choices, refusals: Refusals()).lastingID != columns.customers[0]
                 ? (column, "it distinguishes more customers: choose it with --buyer") : nil
         }
     }
@@ -218,7 +219,8 @@ extension Importer {
                 continue
             }
             let contents = skipped.kind == .customers ? "one per customer, with no orders" : "no orders"
-            text += "\(skipped.table.name): \(skipped.rows.counted("row")), \(contents). It is left out\n"
+            let use = skipped.table.lentColumn.map { "Only '\($0)' is read" } ?? "It is left out"
+            text += "\(skipped.table.name): \(skipped.rows.counted("row")), \(contents). \(use)\n"
             if skipped.kind == .unclear { text += "  If it should contain orders, note that \(skipped.reason)\n" }
             if skipped.matchCount == 0 { continue }
             text +=
@@ -247,25 +249,28 @@ extension Importer {
     private var totalsSection: String {
         guard let first = finalOrders.orders.first, let last = finalOrders.orders.last else { return "No orders.\n" }
         var sums = Array(repeating: (count: 0, paid: Int64(0), returned: Int64(0)), count: ledger.currencies.count)
-        var customers = Set<Int32>()
         for order in finalOrders.orders {
             let entry = ledger.orders[Int(order.ledgerIndex)]
-            customers.insert(entry.customer)
             sums[Int(entry.currency)].count += 1
             sums[Int(entry.currency)].paid &+= order.amount
             sums[Int(entry.currency)].returned &+= order.returned
         }
-        let people = Set(customers.map { links.customer(ledger.customers[Int($0)]) })
+        func counted(_ orders: [FinalOrder]) -> String {
+            let customers = Set(orders.map { ledger.orders[Int($0.ledgerIndex)].customer })
+            let people = Set(customers.map { links.customer(ledger.customers[Int($0)]) })
+            return "\(orders.count.counted("order")) of \(people.count.counted("customer"))"
+        }
         let (from, until) = (
             ledger.orders[Int(first.ledgerIndex)].day(of: first.time),
             ledger.orders[Int(last.ledgerIndex)].day(of: last.time)
         )
-        var text =
-            "\(finalOrders.orders.count.counted("order")) of \(people.count.counted("customer")), from \(from) to \(until)\n"
+        var text = "\(counted(finalOrders.orders)), from \(from) to \(until)\n"
         for (currency, sum) in zip(ledger.currencies, sums) where sum.count > 0 {
             text += "  \(currency.code) \(money(sum.paid, currency.exponent))"
             text += sum.returned > 0 ? ", of which \(money(sum.returned, currency.exponent)) was refunded\n" : "\n"
         }
+        let kept = finalOrders.orders.filter { $0.returned == 0 || $0.remaining > 0 }
+        if kept.count < finalOrders.orders.count { text += "  Full refunds leave \(counted(kept))\n" }
         return text + linksLine
     }
 

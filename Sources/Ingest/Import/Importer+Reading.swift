@@ -30,7 +30,13 @@ extension Importer {
     }
 
     /// The warnings that the numbers allow another reading.
-    package var doubts: [String] { tables.flatMap(\.columns.doubts) }
+    package var doubts: [String] {
+        let count = finalOrders.orders.count
+        let isSuspect = count >= 20 && tables.contains { !$0.table.orderTables.isEmpty } && customers.count == count
+        let warning =
+            "No customer has a second order. If their id changes with every order, add the table of customers."
+        return tables.flatMap(\.columns.doubts) + (isSuspect ? [warning] : [])
+    }
 
     private func money(_ units: Int64, in currency: Int16) -> String {
         "\(currency < 0 ? "" : ledger.currencies[Int(currency)].code) \(money(units, ledger.exponent(of: currency)))"
@@ -99,7 +105,9 @@ extension ParsedTable {
     }
 
     fileprivate func formula(ofSampleRow row: Int, in order: [Int]) -> String {
-        let cells = table.sample[row]
+        var cells = table.sample[row]
+        let parts = if case .parts(let plus, let minus) = columns.amount { plus + minus } else { [Int]() }
+        for column in table.sampleCopies[row] where parts.contains(column) { cells[column] = "" }
         func term(_ column: Int) -> String {
             "\(table.columns[column].text) \(cells[column].isEmpty ? "0" : cells[column])"
         }

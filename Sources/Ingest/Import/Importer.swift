@@ -302,6 +302,7 @@ package final class Importer {
         for (file, table, found, skipped) in tables {
             var columns = found
             if columns == nil, var skipped {
+                if table.lentColumn != nil { skipped.kind = .customers }
                 // It is an error if a table may contain orders that cannot be read, unless another table in the same
                 // file has orders.
                 let fileHasOrders = tables.contains { $0.file == file && $0.columns != nil }

@@ -38,10 +38,23 @@ extension ColumnFinder {
         return question
     }
 
+    /// A column such as Olist's `customer_unique_id`, which stays the same when `customer_id` changes with every order.
+    var lastingID: Int? {
+        names.indices.first {
+            names[$0].has(.customer) && names[$0].has(.number) && profiles[$0].isMostlyFilled
+                && ["unique", "master", "canonical"].contains(where: names[$0].normalised.contains)
+        }
+    }
+
     /// Returns another column that is more likely to be the customer, with the reason.
     private func rival(beside columns: Columns) -> (column: Int, reason: String)? {
         let (selected, used) = (columns.customers[0], Set(columns.used))
         let (selectedName, rivals) = (names[selected].text, personColumns.filter { !used.contains($0) })
+        if let id = lastingID, id != selected, isDetermined(columns.orderKey ?? columns.times[0], by: selected) {
+            return (
+                id, "'\(selectedName)' seems to be new for every order, and '\(names[id].text)' may identify the person"
+            )
+        }
         // A column of personal names is no rival to a column of ids or email addresses, because a row that has only a
         // name is simply a guest order.
         let comparable = rivals.filter { profiles[$0].isEmail || profiles[selected].isTextWithoutDigits }

@@ -37,6 +37,10 @@ final class Table {
     private(set) var sample: [[String]] = []
     /// The original row number of each row in `sample`.
     private(set) var sampleRowNumbers: [Int] = []
+    /// The columns of each row in `sample` that repeat a merged cell or a joined order, and so are not added again.
+    private(set) var sampleCopies: [[Int]] = []
+    /// The name of the column that was copied into an order table.
+    var lentColumn: String?
     private(set) lazy var parsed = ParsedSample(sample)
 
     static let sampleRows = 5_000
@@ -64,6 +68,7 @@ final class Table {
             if count < Table.retainedRows {
                 sample.append(columns.indices.map(row.text))
                 sampleRowNumbers.append(row.number)
+                sampleCopies.append(columns.indices.filter(row.isMergedCopy))
             }
             count += 1
         }

@@ -12,6 +12,7 @@ struct TableSelection {
         self.files = try choices.sheets(of: files)
         self.choices = choices
         guard self.files.joined().count > 1 else { return }
+        for table in self.files.joined() { try addLastingIDs(from: finder(table)) }
         try joinItems()
         if choices.sheet != nil { return }
         for index in files.indices { try selectSheets(ofFile: index) }
@@ -20,6 +21,24 @@ struct TableSelection {
     /// Returns a finder whose refusals are discarded. They are raised again if the table is read.
     private func finder(_ table: Table) -> ColumnFinder {
         ColumnFinder(table: table, choices: choices, refusals: Refusals())
+    }
+
+    /// Copies the `lastingID` of a table of customers into the order tables that refer to it.
+    private mutating func addLastingIDs(from source: ColumnFinder) throws(Refusal) {
+        guard let id = source.lastingID, source.namedOrderKey == nil else { return }
+        for table in files.joined() where table.file.closeness(to: source.table.file) > 0 {
+            guard finder(table).lastingID == nil, finder(table).hasCustomerAndTime,
+                let key = finder(table).customers().first,
+                let sourceKey = source.table.column(named: table.columns[key].text)
+            else { continue }
+            let extended = try Table(
+                file: table.file, sheet: table.sheet,
+                rows: LookupRows(table, key: key, in: source.table, key: sourceKey, value: id), format: table.format,
+                header: (table.headerRow, (table.columns + [source.names[id]]).map(\.text)),
+                isContinuation: table.isContinuation)
+            files = files.map { $0.compactMap { $0 === table ? extended : $0 } }
+            source.table.lentColumn = source.names[id].text
+        }
     }
 
     /// Replaces the order tables without amounts, and their item tables, with joined tables.
