@@ -106,6 +106,12 @@ struct SeveralTablesTests {
         #expect(importer.report.contains("sheet 'Prospects': 2 rows"))
     }
 
+    @Test func aSheetWithAnotherDateHeaderIsNotLeftOut() {
+        let later = "Customer,Sold,Total\nK3,2025-05-14,5.00\n"
+        let refusal = #expect(throws: Refusal.self) { try read(sheets: ["Old": sales, "New": later]) }
+        #expect(refusal?.message.contains("--sheet all") == true)
+    }
+
     @Test func differentSheetsAreAddedOnlyOnRequest() throws {
         let sheets: KeyValuePairs = [
             "Web": sales, "Fair": "Client,Date,Amount\nK3,2024-05-14,5.00\n", "Returns": "Order ID,Returned\n7,Yes\n",

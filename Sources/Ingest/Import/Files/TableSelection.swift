@@ -82,7 +82,7 @@ struct TableSelection {
     }
 
     /// Keeps sheets with different columns from being added up. A sheet whose header names neither an order nor a date
-    /// is left out. If different sheets remain, the user must choose.
+    /// is left out, unless it has the orders' amount column. If different sheets remain, the user must choose.
     private mutating func selectSheets(ofFile file: Int) throws(Refusal) {
         var sheets: [(table: Table, layout: [String], isPlausible: Bool)] = []
         for table in files[file] where table.sheet != nil && !table.isContinuation && !table.isReturnsTable {
@@ -95,8 +95,8 @@ struct TableSelection {
             sheets.append((table, layout, finder.namedOrderKey != nil || names[1].has(.time)))
         }
         let plausible = sheets.filter(\.isPlausible)
-        for (table, layout, _) in sheets where !plausible.isEmpty && !plausible.contains(where: { $0.layout == layout })
-        {
+        for (table, layout, _) in sheets
+        where !plausible.isEmpty && !plausible.contains(where: { $0.layout.last == layout.last }) {
             unread.append(
                 "\(table.name): \(try table.countRows().counted("row")), other columns than the orders (--sheet all adds it)"
             )
