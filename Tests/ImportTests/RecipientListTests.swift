@@ -98,6 +98,15 @@ import Testing
         #expect(try read("id,\(header)\nc1,2025-12-24,2026-01-02\n") == ["c1 action 2026-01-02T00:00"])
     }
 
+    @Test(arguments: [
+        ("Sender ID", "45678", "45678"), ("Sendungsnummer", "45600", "45601"), ("Pest control", "yes", "no"),
+        ("Test account", "yes", "no"),
+    ])
+    func anUnrelatedColumnIsIgnored(header: String, first: String, second: String) throws {
+        let rows = try read("id,Date,\(header)\nc1,2026-01-02,\(first)\nc2,2026-01-02,\(second)\n")
+        #expect(rows == ["c1 action 2026-01-02T00:00", "c2 action 2026-01-02T00:00"])
+    }
+
     @Test func spellingsOfAGroupAreOneGroup() throws {
         let rows = try read("id,group,sent\nc1,ab,2026-01-02\nc2,Ab.,\nc3,ａｂ,\nc4,ab+,\n")
         #expect(rows.map { $0.split(separator: " ")[1] } == ["ab", "ab", "ab", "ab+"])

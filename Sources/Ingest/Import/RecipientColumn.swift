@@ -42,8 +42,14 @@ struct RecipientColumn {
         }
         guard answers.contains(true), !answers.contains(nil) else { return nil }
         if Self.treatedNames.contains(subject) { return .treated }
-        let mayMark = answers.contains(false) && words.contains(where: Self.contactWords.contains)
-        return mayMark || Self.controlNames.contains(where: subject.contains) ? .unclear : nil
+        // "Control" and "test" have everyday meanings too, as in `Pest control` and `Test account`.
+        let rest = words.filter { $0 != "control" && $0 != "test" }
+        let isExperiment =
+            rest.allSatisfy { Self.fillers.contains($0) || $0.allSatisfy(\.isNumber) }
+            || rest.contains(where: (Self.experimentWords + Self.contactWords).contains)
+        let relevant = isExperiment ? words : rest
+        let mayMark = answers.contains(false) && relevant.contains(where: Self.contactWords.contains)
+        return mayMark || Self.controlNames.contains(where: relevant.joined().contains) ? .unclear : nil
     }
 
     static func isControl(_ group: String) -> Bool { controlNames.contains(ConsentHeader.compact(group)) }
@@ -55,6 +61,11 @@ struct RecipientColumn {
         groupe temoin, grupo de control, grupo control, 对照, 对照组, 對照組, 対照群, 대조군
         """)
     private static let treatedNames = ConsentHeader.list("treatment, treated, treat, testgruppe, 实验组")
+    private static let experimentWords = ConsentHeader.list(
+        """
+        group, grupo, arm, cell, cohort, segment, sample, variant, split, experiment, campaign, email, sms, global, \
+        universal, random, target, ab, b, vs, or, not, non, no
+        """)
     private static let contactWords = ConsentHeader.list(
         "sent, mailed, emailed, contacted, received, exposed, targeted, treated, treatment, test, withheld, cg")
 
@@ -70,17 +81,25 @@ struct RecipientColumn {
         guard hasDate else { return nil }
         let rest = words.filter { !Self.timeWords.contains($0) }
         if rest.isEmpty { return words.isEmpty ? nil : .anyDate }
-        guard rest.contains(where: { word in Self.sendWords.contains(where: word.hasPrefix) })
-        else { return nil }
+        guard !name.has(.number), rest.contains(where: Self.isSendWord) else { return nil }
         if rest.contains(where: { word in Self.otherMessageWords.contains(where: word.hasPrefix) }) {
             return .otherMessage
         }
         return rest.count == 1 ? .exact : .someMessage
     }
 
+    /// Accepts a compound with a word for time, such as `Versanddatum`, but not `Sender` or `Sendungsnummer`.
+    private static func isSendWord(_ word: String) -> Bool {
+        sendWords.contains { stem in
+            word == stem
+                || word.hasPrefix(stem)
+                    && (timeWords + ["zeit", "zeitpunkt", "tag", "termin"]).contains(where: word.hasSuffix)
+        }
+    }
+
     private static let timeWords = ConsentHeader.list(
         "date, time, timestamp, at, on, of, utc, campaign, datum, am, 日期, 时间")
-    private static let sendWords = ConsentHeader.list("sent, send, gesendet, versand, 发送")
+    private static let sendWords = ConsentHeader.list("sent, send, sending, sendout, versandt, gesendet, versand, 发送")
     private static let otherMessageWords = ConsentHeader.list(
         "last, latest, first, prev, prior, next, reminder, letzt, zuletzt, erst")
 }
