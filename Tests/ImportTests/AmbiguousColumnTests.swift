@@ -160,6 +160,9 @@ import Testing
             "Date,Customer,Quantity,Amount\n" + (100..<130).map { "2025-01-14,ann,\($0 % 3 + 1),\($0)\n" }.joined(),
             ["--amount 'Amount'": (100..<130).map { "ann \($0).00" }]),
         AmbiguousTable(
+            "a cost and no other amount", table("Cost,Deposit amount", "50.00,9.50", "30.00,4.50"),
+            ["--amount COLUMN: perhaps 'Cost'": orders(50, 30)]),
+        AmbiguousTable(
             "an amount under an unknown header", "Date,Customer,Xyzzy\n2025-01-14,ann,5.50\n",
             ["--amount COLUMN: perhaps 'Xyzzy'": ["ann 5.50"]]),
     ]
@@ -187,6 +190,7 @@ import Testing
         (table("Quantity,Price,Discount price", "2,50,5", "1,30,0"), orders(95, 30)),
         (table("Total,Xyzzy,Shipping", "50,45,5", "90,90,0", "20,15,5"), orders(50, 90, 20)),
         (table("Gross,Net,Fee", "50,48,-2", "90,90,0", "20,19,-1"), orders(50, 90, 20)),
+        (table("Goods value,Order Total", "45,50", "90,90", "15,20"), orders(50, 90, 20)),
         (table("Brutto,Netto", "119,100", "90,90", "214,200"), orders(119, 90, 214)),
         (table("Total,Xyzzy", "60,20", "90,90", "40,20"), orders(60, 90, 40)),
         (

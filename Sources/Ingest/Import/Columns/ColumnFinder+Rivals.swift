@@ -110,6 +110,13 @@ extension ColumnFinder {
         guard equal.count * 50 >= filled.count || name.has(.discount), !names[amount].has(.paid),
             lower.count(where: { reduced[$0] * 2 > full[$0] + 0.02 }) * 3 >= lower.count
         else { return false }
+        // A total that exceeds the value of the goods by a flat fee, on the smallest orders only, includes shipping.
+        let gaps = Set(lower.map { ((full[$0] - reduced[$0]) * 100).rounded() })
+        if names[amount].has(.total), !name.hasAny([.paid, .discount]), gaps.count == 1,
+            let threshold = equal.map({ reduced[$0] }).min(), lower.allSatisfy({ reduced[$0] < threshold })
+        {
+            return false
+        }
         let charges = names.indices.filter {
             !names[$0].has(.discount) && (names[$0].hasAny([.tax, .shipping, .returned, .otherAmount]) || isOwed($0))
         }.map { parsed.values($0) }.filter { charge in equal.nearlyAll { charge[$0] == 0 } }
@@ -169,7 +176,7 @@ extension ColumnFinder {
 extension Table {
     /// The columns that may be proposed as the amount, with the likely ones first.
     var possibleAmounts: [Int] {
-        let numbers = columns.indices.filter { column in
+        let all = columns.indices.filter { column in
             let (name, profile) = (columns[column], profiles[column])
             let isOther =
                 name.hasAny([.laterEvent, .customer, .time, .dueOrBirthDate]) || name.isIrrelevantNumber
@@ -178,9 +185,11 @@ extension Table {
                 && !name.hasAny([.number, .quantity, .phone, .incidental, .name, .status, .lifetime])
                 && (!name.hasAny([.tax, .discount, .shipping, .returned]) || name.normalised.contains(" incl"))
                 && !name.mentionsRate
-                && (name.has(.total) || !name.has(.otherAmount) && !name.isCost)
                 && (name.hasAny([.amount, .total, .price, .paid]) || !isOther)
         }
+        let numbers = all.filter { columns[$0].has(.total) || !columns[$0].has(.otherAmount) && !columns[$0].isCost }
+        // If nothing else can be the amount, a cost may be what the customer paid.
+        if numbers.isEmpty { return all.filter { columns[$0].isCost || columns[$0].normalised.contains("cost") } }
         return numbers.filter(holdsMoney) + numbers.filter { !holdsMoney($0) }
     }
 
