@@ -1,21 +1,32 @@
 // Tests which currency an imported amount gets when a table states several.
 import Testing
 
+@testable import Import
+
 @Suite struct CurrencyColumnTests {
     private func table(_ header: String, _ first: String, _ second: String) -> String {
         "Order ID,Customer ID,Date,\(header)\n1,K1,2025-03-14,\(first)\n2,K2,2025-04-15,\(second)\n"
     }
 
     @Test(arguments: [
-        ("Presentment Currency,Total", "EUR,8.50", "USD,3.50", "USD"),
         ("Presentment Currency,Currency,Total", "EUR,GBP,8.50", "USD,GBP,3.50", "GBP"),
         ("Presentment Currency,Total (EUR)", "EUR,8.50", "USD,3.50", "EUR"),
         ("Presentment Currency,Presentment Amount,Total", "EUR,8.50,8.50", "USD,3.90,3.50", "EUR"),
+        ("Settlement Currency,Total", "EUR,8.50", "USD,3.50", "EUR"),
+        ("Currency,Quantity,Price per cup", "EUR,1,8.50", "EUR,2,3.50", "EUR"),
         ("Settlement Currency,Total", "USD,8.50", "USD,3.50", "EUR"),
         ("Currency,Total", "JMD,$8.50", "EGP,£3.50", "EGP"), ("Currency,Total", "EUR,8.50", "ＵＳＤ,3.50", "USD"),
     ])
     func theAmountGetsItsOwnCurrency(header: String, first: String, second: String, currency: String) throws {
         #expect(try ImportResults.events(table(header, first, second)).last?["currency"] == currency)
+    }
+
+    @Test func aPresentmentCurrencyDoesNotOverrideTheOption() {
+        var choices = ImportChoices()
+        choices.currency = "EUR"
+        let file = MemoryFile(table("Presentment Currency,Total", "EUR,8.50", "USD,3.50"))
+        let refusal = #expect(throws: Refusal.self) { try Importer.read([file], choices, currency: "EUR") }
+        #expect(refusal?.message.contains("contradicts --currency EUR") == true)
     }
 
     @Test(arguments: [("Total", "€3.50"), ("Total", "$3.50"), ("Total", "3.50 USD"), ("Total (EUR)", "3.50")])

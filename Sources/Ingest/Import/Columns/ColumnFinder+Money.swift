@@ -313,7 +313,7 @@ extension ColumnFinder {
     }
 
     /// Scores a column such as `Settlement currency`. It belongs to the amount that is named like it. Without such an
-    /// amount, it applies only if nothing else states the currency.
+    /// amount, only a presentment currency applies, and only if nothing else states the currency.
     private func scoreOfSecondCurrency(_ column: Int, for amount: Int?) -> Int {
         guard let amount, profiles[column].currencyWords > 0 else { return 0 }
         let qualifiers = names[column].normalised.split(separator: " ").filter {
@@ -328,8 +328,21 @@ extension ColumnFinder {
             CellCurrency.code(in: names[amount]) != nil
             || ["shop", "store", "base", "home"].contains(where: names[amount].normalised.contains)
             || (names[amount].text + profiles[amount].example).contains(where: \.isCurrencySymbol)
-        // A single settlement currency is that of the bank account, whatever the customers paid in.
-        return !isStated && (qualifiers == ["presentment"] || profiles[column].valueCounts.count > 1) ? 1 : 0
+        // A settlement currency is that of the bank account, whatever the customers paid in.
+        return !isStated && qualifiers == ["presentment"] ? 1 : 0
+    }
+
+    /// Refuses a presentment currency that contradicts `--currency`, because the amounts may be in either.
+    func checkCurrency(_ columns: Columns) throws(Refusal) {
+        let amount = names[columns.amounts[0]]
+        guard let code = choices.currency, let column = columns.currency, names[column].has(.converted),
+            !amount.has(.converted),
+            let row = table.sample.first(where: { CellCurrency.codes($0[column])?.contains(code) == false })
+        else { return }
+        throw Refusal(
+            "\(table.name): '\(row[column])' in '\(names[column].text)' contradicts --currency \(code). If that column gives "
+                + "the currency of '\(amount.text)', rename it to 'Currency'. Otherwise rename '\(amount.text)' to '\(amount.text) (\(code))'"
+        )
     }
 
     /// Returns true for `Currency` and `Currency ID`, but not for `Currency rate`, `Amount in currency`, a flag, or the

@@ -82,6 +82,7 @@ struct ColumnFinder {
         refusals.attempt { () throws(Refusal) in try checkRivals(&columns) }
         refusals.attempt { () throws(Refusal) in try checkCustomer(columns) }
         refusals.attempt { () throws(Refusal) in try checkTime(columns) }
+        refusals.attempt { () throws(Refusal) in try checkCurrency(columns) }
         findGuestName(&columns)
         return .orders(columns)
     }

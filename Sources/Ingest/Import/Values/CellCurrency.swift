@@ -16,10 +16,15 @@ enum CellCurrency {
         return Array(codes)
     }
 
-    /// Returns the code that ends a name such as `Total (EUR)` or `amount_usd`.
+    /// Returns the code that ends a name such as `Total (EUR)` or `amount_usd`. A code that is also a word, as in
+    /// `Price per cup`, must be set apart by brackets or capitals.
     static func code(in name: ColumnName) -> String? {
         let word = name.normalised.split(separator: " ").last?.uppercased() ?? ""
-        return word != "ALL" && Currencies.exponent(word) != nil ? word : nil
+        let isSetApart =
+            name.text.contains("(\(word))") || name.text.contains(word) && name.text.contains(where: \.isLowercase)
+        if ["CUP", "TOP", "PEN", "GEL", "MOP"].contains(word) && !isSetApart { return nil }
+        return word != "ALL" && !name.normalised.dropLast(3).hasSuffix(" per ") && Currencies.exponent(word) != nil
+            ? word : nil
     }
 
     /// Returns whether an amount in the currency `code` may have a symbol that usually stands for `codes`.
