@@ -160,7 +160,8 @@ let package = Package(
             name: "Fuzzing",
             dependencies: [
                 "Model", "Rules", "Engine", "Codec", "Intake", "Import", "Worker", "SnapshotStore", "Settings",
-                "Options", "Daemon", "Analysis", "Delivery", "HTTPClient", "SlowRules", "TestSupport",
+                "Options", "Daemon", "Analysis", "Delivery", "HTTPClient", "Cockpit", "History", "KafkaTransport",
+                "SlowRules", "TestSupport",
             ], path: "Tests/Fuzzing", swiftSettings: strict),
         .target(name: "CFuzzer", path: "Tests/CFuzzer"),
         .executableTarget(

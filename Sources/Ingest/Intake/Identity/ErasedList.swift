@@ -58,7 +58,9 @@ package struct ErasedList: Sendable {
             salt = Array(value)
             return
         }
+        // A damaged time is clamped, so that the id stays erased and no deadline overflows.
         let times = String(decoding: value, as: UTF8.self).split(separator: " ").compactMap { Int64($0) }
+            .map { min(max($0, Limits.earliestTime), Limits.latestTime) }
         guard let digest = Digest(hex: String(decoding: key, as: UTF8.self)), times.count >= 2 else { return }
         erasures[digest] = Erasure(cutoff: times[0], erasedAt: times[1], returnedAt: times.dropFirst(2).first)
     }
@@ -77,5 +79,5 @@ package struct ErasedList: Sendable {
         return records + [(Array(digest.description.utf8), Array(times.joined(separator: " ").utf8))]
     }
 
-    private func digest(_ id: UnsafeRawBufferPointer) -> Digest { Digest(of: id, salt: salt) }
+    package func digest(_ id: UnsafeRawBufferPointer) -> Digest { Digest(of: id, salt: salt) }
 }

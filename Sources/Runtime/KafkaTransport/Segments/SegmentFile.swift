@@ -22,6 +22,10 @@ package enum SegmentFile {
             throw Failure(reason: String(cString: strerror(errno)))
         }
         defer { fclose(file) }
+        try read(file: file, body)
+    }
+
+    package static func read(file: UnsafeMutablePointer<FILE>, _ body: Visitor) throws(Failure) {
         let (batch, records) = (ByteBuffer(), ByteBuffer())
         // The last batch may be incomplete if the broker is still writing it, and a preallocated file ends with zeros.
         while fill(batch, count: prefixBytes, from: file) {

@@ -7,10 +7,10 @@ import Model
 package struct ActionPause: Equatable, Sendable {
     private let pausedKey: [UInt8]
     private let resumedKey: [UInt8]
-    private var paused: UInt32 = 0
-    private var resumed: UInt32 = 0
+    private var paused: UInt64 = 0
+    private var resumed: UInt64 = 0
 
-    init(group: String) {
+    package init(group: String) {
         pausedKey = ContactLedger.key(group: group, "paused")
         resumedKey = ContactLedger.key(group: group, "resumed")
     }
@@ -21,17 +21,18 @@ package struct ActionPause: Equatable, Sendable {
     package var confirmation: ContactLedger.Record { (resumedKey, Array(String(paused).utf8)) }
 
     /// Begins a pause, and returns the record that announces it to the other workers.
-    mutating func begin() -> ContactLedger.Record {
-        paused = resumed &+ 1
+    package mutating func begin() -> ContactLedger.Record {
+        paused = resumed + 1
         return (pausedKey, Array(String(paused).utf8))
     }
 
     /// Adds the next record of `rfm.versions`.
-    mutating func add(_ raw: RawRecord) {
+    package mutating func add(_ raw: RawRecord) {
         guard let key = raw.key, let value = raw.value else { return }
-        func number() -> UInt32 { UInt32(String(decoding: value, as: UTF8.self)) ?? 0 }
+        func number() -> UInt64 { UInt64(String(decoding: value, as: UTF8.self)) ?? 0 }
         if key.elementsEqual(pausedKey) { paused = max(paused, number()) }
-        if key.elementsEqual(resumedKey) { resumed = max(resumed, number()) }
+        // The cap leaves a number for the next pause, whatever another program has written.
+        if key.elementsEqual(resumedKey) { resumed = max(resumed, min(number(), .max - 1)) }
     }
 
     /// Adds what another reader of the topic has seen.

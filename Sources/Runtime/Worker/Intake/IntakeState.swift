@@ -5,7 +5,7 @@ import Intake
 import Model
 
 /// One record of the intake's state topic, `rfm.intake`.
-enum IntakeStateRecord: Equatable {
+package enum IntakeStateRecord: Equatable {
     /// The format version of the topic's records.
     case format(Int64)
     /// The consumer group that owns the topic.
@@ -37,7 +37,7 @@ enum IntakeStateRecord: Equatable {
     /// This byte separates the parts of a value. It is never part of an id, because it is not valid UTF-8.
     private static let separator: UInt8 = 0xFF
 
-    var key: [UInt8] {
+    package var key: [UInt8] {
         switch self {
         case .format: Array("format".utf8)
         case .group: Array("group".utf8)
@@ -63,7 +63,7 @@ enum IntakeStateRecord: Equatable {
         name.contains("%") ? name.replacing("%2F", with: "/").replacing("%25", with: "%") : name
     }
 
-    var value: [UInt8]? {
+    package var value: [UInt8]? {
         switch self {
         case .format(let number), .readUntil(let number), .clock(let number): Array(String(number).utf8)
         case .group(let name): Array(name.utf8)
@@ -87,7 +87,7 @@ enum IntakeStateRecord: Equatable {
 
     /// Decodes a record. Returns nil for anything else, such as another program's record or the placeholder that an
     /// aborted transaction writes.
-    init?(key: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer?) {
+    package init?(key: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer?) {
         let parts = value?.split(separator: Self.separator).map { Array($0) } ?? []
         func number(at index: Int) -> Int64? {
             index < parts.count ? Int64(String(decoding: parts[index], as: UTF8.self)) : nil
@@ -99,7 +99,8 @@ enum IntakeStateRecord: Equatable {
             let alias = value.map { _ in
                 AliasTable.Alias(
                     id: parts[0], into: parts[1], isExplicit: parts[2].elementsEqual("merge".utf8),
-                    openMerge: number(at: 3))
+                    // The router counts on from this number, so a damaged one must not overflow.
+                    openMerge: number(at: 3).map { (0..<1 << 62).contains($0) ? $0 : 0 })
             }
             self = .alias(key: digest, alias)
             return

@@ -6,15 +6,17 @@ import Model
 import Rules
 import Worker
 
-final class TrialEventParser {
+package final class TrialEventParser {
     private let document = Document()
     /// A feedback event carries the rung (segment) that the customer had when the daemon read the feedback. The rung is
     /// ignored if the feedback was already more than this many ms old. By then the campaign itself may have changed the
     /// rung, which would bias the per-rung results.
     private static let maxRungDelay: Int64 = 3_600_000
 
+    package init() {}
+
     /// Returns nil if the record is not one of the daemon's trial events.
-    func parse(_ record: RawRecord, _ headers: () -> [RecordHeader]) -> TrialEvent? {
+    package func parse(_ record: RawRecord, _ headers: () -> [RecordHeader]) -> TrialEvent? {
         guard let (data, type, _) = document.readEvent(record, headers),
             let customer = data.member("customer_id").map({ [UInt8]($0.bytes) }), !customer.isEmpty,
             let decidedAt = data.time("decided_at")
@@ -36,7 +38,8 @@ final class TrialEventParser {
         func text(_ bytes: UnsafeRawBufferPointer) -> String { String(decoding: bytes, as: UTF8.self) }
         guard let playbook = data.text("playbook"), let phase = data.text("phase"), let arm = data.text("arm"),
             let endsAt = data.time("ends_at"), let holdout = data.member("holdout").flatMap({ Double(text($0.bytes)) }),
-            let weights = data.member("weights")?.children.map({ (text($0.key), Double(text($0.bytes)) ?? 0) })
+            let weights = data.member("weights")?.children.map({ (text($0.key), Double(text($0.bytes)) ?? 0) }),
+            endsAt >= time, (0...1).contains(holdout), weights.allSatisfy({ $0.1 >= 0 && $0.1.isFinite })
         else { return nil }
         let campaign = CampaignRecord(
             name: playbook, kind: .playbook, phase: phase, window: endsAt - time,

@@ -4,17 +4,17 @@ import HTTPClient
 import Intake
 import Worker
 
-struct ContactLookup {
+package struct ContactLookup {
     /// Why the lookup failed. The text never contains a contact.
-    struct Failure: Error { var text: String }
+    package struct Failure: Error { package var text: String }
 
-    struct Answer {
+    package struct Answer {
         /// The cockpit's lag, in ms. The response reflects everything that the daemon had committed up to this long
         /// ago.
-        var behind: Int64
+        package var behind: Int64
         /// The result for each customer that the cockpit either found or confirmed does not exist. Ids are bytes,
         /// because `String` treats differently composed accents as equal.
-        var customers: [[UInt8]: (contact: Secret?, consents: [String: Bool]?)] = [:]
+        package var customers: [[UInt8]: (contact: Secret?, consents: [String: Bool]?)] = [:]
         /// The ids in `customers` that do not exist.
         var unknown: Set<[UInt8]> = []
     }
@@ -29,8 +29,12 @@ struct ContactLookup {
     /// A response is rejected if the cockpit lags by more than this, in ms.
     private static let maxLag: Int64 = 10_000
 
+    package init(attribute: String, post: @escaping ([UInt8]) throws(Failure) -> (status: Int, body: [UInt8])) {
+        (self.attribute, self.post) = (attribute, post)
+    }
+
     /// Looks up the customers' contacts. The cockpit accepts at most 1,000 ids per call.
-    func answer(for customers: [String]) throws(Failure) -> Answer {
+    package func answer(for customers: [String]) throws(Failure) -> Answer {
         let (status, body) = try post(Array(#"{"ids":[\#(customers.map(\.quotedJSON).joined(separator: ","))]}"#.utf8))
         let loading = Failure(text: "the cockpit is loading")
         if status == 503 { throw loading }

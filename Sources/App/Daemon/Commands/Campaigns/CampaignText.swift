@@ -5,7 +5,7 @@ import Codec
 import Intake
 import Model
 
-struct CampaignText {
+package struct CampaignText {
     private let zone: ZoneTable
     private let currency: String
     private let showsRungs: Bool
@@ -13,13 +13,13 @@ struct CampaignText {
     /// follow.
     private let now: Int64?
 
-    init(_ version: Version, showsRungs: Bool, now: Int64?) {
+    package init(_ version: Version, showsRungs: Bool, now: Int64?) {
         self.now = now
         (zone, currency, self.showsRungs) = (version.zone, version.money.currency, showsRungs)
     }
 
     /// Formats each element of the `campaigns` array in `json`. Returns an empty string if there are no campaigns.
-    func text(_ json: [UInt8]) -> String {
+    package func text(_ json: [UInt8]) -> String {
         let campaigns = Document.reading(json) { root in
             root.elements("campaigns").map { lines($0).map { $0 + "\n" }.joined() }
         }
@@ -150,7 +150,7 @@ struct CampaignText {
             )
         }
         let skipped = campaign.elements("skipped").map {
-            "\(String(decoding: $0.bytes, as: UTF8.self)) (\(String(decoding: $0.key, as: UTF8.self)))"
+            DeadLetterText.escaped("\($0.asText) (\($0.memberName))")
         }
         if !skipped.isEmpty { facts.append("Skipped: \(skipped.joined(separator: ", ")).") }
         return facts.joined(separator: " ")
