@@ -33,14 +33,12 @@ extension ColumnFinder {
         if let quantity = userColumn(for: .quantity) {
             columns.amount = .product(price: amount, quantity: quantity)
         } else if columns.quantity == nil, !choices.isDeclaredAbsent(.quantity), let price = price(beside: amount) {
-            let (proportionalCount, constantCount) = priceScaling(of: price, with: amount) ?? (0, 0)
-            guard proportionalCount != constantCount else {
+            guard let isTotal = priceScaling(of: price, with: amount)?.isTotal else {
                 throw refusal(
                     "'\(names[amount].text)', such as '\(profiles[amount].example)', may be a quantity or money",
                     [.product(price: price, quantity: amount), .column(amount)])
             }
-            columns.amount =
-                proportionalCount > constantCount ? .column(price) : .product(price: price, quantity: amount)
+            columns.amount = isTotal ? .column(price) : .product(price: price, quantity: amount)
             columns.quantity = amount
             columns.reasons[price] = "'\(names[amount].text)' is the quantity"
         }
@@ -73,9 +71,15 @@ extension ColumnFinder {
                 + "values, such as '\(profiles[money].example)')", [.column(amount)] + readings(of: money))
     }
 
-    /// Counts how often a product's price is proportional to its quantity (`proportionalCount`) and how often it is
-    /// constant (`constantCount`). Returns nil if no column identifies the product.
-    func priceScaling(of price: Int, with quantity: Int) -> (proportionalCount: Int, constantCount: Int)? {
+    /// How often a product's price is proportional to its quantity, and how often it is constant.
+    struct Scaling {
+        var (proportional, constant) = (0, 0)
+        /// Whether the price covers the whole quantity, or nil if the counts do not show it.
+        var isTotal: Bool? { proportional == constant ? nil : proportional > constant }
+    }
+
+    /// Returns nil if no column identifies the product.
+    func priceScaling(of price: Int, with quantity: Int) -> Scaling? {
         let product = names.indices.first {
             (names[$0].has(.item) || names[$0].normalised.contains("categor")) && !profiles[$0].isAmount
                 && profiles[$0].filledRows > 0
@@ -85,37 +89,32 @@ extension ColumnFinder {
         return names.indices.lazy.filter {
             names[$0].concepts.isEmpty && profiles[$0].filledRows > 0 && !profiles[$0].isAmount
         }
-        .prefix(3).map { priceScaling(of: price, with: quantity, by: $0) }.first {
-            $0.proportionalCount >= 3 && $0.proportionalCount > 4 * $0.constantCount
-        }
+        .prefix(3).map { priceScaling(of: price, with: quantity, by: $0) }
+        .first { $0.proportional >= 3 && $0.proportional > 4 * $0.constant }
     }
 
-    private func priceScaling(of price: Int, with quantity: Int, by product: Int) -> (
-        proportionalCount: Int, constantCount: Int
-    ) {
+    private func priceScaling(of price: Int, with quantity: Int, by product: Int) -> Scaling {
         var seen: [String: (units: Double, price: Double)] = [:]
-        var (proportionalCount, constantCount) = (0, 0)
+        var scaling = Scaling()
         let (quantities, prices) = (table.parsed.numbers(quantity), table.parsed.numbers(price))
         for (index, row) in table.sample.enumerated() {
             guard let units = quantities[index], let price = prices[index], units > 0, price > 0 else { continue }
             if let previous = seen.updateValue((units, price), forKey: row[product]), previous.units != units {
-                if previous.price == price { constantCount += 1 }
-                if abs(previous.price * units - price * previous.units) < 0.02 * units { proportionalCount += 1 }
+                if previous.price == price { scaling.constant += 1 }
+                if abs(previous.price * units - price * previous.units) < 0.02 * units { scaling.proportional += 1 }
             }
         }
-        return (proportionalCount, constantCount)
+        return scaling
     }
 
     /// Returns the price column if `amount` looks like a quantity. In many languages the word for "amount" also means
     /// "how many". Such a column holds small integers, and another column holds the price.
     private func price(beside amount: Int) -> Int? {
         guard isCount(amount), table.parsed.numbers(amount).contains(1), !names[amount].has(.price) else { return nil }
-        return names.indices.first { column in
-            guard profiles[column].isAmount, names[column].has(.price),
-                !names[column].hasAny([.otherAmount, .tax, .shipping, .discount, .returned, .original, .number])
-            else { return false }
-            return isMostlyLess(amount, than: column)
-        }
+        return numericColumns(
+            .price, except: [.otherAmount, .tax, .shipping, .discount, .returned, .original, .number]
+        )
+        .first { isMostlyLess(amount, than: $0) }
     }
 
     private func isMostlyLess(_ one: Int, than other: Int) -> Bool {
@@ -140,13 +139,10 @@ extension ColumnFinder {
         if candidates.isEmpty { return nil }
         for base in bases {
             let formulas = formulas(startingFrom: base)
+            let rows = table.sample.indices.filter { table.parsed.numbers(base)[$0] != nil }
             for column in candidates {
-                let found = table.parsed.numbers(column)
-                func mismatches(_ formula: Formula) -> Int {
-                    zip(found, formula.sums).count { found, sum in
-                        sum.map { !ParsedSample.areEqual($0, found ?? 0) } ?? false
-                    }
-                }
+                let found = table.parsed.values(column)
+                func mismatches(_ formula: Formula) -> Int { rows.count - formula.matches(found, in: rows) }
                 let baselineMismatches = mismatches(formulas[0])
                 if baselineMismatches >= 2,
                     let formula = formulas.dropFirst().first(where: { mismatches($0) * 5 <= baselineMismatches })
@@ -166,6 +162,11 @@ extension ColumnFinder {
         /// True if the formula includes taxes, shipping or a discount.
         var hasAdjustments = false
         var hasDiscount = false
+
+        /// Counts the rows in which the formula gives the expected value.
+        func matches(_ expected: [Double], in rows: [Int]) -> Int {
+            rows.count { ParsedSample.areEqual(sums[$0] ?? 0, expected[$0]) }
+        }
     }
 
     /// Returns the candidate formulas for a total. The first formula is the `base` column unchanged.
@@ -178,12 +179,9 @@ extension ColumnFinder {
             }
             formulas.append(Formula(sums: sums, summary: "\(formulas[0].summary) times '\(names[quantity].text)'"))
         }
-        let parts = names.indices.filter {
-            $0 != base && profiles[$0].isAmount && profiles[$0].nonzeroRows > 0
-                && names[$0].hasAny([.tax, .shipping, .discount])
-                && !names[$0].hasAny([.number, .returned, .incidental, .phone, .unit])
-        }
-        for part in parts.prefix(ColumnFinder.maxAdjustments) {
+        let parts = nonzeroColumns(
+            [.tax, .shipping, .discount], except: [.number, .returned, .incidental, .phone, .unit])
+        for part in parts.filter({ $0 != base }).prefix(ColumnFinder.maxAdjustments) {
             let isSubtracted = names[part].has(.discount)
             formulas += formulas.map { formula in
                 let sums = zip(formula.sums, parsed.numbers(part)).map { sum, part in

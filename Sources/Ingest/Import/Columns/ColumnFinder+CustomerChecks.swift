@@ -25,7 +25,7 @@ extension ColumnFinder {
     }
 
     /// Asks which column identifies the customer, and lists the `preferred` columns first.
-    func buyerQuestion(preferring preferred: [Int]) -> Question {
+    func buyerQuestion(preferring preferred: [Int] = []) -> Question {
         let others = names.indices.filter {
             !preferred.contains($0) && profiles[$0].filledRows > 0 && !profiles[$0].isTime && !table.holdsMoney($0)
                 && names[$0].concepts != [.order, .number] && !names[$0].has(.quantity)
@@ -75,11 +75,10 @@ extension ColumnFinder {
                 "the rows of an order have the same '\(names[other].text)' but different values in '\(selectedName)'"
             )
         }
-        if let rival = equallyLikelyColumn(to: selected, beside: columns) {
-            return (
-                rival, "'\(selectedName)' and '\(names[rival].text)' disagree on which rows belong to the same customer"
-            )
+        func disagreement(with rival: Int) -> (Int, String) {
+            (rival, "'\(selectedName)' and '\(names[rival].text)' disagree on which rows belong to the same customer")
         }
+        if let rival = equallyLikelyColumn(to: selected) { return disagreement(with: rival) }
         for rival in rivals where !names[rival].has(.otherParty) && names[rival].hasAny([.customer, .company]) {
             let isCustomer = names[rival].has(.customer)
             // The selected column is a weak choice if its header does not refer to the customer, or if it is a vaguely
@@ -101,10 +100,7 @@ extension ColumnFinder {
                 occursWithSeveralValues(selected, of: rival)
                     || isCustomer && !names[selected].has(.number) && occursWithSeveralValues(rival, of: selected)
             {
-                return (
-                    rival,
-                    "'\(selectedName)' and '\(names[rival].text)' disagree on which rows belong to the same customer"
-                )
+                return disagreement(with: rival)
             }
         }
         return nil
@@ -112,17 +108,14 @@ extension ColumnFinder {
 
     /// Returns a column that groups the rows differently from `selected`, although its header indicates the customer at
     /// least as clearly.
-    private func equallyLikelyColumn(to selected: Int, beside columns: Columns) -> Int? {
+    private func equallyLikelyColumn(to selected: Int) -> Int? {
         let isQualified = names[selected].hasUnknownWord && !names[selected].has(.name) && isGenericParty(selected)
         return names.indices.first { other in
-            guard other != selected, profiles[other].isMostlyFilled, !names[other].hasAny([.otherParty, .shipping])
-            else {
-                return false
-            }
-            if names[other].normalised == names[selected].normalised {
-                return occursWithSeveralValues(other, of: selected) || occursWithSeveralValues(selected, of: other)
-            }
-            return isQualified && profiles[other].isEmail && !names[other].hasUnknownWord
+            let isAsClear =
+                names[other].normalised == names[selected].normalised
+                || isQualified && profiles[other].isEmail && !names[other].hasUnknownWord
+            return isAsClear && other != selected && profiles[other].isMostlyFilled
+                && !names[other].hasAny([.otherParty, .shipping])
                 && (occursWithSeveralValues(other, of: selected) || occursWithSeveralValues(selected, of: other))
         }
     }
@@ -147,14 +140,12 @@ extension ColumnFinder {
     /// nil.
     private func bestFallback(of rivals: [Int], beside columns: Columns) -> (rival: Int, count: Int, orderCount: Int)? {
         let days = table.parsed.days(columns.times[0])
-        let rows = table.sample.indices.filter { days[$0] != nil }
-        let orders = Dictionary(grouping: rows) { row in columns.orderKey.map { table.sample[row][$0] } ?? "\(row)" }
-            .values
+        let orders = table.parsed.groups(by: columns.orderKey).values.map { $0.filter { days[$0] != nil } }
+            .filter { !$0.isEmpty }
         func isIdentified(_ order: [Int], by column: Int) -> Bool {
             order.contains { CustomerText.identifier(table.sample[$0][column]) != nil }
         }
         let unidentified = orders.filter { order in !columns.customers.contains { isIdentified(order, by: $0) } }
-        if unidentified.count * 2 <= orders.count { return nil }
         let counts = rivals.map { rival in (rival, unidentified.count { isIdentified($0, by: rival) }) }
         guard let (rival, count) = counts.max(by: { $0.1 < $1.1 }), count >= 3, count * 2 > orders.count else {
             return nil
@@ -172,9 +163,7 @@ extension ColumnFinder {
 
     /// Returns true if rows that have the same value in `other` also have the same value in `column`.
     func isDetermined(_ column: Int, by other: Int) -> Bool {
-        Dictionary(grouping: table.sample) { $0[other] }.values.allSatisfy { rows in
-            rows.allSatisfy { $0[column] == rows[0][column] }
-        }
+        table.parsed.groups(by: other).values.allSatisfy { table.parsed.agree($0, on: column) }
     }
 
     /// The columns that identify a person who may be the buyer, including the recipient of the shipment.
@@ -203,10 +192,10 @@ extension ColumnFinder {
         }) {
             return "; '\(names[masked].text)' is masked, as in '\(profiles[masked].example)'"
         }
-        let (known, mostlyFilled) = (
-            personColumns,
-            names.indices.filter { profiles[$0].filledRows * 2 > profiles[$0].rows && !profiles[$0].isTime }
-        )
+        let known = personColumns
+        let mostlyFilled = names.indices.filter {
+            profiles[$0].filledRows * 2 > profiles[$0].rows && !profiles[$0].isTime
+        }
         let namedAsCustomer = mostlyFilled.filter { names[$0].has(.customer) && !known.contains($0) }
         let unknown = mostlyFilled.filter {
             names[$0].concepts.subtracting(.name).isEmpty && profiles[$0].isMultiWordName && !known.contains($0)

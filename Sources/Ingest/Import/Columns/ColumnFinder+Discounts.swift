@@ -12,17 +12,17 @@ extension ColumnFinder {
             columns.reasons[column] = "too many rows have no discounted price"
         }
         if isDiscountedPrice(price) { columns.reasons[price] = "it is the price after discounts" }
-        let isProduct = if case .product = columns.amount { true } else { false }
         for column in discountColumns {
             if let reason = reasonToSkip(column, deductedFrom: price) {
                 columns.reasons[column] = reason
                 continue
             }
-            if !isProduct {
+            if columns.amount.quantity == nil {
                 // Only rates remain, because a sum of parts already has the discounts that are money.
                 guard isDiscountRate(column), !names[column].hasAny([.shipping, .tax]) else { continue }
                 // An item total is usually net of its rate.
-                if itemTotals.contains(price) && choices.discounts == nil && !isUndiscounted(price, despite: column) {
+                let isUndiscounted = shortfalls(of: price) { $0[column].hasNonzeroDigit }.mostly { $0 == 0 }
+                if itemTotals.contains(price) && choices.discounts == nil && !isUndiscounted {
                     columns.reasons[column] =
                         "'\(names[price].text)' is taken to be discounted; if not, pass --discounts percent"
                     continue
@@ -51,12 +51,11 @@ extension ColumnFinder {
         guard names[column].has(.discount) else { return false }
         if names[column].isDiscountedPrice || column == userColumn(for: .amount) { return true }
         guard names[column].has(.price), choices.discounts != .money, !isRate(column) else { return false }
-        let isSparse = profiles[column].nonzeroRows * 10 <= profiles[column].rows * 9
         return names.indices.contains { price in
             guard names[price].has(.price), !names[price].has(.discount) else { return false }
             let rows = table.parsed.pairs(column, price).filter { $0.0 > 0 }
             return rows.nearlyAll { $0 <= $1 } && rows.count { $0 * 2 > $1 } * 3 > rows.count * 2
-                && rows.contains { isSparse ? $0 < $1 : $0 == $1 }
+                && rows.contains { profiles[column].isSparse ? $0 < $1 : $0 == $1 }
         }
     }
 
@@ -94,9 +93,7 @@ extension ColumnFinder {
         let (amounts, prices) = (table.parsed.numbers(column), table.parsed.numbers(price))
         let counts: [Double?]? = quantity.map { table.parsed.numbers($0) }
         let matches = table.sample.enumerated().compactMap { index, row -> Bool? in
-            guard let number = row[rate].discountNumber, number.coefficient != 0, let price = prices[index],
-                let share = Double("\(number.coefficient.magnitude)e\(-number.scale)")
-            else { return nil }
+            guard let share = row[rate].discountNumber, share != 0, let price = prices[index] else { return nil }
             let (amount, count) = (abs(amounts[index] ?? 0), abs(counts?[index] ?? 1))
             return [0.01, 1, count / 100, count].contains { abs(abs(price) * share * $0 - amount) <= 0.011 * count }
         }
@@ -112,8 +109,9 @@ extension ColumnFinder {
         if table.possibleAmounts.contains(where: { names[$0].has(.price) && equals(total, $0, less: discount) }) {
             return true
         }
-        let (discounted, others) = comparisons(of: total, discount)
-        return discounted.isMostly(-1) && !others.isMostly(-1)
+        let all = discountColumns + [discount]
+        return shortfalls(of: total) { $0[discount].hasNonzeroDigit }.mostly { $0 > 0 }
+            && !shortfalls(of: total) { row in !all.contains { row[$0].hasNonzeroDigit } }.mostly { $0 > 0 }
     }
 
     /// Returns true if `reduced` is `full` less the discount, whether that is money, a fraction or a percentage.
@@ -129,41 +127,20 @@ extension ColumnFinder {
             }
     }
 
-    /// Returns true if the item total equals price times quantity even in the rows that have a discount.
-    private func isUndiscounted(_ total: Int, despite discount: Int) -> Bool {
-        comparisons(of: total, discount).discounted.isMostly(0)
-    }
-
-    /// Compares an item total with price times quantity, in the rows that have this discount and in those that have no
-    /// discount at all. Each result is -1 if the total is less, 0 if it is equal, and 1 if it is more.
-    private func comparisons(of total: Int, _ discount: Int) -> (discounted: [Int], others: [Int]) {
-        guard itemTotals.contains(total), let price = priceCandidates.first(where: { $0 != total }) else {
-            return ([], [])
-        }
-        let (totals, prices) = (table.parsed.numbers(total), table.parsed.numbers(price))
-        let counts: [Double?]? = quantity.map { table.parsed.numbers($0) }
-        let allDiscounts = discountColumns
-        var (discounted, others): ([Int], [Int]) = ([], [])
-        for (index, row) in table.sample.enumerated() {
-            guard let itemTotal = totals[index], let unitPrice = prices[index] else { continue }
-            let count: Double = counts?[index] ?? 1
-            let (actual, full) = (abs(itemTotal), abs(unitPrice * count))
-            let comparison = ParsedSample.areEqual(actual, full) ? 0 : actual < full ? -1 : 1
-            if row[discount].hasNonzeroDigit {
-                discounted.append(comparison)
-            } else if !allDiscounts.contains(where: { row[$0].hasNonzeroDigit }) {
-                others.append(comparison)
-            }
-        }
-        return (discounted, others)
+    /// Returns how far an item total is below price times quantity, in each of the selected rows.
+    private func shortfalls(of total: Int, where isSelected: ([String]) -> Bool) -> [Double] {
+        guard itemTotals.contains(total), let price = priceCandidates.first(where: { $0 != total }) else { return [] }
+        let (totals, full) = (table.parsed.numbers(total), table.parsed.values(price, times: quantity).map(abs))
+        return full.indices.filter { isSelected(table.sample[$0]) && table.parsed.numbers(price)[$0] != nil }
+            .compactMap { row in totals[row].map { full[row] - abs($0) } }.map { ParsedSample.areEqual($0, 0) ? 0 : $0 }
     }
 
     /// Returns the distinct nonzero numbers in a discount column. A column of voucher codes has none.
-    private func nonzeroNumbers(in column: Int) -> [Decimal] {
+    private func nonzeroNumbers(in column: Int) -> [Double] {
         let texts = profiles[column].valueCounts.keys
         let numbers = texts.compactMap(\.discountNumber)
         guard numbers.count * 10 >= texts.count * 9 else { return [] }
-        return numbers.filter { $0.coefficient != 0 }
+        return numbers.filter { $0 != 0 }
     }
 
     /// Returns the form of one of the `discountColumns`.
@@ -171,8 +148,7 @@ extension ColumnFinder {
         let texts = profiles[column].valueCounts.keys
         let nonzero = nonzeroNumbers(in: column)
         // Among fractions, 1 is a discount of 100%. If it is the only discount, it is more likely to be 1%.
-        let areFractions =
-            nonzero.allSatisfy { $0.excessOverOne <= 0 } && nonzero.contains { $0.excessOverOne < 0 }
+        let areFractions = nonzero.allSatisfy { $0 <= 1 } && nonzero.contains { $0 < 1 }
         let name = names[column]
         if choices.discounts == .money { return isPerOrder(column, key) ? .moneyPerOrder : .money }
         if profiles[column].hasPercentFormat && !texts.contains(where: { $0.contains("%") }) { return .share(of: 1) }
@@ -197,29 +173,18 @@ extension ColumnFinder {
 
     /// Returns whether every discounted multi-row order repeats the same discount on each row.
     private func isPerOrder(_ column: Int, _ key: Int?) -> Bool {
-        guard let key else { return false }
-        let orders = Dictionary(grouping: table.sample, by: { $0[key] }).values.filter { rows in
-            rows.count > 1 && rows.contains { $0[column].hasNonzeroDigit }
+        let orders = table.parsed.groups(by: key).values.filter { rows in
+            rows.count > 1 && rows.contains { table.sample[$0][column].hasNonzeroDigit }
         }
-        return !orders.isEmpty && orders.allSatisfy { rows in rows.allSatisfy { $0[column] == rows[0][column] } }
+        return !orders.isEmpty && orders.allSatisfy { table.parsed.agree($0, on: column) }
     }
-}
-
-extension [Int] {
-    fileprivate func isMostly(_ value: Int) -> Bool { count { $0 == value } * 2 > count }
 }
 
 extension String {
-    /// The number in a sampled discount cell. A comma is the decimal separator unless the cell also has a point.
-    fileprivate var discountNumber: Decimal? { Discount.number(self, contains(",") && !contains(".") ? 0x2C : 0x2E) }
-
-    fileprivate var hasNonzeroDigit: Bool { contains { $0 >= "1" && $0 <= "9" } }
-}
-
-extension Decimal {
-    /// A number that is negative if the magnitude is below 1, zero if it is 1, and positive if it is above 1.
-    fileprivate var excessOverOne: Int64 {
-        let one = (0..<min(18, max(0, scale))).reduce(Int64(1)) { power, _ in power * 10 }
-        return abs(coefficient) - one
+    /// The magnitude of a sampled discount cell. A comma is the decimal separator unless the cell also has a point.
+    fileprivate var discountNumber: Double? {
+        Discount.number(self, contains(",") && !contains(".") ? 0x2C : 0x2E).flatMap(ParsedSample.double).map(abs)
     }
+
+    var hasNonzeroDigit: Bool { contains { $0 >= "1" && $0 <= "9" } }
 }

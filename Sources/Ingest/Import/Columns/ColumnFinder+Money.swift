@@ -30,19 +30,11 @@ extension ColumnFinder {
             else {
                 return 0
             }
-            let hasExplicitAmountWord = AmountWords.explicit.contains { name.normalised.contains($0) }
-            if ColumnFinder.documentWords.contains(where: name.normalised.contains) && !name.has(.total)
-                && !hasExplicitAmountWord
-            {
-                return 0
-            }
+            let hasExplicitAmountWord = ColumnFinder.explicitAmountWords.contains(where: name.normalised.contains)
+            // A name such as `Sales document` or `Sales order no` is an id, although "sales" can mean an amount.
+            let isID = isDocument(column) || name.hasAll([.number, .transaction]) && !profile.isMoney
+            if isID && !name.has(.total) && !hasExplicitAmountWord { return 0 }
             if name.has(.number) && !name.hasAny([.total, .amount]) { return 0 }
-            // A name such as `Sales order no` is an id, although "sales" can mean an amount.
-            if name.has(.number) && name.has(.transaction) && !name.has(.total) && !hasExplicitAmountWord
-                && !profile.isMoney
-            {
-                return 0
-            }
             var score = name.has(.total) ? 50 : hasExplicitAmountWord ? 40 : 30
             if name.has(.paid) { score = name.has(.total) || name.has(.amount) ? 65 : 40 }
             if name.has(.price) && !name.has(.total) { score = quantity == nil ? 30 : 0 }
@@ -80,10 +72,8 @@ extension ColumnFinder {
 
     /// The column to use as a last resort: a subtotal or a total of costs, provided that it is the only money column.
     private var fallbackTotal: Int? {
-        let money = names.indices.filter {
-            profiles[$0].isAmount && profiles[$0].nonzeroRows > 0 && !names[$0].hasAny([.number, .quantity])
-                && names[$0].hasAny([.amount, .total, .price, .otherAmount, .tax, .shipping, .discount])
-        }
+        let money = nonzeroColumns(
+            [.amount, .total, .price, .otherAmount, .tax, .shipping, .discount], except: [.number, .quantity])
         guard money.count == 1, names[money[0]].hasAll([.total, .otherAmount]) else { return nil }
         return ["sub", "cost"].contains(where: names[money[0]].normalised.contains) ? money[0] : nil
     }
@@ -116,16 +106,16 @@ extension ColumnFinder {
         }
     }
 
-    /// Words for an accounting document. A column with such a name holds a document number, not an amount.
-    static let documentWords = ["document", "beleg", "dokument"]
+    /// Returns true if the name refers to an accounting document. Such a column holds its number, not an amount.
+    func isDocument(_ column: Int) -> Bool {
+        ["document", "beleg", "dokument"].contains(where: names[column].normalised.contains)
+    }
 
     /// Returns the total column if the table has credit notes, which are rows with a negative total and nothing paid.
     func creditNoteTotal(beside paid: Int) -> Int? {
         guard names[paid].has(.paid) else { return nil }
-        return names.indices.first { column in
-            names[column].has(.total) && profiles[column].isAmount
-                && !names[column].hasAny([.otherAmount, .tax, .shipping, .returned])
-                && zip(table.parsed.values(column), table.parsed.values(paid)).contains { $0 < 0 && $1 == 0 }
+        return numericColumns(.total, except: [.otherAmount, .tax, .shipping, .returned]).first { column in
+            zip(table.parsed.values(column), table.parsed.values(paid)).contains { $0 < 0 && $1 == 0 }
         }
     }
 
@@ -142,8 +132,8 @@ extension ColumnFinder {
         guard costs.contains(where: isFee) else { return nil }
         let gross = costs.reduce(table.parsed.values(total)) { zip($0, table.parsed.values($1)).map(-) }
         let rows = gross.indices.filter { row in costs.contains { !table.sample[row][$0].isEmpty } }
-        return names.indices.first { column in
-            column != total && profiles[column].isAmount && names[column].hasAny([.amount, .total, .item, .price])
+        return numericColumns([.amount, .total, .item, .price]).first { column in
+            column != total
                 && rows.count { ParsedSample.areEqual(table.parsed.numbers(column)[$0] ?? 0, gross[$0]) } * 2
                     > rows.count
         }
@@ -156,15 +146,12 @@ extension ColumnFinder {
     /// Returns the net amount plus taxes if the net column equals the gross column minus the discount. In that case the
     /// gross amount is more than the customer paid.
     private func amountAfterDiscounts(_ gross: Int) -> Columns.Amount? {
-        let amounts = names.indices.filter { $0 != gross && profiles[$0].isAmount }
         guard ["gross", "brutto"].contains(where: names[gross].normalised.contains),
-            let discount = amounts.first(where: { names[$0].has(.discount) }),
-            let net = amounts.first(where: { names[$0].has(.net) && !names[$0].hasAny([.tax, .shipping]) }),
+            let discount = numericColumns(.discount).first,
+            let net = numericColumns(.net, except: [.tax, .shipping]).first(where: { $0 != gross }),
             equals(net, gross, less: discount)
         else { return nil }
-        let taxes = amounts.filter {
-            names[$0].has(.tax) && !names[$0].hasAny([.otherAmount, .shipping, .returned]) && !isRate($0)
-        }
+        let taxes = numericColumns(.tax, except: [.otherAmount, .shipping, .returned]).filter { !isRate($0) }
         return .parts(plus: [net] + taxes, minus: [])
     }
 
@@ -190,17 +177,12 @@ extension ColumnFinder {
 
     var quantity: Int? {
         if isSpecified(.quantity) { return userColumn(for: .quantity) }
-        return names.indices.first {
-            names[$0].has(.quantity) && profiles[$0].isAmount && !names[$0].hasAny([.amount, .price, .returned])
-        }
+        return numericColumns(.quantity, except: [.amount, .price, .returned]).first
     }
 
     var itemTotals: [Int] {
-        names.indices.filter { column in
-            profiles[column].isAmount && profiles[column].nonzeroRows > 0 && names[column].has(.item)
-                && names[column].has(.total)
-                && !names[column].hasAny([.tax, .discount, .shipping, .quantity, .returned, .lifetime])
-        }
+        nonzeroColumns(.total, except: [.tax, .discount, .shipping, .quantity, .returned, .lifetime])
+            .filter { names[$0].has(.item) }
     }
 
     /// The columns that are most likely to hold the unit price.
@@ -210,9 +192,7 @@ extension ColumnFinder {
                 return 0
             }
             // A discounted price is what the customer paid, unless it is given only for the items on offer.
-            if isDiscountedPrice(column) {
-                return profiles[column].nonzeroRows * 10 > profiles[column].rows * 9 ? 5 : 0
-            }
+            if isDiscountedPrice(column) { return profiles[column].isSparse ? 0 : 5 }
             if names[column].hasAny([.discount, .tax, .shipping, .otherAmount, .returned]) { return 0 }
             if names[column].hasAny([.net, .original, .total]) || names[column].isCost { return 1 }
             return names[column].has(.unit) ? 4 : names[column].has(.item) ? 3 : 2
@@ -236,11 +216,9 @@ extension ColumnFinder {
 
     /// Returns the numeric columns for one component of an amount, such as tax or discounts.
     func components(_ concept: ColumnName.Concepts) -> [Int] {
-        names.indices.filter {
-            // Exclude columns such as `Shipping zip`, which are numeric too.
-            profiles[$0].isAmount && names[$0].has(concept) && !isDiscountedPrice($0)
-                && !names[$0].hasAny([.otherAmount, .incidental, .phone, .number, .status])
-        }
+        // Exclude columns such as `Shipping zip`, which are numeric too.
+        numericColumns(concept, except: [.otherAmount, .incidental, .phone, .number, .status])
+            .filter { !isDiscountedPrice($0) }
     }
 
     /// Calculates the amount when no column holds the total, either as price times quantity or from the components that
@@ -271,21 +249,15 @@ extension ColumnFinder {
     /// to do so only in a marketplace's itemised breakdown.
     private func isLineTotal(_ price: Int, _ quantity: Int, hasExtras: Bool) -> Bool {
         if userColumn(for: .quantity) != nil { return false }
-        guard let (proportionalCount, constantCount) = priceScaling(of: price, with: quantity) else {
-            return hasExtras && names[price].has(.item)
-        }
-        return proportionalCount == constantCount
-            ? hasExtras && !names[price].has(.unit) : proportionalCount > constantCount
+        guard let scaling = priceScaling(of: price, with: quantity) else { return hasExtras && names[price].has(.item) }
+        return scaling.isTotal ?? (hasExtras && !names[price].has(.unit))
     }
 
     func findMoney(_ columns: inout Columns) {
         if case .column(let amount) = columns.amount { columns.creditNoteTotal = creditNoteTotal(beside: amount) }
         if case .product = columns.amount {
-            columns.shipping = names.indices.first {
-                names[$0].has(.shipping) && profiles[$0].isAmount && profiles[$0].nonzeroRows > 0 && !isRate($0)
-                    && !names[$0].hasAny([
-                        .discount, .tax, .otherAmount, .returned, .status, .incidental, .phone, .number,
-                    ])
+            columns.shipping = components(.shipping).first {
+                profiles[$0].nonzeroRows > 0 && !isRate($0) && !names[$0].hasAny([.discount, .tax, .returned])
             }
         }
         findRefunds(&columns)
@@ -353,11 +325,9 @@ extension ColumnFinder {
         guard profile.isAmount || profile.isYesOrNo else { return true }
         return name.concepts.isSubset(of: [.currency, .number, .order]) && !name.hasUnknownWord && !profile.isMoney
     }
-}
 
-enum AmountWords {
     /// Words that clearly mean the amount of an order.
-    static let explicit = [
+    private static let explicitAmountWords = [
         "amount", "betrag", "montant", "importe", "importo", "valor", "gross", "brutto", "kwota", "belopp", "bedrag",
         "金额", "金額", "货款", "금액", "сумма", "belob", "wartosc", "tutar", "castka", "osszeg", "iznos", "ποσο", "so tien",
     ]

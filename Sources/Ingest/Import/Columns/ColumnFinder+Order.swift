@@ -21,7 +21,7 @@ extension ColumnFinder {
         // If one candidate repeats over several rows, then any candidate that changes on every row is a line number
         // rather than an order number.
         if keys.contains(where: { profiles[$0.0].repeated > 0 && $0.1 >= 30 }) {
-            keys.removeAll { profiles[$0.0].hasNoConsecutiveRepeats && !names[$0.0].has(.order) }
+            keys.removeAll { profiles[$0.0].repeated == 0 && !names[$0.0].has(.order) }
         }
         guard let key = keys.max(by: { ($0.1, $1.0) < ($1.1, $0.0) }) else { return (nil, nil) }
         let id = scored.filter { $0.1 > key.1 && isFilled($0.0, onFirstRowsOf: key.0) }.max { $0.1 < $1.1 }
@@ -44,8 +44,7 @@ extension ColumnFinder {
         let grouping = visits.grouped(by: key)
         columns.areNumbersReused =
             grouping.otherCustomers >= 2 && grouping.otherCustomers > grouping.conflicting - grouping.otherCustomers
-        let orders = Dictionary(grouping: table.sample) { $0[key] }.values
-        columns.hasOneRowPerOrder = orders.allSatisfy { rows in rows.allSatisfy { $0 == rows[0] } }
+        columns.hasOneRowPerOrder = Set(table.sample).count == table.parsed.groups(by: key).count
         let rowsArePayments = names.indices.contains {
             $0 != key && names[$0].hasAll([.paid, .number]) && profiles[$0].isMostlyDistinct
                 && profiles[$0].filledRows == profiles[$0].rows
@@ -140,8 +139,7 @@ extension ColumnFinder {
         if name.hasAny(excludedConcepts) || !name.has(.number) && (name.has(.time) || profile.isMoney) { return 0 }
         // A name that ends in "by", such as `Invoice approved by`, refers to a person and not to an order.
         if name.normalised.hasSuffix(" by") { return 0 }
-        let isDocument = ColumnFinder.documentWords.contains(where: name.normalised.contains)
-        if name.has(.amount) && !name.has(.number) && !isDocument { return 0 }
+        if name.has(.amount) && !name.has(.number) && !isDocument(column) { return 0 }
         if profile.isAmount && ["bruta", "bruto", "neta", "neto", "net"].contains(where: name.normalised.hasSuffix) {
             return 0
         }

@@ -23,10 +23,7 @@ extension ColumnFinder {
         // Rented items such as glasses are returned too. Returned quantities therefore count as refunds only if there
         // is also a refund status column.
         if columns.refunded == nil, quantity != nil, names.contains(where: { $0.has(.returned) && $0.has(.status) }) {
-            columns.returnedQuantity = names.indices.first {
-                names[$0].has(.returned) && names[$0].has(.quantity) && profiles[$0].isAmount
-                    && profiles[$0].nonzeroRows > 0
-            }
+            columns.returnedQuantity = nonzeroColumns(.returned).first { names[$0].has(.quantity) }
         }
         columns.refundedAt = names.indices.first { names[$0].has(.returned) && profiles[$0].isTime }
         let flags = returned.filter {
@@ -45,9 +42,8 @@ extension ColumnFinder {
             columns.refunded ?? columns.remaining ?? columns.refundList == nil
         else { return }
         let totals = table.parsed.numbers(amount)
-        let hasRefundStatus = table.sample.map { row in
-            columns.statuses.contains { [.returned, .partlyReturned].contains(StatusWords.meaning(row[$0])) }
-        }
+        let statuses = table.sample.map { row in columns.statuses.map { StatusWords.meaning(row[$0]) } }
+        let refundRows = statuses.indices.filter { statuses[$0].contains { $0 == .returned || $0 == .partlyReturned } }
         for column in unknownColumns(given: columns)
         where profiles[column].isAmount && !profiles[column].isYesOrNo
             && profiles[column].nonzeroRows * 2 < profiles[column].rows
@@ -55,11 +51,8 @@ extension ColumnFinder {
             let refundAmounts = table.parsed.numbers(column).map { abs($0 ?? 0) }
             let rows = refundAmounts.indices.filter { refundAmounts[$0] > 0 }
             guard !rows.isEmpty, rows.allSatisfy({ refundAmounts[$0] <= totals[$0] ?? 0 }) else { continue }
-            if rows.count >= 2, rows == hasRefundStatus.indices.filter({ hasRefundStatus[$0] }),
-                rows.allSatisfy({ row in
-                    refundAmounts[row] == totals[row]
-                        || !columns.statuses.contains { StatusWords.meaning(table.sample[row][$0]) == .returned }
-                })
+            if rows.count >= 2, rows == refundRows,
+                rows.allSatisfy({ refundAmounts[$0] == totals[$0] || !statuses[$0].contains(.returned) })
             {
                 columns.refunded = column
                 columns.reasons[column] = "it has an amount in exactly the rows whose status indicates a refund"
@@ -78,8 +71,7 @@ extension ColumnFinder {
     private func avoidDeductingTwice(_ columns: inout Columns) {
         if case .product = columns.amount { return }
         let amount = columns.amounts[0]
-        let isRowPerOrder =
-            columns.orderKey.map { key in Set(table.sample.map { $0[key] }).count == table.sample.count } ?? true
+        let isRowPerOrder = table.parsed.groups(by: columns.orderKey).count == table.sample.count
         guard let refunded = columns.refunded, isDeducted(refunded, from: amount, isRowPerOrder) else { return }
         let reason = "already deducted from '\(names[amount].text)'"
         if isSpecified(.refunded) {
@@ -105,27 +97,24 @@ extension ColumnFinder {
         let others = refunds.indices.filter { refunds[$0] == 0 && amounts[$0] != 0 }
         let emptied = rows.count { amounts[$0] == 0 }
         if names[amount].has(.paid) && emptied > rows.count(where: { amounts[$0] == refunds[$0] }) { return true }
-        func matches(_ formula: Formula, _ rows: [Int], deducting: Bool = true) -> Int {
-            rows.count { ParsedSample.areEqual((formula.sums[$0] ?? 0) - (deducting ? refunds[$0] : 0), amounts[$0]) }
-        }
+        let unrefunded = zip(amounts, refunds).map(+)
         return table.possibleAmounts.contains { base in
             let formulas = base == amount || rows.isEmpty ? [] : formulas(startingFrom: base)
-            return !formulas.contains { matches($0, rows, deducting: false) * 2 > rows.count }
-                && formulas.contains { matches($0, rows) * 2 > rows.count && matches($0, others) * 3 >= others.count }
+            return !formulas.contains { $0.matches(amounts, in: rows) * 2 > rows.count }
+                && formulas.contains {
+                    $0.matches(unrefunded, in: rows) * 2 > rows.count
+                        && $0.matches(amounts, in: others) * 3 >= others.count
+                }
         }
     }
 
     private func findRemainingAmount(_ columns: inout Columns) {
         guard case .column(let amount) = columns.amount else { return }
-        columns.remaining = names.indices.first {
-            $0 != amount && names[$0].has(.remaining) && !names[$0].hasAny([.net, .discount, .tax, .shipping])
-                && profiles[$0].isAmount
-                && profiles[$0].nonzeroRows > 0
+        columns.remaining = nonzeroColumns(.remaining, except: [.net, .discount, .tax, .shipping]).first {
+            $0 != amount
         }
         guard let remaining = columns.remaining else { return }
-        let hasUnrefundedTotal = table.sample.contains {
-            $0[remaining] == $0[amount] && $0[amount].contains { $0 >= "1" && $0 <= "9" }
-        }
+        let hasUnrefundedTotal = table.sample.contains { $0[remaining] == $0[amount] && $0[amount].hasNonzeroDigit }
         columns.zeroMeansNoRefund = !hasUnrefundedTotal
     }
 }

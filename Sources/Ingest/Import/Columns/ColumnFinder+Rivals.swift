@@ -66,8 +66,8 @@ extension ColumnFinder {
     /// Returns the sample rows with a positive amount, except those of orders whose lines share one total.
     private func rowsWithOwnAmount(_ amount: Int, _ key: Int?) -> [Int] {
         let amounts = table.parsed.numbers(amount)
-        let orders = Dictionary(grouping: amounts.indices) { row in key.map { table.sample[row][$0] } ?? "" }
-        return orders.filter { $0.isEmpty || $1.count == 1 || Set($1.compactMap { amounts[$0] }).count > 1 }
+        return table.parsed.groups(by: key)
+            .filter { $0.isEmpty || $1.count == 1 || Set($1.compactMap { amounts[$0] }).count > 1 }
             .values.joined().filter { amounts[$0] ?? 0 > 0 }.sorted()
     }
 
@@ -140,7 +140,7 @@ extension ColumnFinder {
         let (rows, multiples) = (rows.filter { counts[$0] > 0 }, rows.filter { counts[$0] > 1 })
         let others = table.possibleAmounts.filter { $0 != amount }
         for products in others.map({ table.parsed.values($0, times: quantity) })
-        where multiples.count(where: { ParsedSample.areEqual(products[$0], amounts[$0]) }) * 2 > multiples.count {
+        where multiples.mostly({ ParsedSample.areEqual(products[$0], amounts[$0]) }) {
             return nil
         }
         // Several units cannot cost less than one.
@@ -155,12 +155,12 @@ extension ColumnFinder {
         let isTotal = names[amount].hasAny([.total, .paid]) || others.contains { names[$0].has(.price) }
         // A column such as `Guest count` need not count what was sold.
         let countsItems = !names[quantity].hasUnknownWord && !names[quantity].hasAny([.lifetime, .customer, .paid])
-        let (proportional, constant) = priceScaling(of: amount, with: quantity) ?? (0, 0)
+        let scaling = priceScaling(of: amount, with: quantity) ?? Scaling()
         // Two orders may have the same amount by chance, so require several matches.
-        if constant >= 3 && constant > 10 * proportional && constant * 4 > counts.count(where: { $0 > 1 }) {
+        if scaling.constant > max(2, 10 * scaling.proportional, counts.count { $0 > 1 } / 4) {
             return countsItems || !isTotal ? .strong : nil
         }
-        guard proportional <= constant,
+        guard scaling.isTotal != true,
             let (slope, error) = ParsedSample.elasticity(rows.map { (counts[$0], amounts[$0]) }),
             slope < 0.25
         else { return nil }
@@ -185,7 +185,7 @@ extension Table {
                 && !name.hasAny([.number, .quantity, .phone, .incidental, .name, .status, .lifetime])
                 && (!name.hasAny([.tax, .discount, .shipping, .returned]) || name.normalised.contains(" incl"))
                 && !name.mentionsRate
-                && (name.hasAny([.amount, .total, .price, .paid]) || !isOther)
+                && (name.hasAny(.money) || !isOther)
         }
         let numbers = all.filter { columns[$0].has(.total) || !columns[$0].has(.otherAmount) && !columns[$0].isCost }
         // If nothing else can be the amount, a cost may be what the customer paid.
@@ -196,6 +196,6 @@ extension Table {
     func holdsMoney(_ column: Int) -> Bool {
         profiles[column].isMoney
             || profiles[column].isAmount && !columns[column].has(.number)
-                && columns[column].hasAny([.amount, .total, .price, .paid, .discount])
+                && columns[column].hasAny([.money, .discount])
     }
 }

@@ -8,10 +8,7 @@ extension ColumnFinder {
         defer { columns.typeColumns = columns.statuses.filter(isTypeColumn) }
         if !choices.saleStatuses.isEmpty {
             // The user listed the statuses with `--sales`, so use the column that contains them.
-            let wanted = Set(choices.saleStatuses.map(ColumnName.normalised))
-            let columnsWithSales = names.indices.filter { column in
-                profiles[column].valueCounts.keys.contains { wanted.contains(ColumnName.normalised($0)) }
-            }
+            let columnsWithSales = names.indices.filter { hasValue($0, among: choices.saleStatuses) }
             guard let chosen = columnsWithSales.first(where: { names[$0].has(.status) }) ?? columnsWithSales.first
             else {
                 throw Refusal("\(table.name): --sales: no column has the value '\(choices.saleStatuses[0])'")
@@ -31,9 +28,7 @@ extension ColumnFinder {
             profiles[$0].isTime || isCheckbox($0, StatusWords.isCancelled)
         }
         // The `--no-sales` values may be in any column, whatever its name.
-        let columnsWithNonSales = names.indices.filter { column in
-            profiles[column].valueCounts.keys.contains { nonSales.contains(ColumnName.normalised($0)) }
-        }
+        let columnsWithNonSales = names.indices.filter { hasValue($0, among: choices.nonSaleStatuses) }
         let nonSalesColumn = columnsWithNonSales.contains { names[$0].has(.status) } ? nil : columnsWithNonSales.first
         for column in candidates where column != columns.salesOptionColumn && !profiles[column].isTime {
             if isDeliveryStatus(column) {
@@ -67,26 +62,21 @@ extension ColumnFinder {
             }
             let isListedByUser = values.keys.contains { nonSales.contains(ColumnName.normalised($0)) }
             let known = isListedByUser ? values : values.filter { StatusWords.meaning($0.key) != nil }
+            let mayBeStatus =
+                hasCancellations || isNumeric
+                || values.count > 1 && isNamedLikeStatus(column, hasKnownWords: !known.isEmpty)
             if !known.isEmpty, known.reduce(0, { $0 + $1.value }) * 2 >= values.reduce(0, { $0 + $1.value }) {
                 columns.statuses.append(column)
                 if names[column].has(.item) { columns.itemStatuses.insert(column) }
                 if isPaymentStatus(column) { columns.paymentStatuses.insert(column) }
             } else if columns.salesOptionColumn != nil {
                 continue
-            } else if hasNonSales(column) {
-                throw unknownStatus(column)
-            } else if values.count <= 20, !names[column].has(.item),
-                hasCancellations || isNumeric
-                    || values.count > 1 && isNamedLikeStatus(column, hasKnownWords: !known.isEmpty)
-            {
-                throw unknownStatus(column)
+            } else if hasNonSales(column) || values.count <= 20 && !names[column].has(.item) && mayBeStatus {
+                throw ColumnFinder.unknownStatus(table, column, profiles[column].valueCounts.keys.sorted())
             }
         }
         // In a CRM export, a won deal keeps its last pipeline stage, so the stage must not be used to exclude the deal.
-        if columns.statuses.contains(where: {
-            profiles[$0].valueCounts.keys.contains { ColumnName.normalised($0) == "won" }
-        }
-        ) {
+        if columns.statuses.contains(where: { hasValue($0, among: ["won"]) }) {
             columns.statuses.removeAll { column in
                 ["stage", "phase", "pipeline"].contains(where: names[column].normalised.contains)
                     && !profiles[column].valueCounts.keys.contains { ColumnName.normalised($0).contains("won") }
@@ -122,6 +112,12 @@ extension ColumnFinder {
                         && profiles[$0].filledRows < profiles[$0].rows
                 }
         }
+    }
+
+    /// Returns true if the column contains one of the `values`, apart from case and punctuation.
+    private func hasValue(_ column: Int, among values: [String]) -> Bool {
+        let wanted = Set(values.map(ColumnName.normalised))
+        return profiles[column].valueCounts.keys.contains { wanted.contains(ColumnName.normalised($0)) }
     }
 
     /// Returns true if the name indicates a status. `State` may be a region and `Type` may be anything, so columns with
@@ -164,12 +160,10 @@ extension ColumnFinder {
 
     /// Returns true if some of the column's values mean that an order was cancelled or returned.
     private func hasCancellationsOrReturns(_ column: Int) -> Bool {
-        guard names[column].has(.status) || hasCancellations(column) else { return false }
-        let nonSales = choices.nonSaleStatuses.map(ColumnName.normalised)
-        return profiles[column].valueCounts.keys.contains {
-            StatusWords.isUnpaid($0) || [.gone, .returned].contains(StatusWords.meaning($0))
-                || nonSales.contains(ColumnName.normalised($0))
-        }
+        hasValue(column, among: choices.nonSaleStatuses)
+            || profiles[column].valueCounts.keys.contains {
+                StatusWords.isUnpaid($0) || [.gone, .returned].contains(StatusWords.meaning($0))
+            }
     }
 
     /// Returns true for a payment status column with an unrecognised name. All of its values must be known statuses. At
@@ -222,10 +216,8 @@ extension ColumnFinder {
     /// Returns true for a column of payment methods. There, `Transfer` is how the customer paid, not a payout to the
     /// shop's bank.
     private func isPaymentMethod(_ column: Int) -> Bool {
-        let (words, nonSales) = (profiles[column].valueCounts.keys, choices.nonSaleStatuses.map(ColumnName.normalised))
-        return names[column].has(.paid) && isTypeColumn(column)
-            && !words.contains { nonSales.contains(ColumnName.normalised($0)) }
-            && !words.contains {
+        names[column].has(.paid) && isTypeColumn(column) && !hasValue(column, among: choices.nonSaleStatuses)
+            && !profiles[column].valueCounts.keys.contains {
                 StatusWords.isCancelled($0) || [.refund, .returned, .open].contains(StatusWords.meaning($0))
             }
     }
@@ -242,12 +234,9 @@ extension ColumnFinder {
 
     /// Returns true if the column describes the customer as new or returning, rather than the order.
     private func isCustomerType(_ column: Int) -> Bool {
-        let words: Set<String> = [
-            "new", "returning", "repeat", "existing", "renewal", "neu", "neukunde", "bestandskunde", "stammkunde",
-        ]
-        return profiles[column].valueCounts.keys.contains {
-            ["returning", "repeat", "existing", "renewal"].contains(ColumnName.normalised($0))
-        }
+        let returning = ["returning", "repeat", "existing", "renewal"]
+        let words = returning + ["new", "neu", "neukunde", "bestandskunde", "stammkunde"]
+        return hasValue(column, among: returning)
             && profiles[column].valueCounts.keys.allSatisfy { words.contains(ColumnName.normalised($0)) }
     }
 
@@ -278,7 +267,7 @@ extension ColumnFinder {
             }
             // Deposits and payment fees are "paid" too, so the column must usually equal the order amount.
             let nonzeroRows = table.sample.filter { parseAmount($0[column])?.coefficient ?? 0 != 0 }
-            return nonzeroRows.count { isSameAmount($0[column], $0[amount]) } * 2 > nonzeroRows.count
+            return nonzeroRows.mostly { isSameAmount($0[column], $0[amount]) }
         }
     }
 
@@ -300,10 +289,7 @@ extension ColumnFinder {
     private func staysDueAfterPayment(_ due: Int, _ columns: Columns) -> Bool {
         guard isOwed(due) else { return false }
         let paid = table.sample.filter { row in columns.statuses.contains { StatusWords.isPaid(row[$0]) } }
-        return paid.count {
-            parseAmount($0[due])?.coefficient ?? 0 != 0 && isSameAmount($0[due], $0[columns.amounts[0]])
-        } * 2
-            > paid.count
+        return paid.mostly { $0[due].hasNonzeroDigit && isSameAmount($0[due], $0[columns.amounts[0]]) }
     }
 
     /// Returns true if the balance belongs to the account rather than to the invoice. An account's balance usually
@@ -334,8 +320,7 @@ extension ColumnFinder {
     /// Finds the column that marks test payments, which many exports mix with real ones.
     func testMarker() -> (column: Int, valueForTests: Bool)? {
         let modeColumn = names.indices.first { column in
-            ["mode", "environment"].contains(names[column].normalised)
-                && profiles[column].valueCounts.keys.contains { ColumnName.normalised($0) == "test" }
+            ["mode", "environment"].contains(names[column].normalised) && hasValue(column, among: ["test"])
         }
         if let modeColumn { return (modeColumn, true) }
         // Shopify's test gateway is called "bogus".
@@ -356,10 +341,6 @@ extension ColumnFinder {
         let profile = profiles[column]
         return profile.valueCounts.count <= 20 && profile.filledRows * 2 > profile.rows && !profile.isYesOrNo
             && profile.valueCounts.keys.contains(where: StatusWords.isCancelled)
-    }
-
-    private func unknownStatus(_ column: Int) -> Refusal {
-        ColumnFinder.unknownStatus(table, column, profiles[column].valueCounts.keys.sorted())
     }
 
     /// Returns the refusal for unknown statuses. `values` holds statuses from the column, at least one of which is

@@ -5,9 +5,7 @@ extension ColumnFinder {
     func orderTimes() throws(Refusal) -> [Int] {
         if let chosen = userColumn(for: .time) {
             guard profiles[chosen].times + profiles[chosen].serialTimes > 0 else {
-                throw Refusal(
-                    "\(table.name): --time: '\(names[chosen].text)' has no readable dates, only values such as '\(profiles[chosen].example)'",
-                    asking: [.column(.time, in: table)])
+                throw Refusal("\(table.name): --time: \(lackOfDates(in: chosen))", asking: [.column(.time, in: table)])
             }
             return [chosen]
         }
@@ -15,6 +13,10 @@ extension ColumnFinder {
         guard let first = bestColumn({ scores[$0] }) else { return [] }
         let paid = bestColumn { $0 != first && names[$0].has(.paid) ? scores[$0] : 0 }
         return [first] + [paid].compactMap { $0 }
+    }
+
+    func lackOfDates(in column: Int) -> String {
+        "'\(names[column].text)' has no readable dates, only values such as '\(profiles[column].example)'"
     }
 
     /// Refuses the table if the values suggest that the wrong time column was chosen, and no column name clearly

@@ -40,9 +40,7 @@ struct ColumnFinder {
             return .none(.customers, reason)
         }
         let customers = self.customers()
-        let hasMoney = names.indices.contains {
-            profiles[$0].isAmount && names[$0].hasAny([.amount, .total, .price, .paid])
-        }
+        let hasMoney = !numericColumns(.money).isEmpty
         // If the table cannot have orders anyway, as with a pivot table, do not ask the user to choose an amount
         // column.
         let cannotHaveOrders = times.isEmpty || customers.isEmpty || table.sheet != nil && !hasMoney
@@ -53,22 +51,17 @@ struct ColumnFinder {
         }
         guard let amount, !times.isEmpty, !customers.isEmpty else {
             let lacksAmount = if case .success(let amount) = found { amount == nil } else { !hasMoney }
-            let missing = [
-                customers.isEmpty ? "the customer (use --buyer COLUMN\(customerHint))" : nil,
-                times.isEmpty ? "the order date\(unreadableTimeHint)" : nil,
-                lacksAmount ? "the amount (use --amount COLUMN\(suggestions(table.possibleAmounts)))" : nil,
-            ].compactMap { $0 }
-            let questions: [Question] = [
-                customers.isEmpty ? buyerQuestion(preferring: []) : nil,
-                times.isEmpty ? Question.column(.time, in: table) : nil,
-                lacksAmount ? Question.column(.amount, in: table) : nil,
+            let amountHint = suggestions(table.possibleAmounts)
+            let missing: [(text: String, question: Question)] = [
+                customers.isEmpty ? ("the customer (use --buyer COLUMN\(customerHint))", buyerQuestion()) : nil,
+                times.isEmpty ? ("the order date\(unreadableTimeHint)", .column(.time, in: table)) : nil,
+                lacksAmount ? ("the amount (use --amount COLUMN\(amountHint))", .column(.amount, in: table)) : nil,
             ].compactMap { $0 }
             let all = names.map(\.text).filter { !$0.isEmpty }.prefix(40).joined(separator: ", ")
             return .none(
                 nonOrderKind(key, customers),
-                "no column was found for \(missing.joined(separator: " or for ")). The headers in row \(table.headerRow) are \(all)",
-                questions
-            )
+                "no column was found for \(missing.map(\.text).joined(separator: " or for ")). The headers in row \(table.headerRow) are \(all)",
+                missing.map(\.question))
         }
         // Every table must have the `--buyer` column. If one table identified customers differently, one person would
         // become two customers.
@@ -130,9 +123,7 @@ struct ColumnFinder {
                 && !names[column].hasAny([.quantity, .price, .amount, .status, .time])
         }
         if case .column(let amount) = columns.amount {
-            columns.price = names.indices.first {
-                $0 != amount && names[$0].has(.price) && profiles[$0].isAmount && !names[$0].has(.total)
-            }
+            columns.price = numericColumns(.price, except: .total).first { $0 != amount }
         }
         columns.originalOrderNumber = names.indices.first {
             names[$0].has(.original) && names[$0].hasAny([.order, .transaction, .invoice, .number])
@@ -155,6 +146,16 @@ struct ColumnFinder {
             names[$0].concepts.isEmpty && !names[$0].normalised.isEmpty && profiles[$0].filledRows > 0
                 && !used.contains($0) && !names[$0].isIrrelevantNumber
         }
+    }
+
+    /// Returns the columns of numbers whose name has any of the `concepts` and none of the `excluded` ones.
+    func numericColumns(_ concepts: ColumnName.Concepts, except excluded: ColumnName.Concepts = []) -> [Int] {
+        names.indices.filter { profiles[$0].isAmount && names[$0].hasAny(concepts) && !names[$0].hasAny(excluded) }
+    }
+
+    /// Returns those `numericColumns` that are not all zero.
+    func nonzeroColumns(_ concepts: ColumnName.Concepts, except excluded: ColumnName.Concepts = []) -> [Int] {
+        numericColumns(concepts, except: excluded).filter { profiles[$0].nonzeroRows > 0 }
     }
 
     func quoted(_ column: Int) -> String { names[column].text.shellQuoted }
@@ -182,10 +183,7 @@ struct ColumnFinder {
         let column = names.indices.first {
             names[$0].has(.time) && profiles[$0].filledRows > 0 && !profiles[$0].isAmount
         }
-        return column.map {
-            " ('\(names[$0].text)' has no readable dates, only values such as '\(profiles[$0].example)')"
-        }
-            ?? ""
+        return column.map { " (\(lackOfDates(in: $0)))" } ?? ""
     }
 
     /// Returns the column with the highest score, or nil if no score is positive.

@@ -59,6 +59,9 @@ struct ColumnName {
         static let net = Concepts(rawValue: 1 << 32)
         /// A date that may be later than the export, such as a due date, or far earlier, such as a date of birth.
         static let dueOrBirthDate = Concepts(rawValue: 1 << 33)
+
+        /// The concepts that name a sum of money.
+        static let money: Concepts = [.amount, .total, .price, .paid]
     }
 
     let text: String
@@ -91,10 +94,7 @@ struct ColumnName {
     ]
 
     /// True if the name has a percent sign, or a word such as "percent" or "rate".
-    var mentionsRate: Bool {
-        let bytes = Array(normalised.utf8)
-        return text.contains("%") || ColumnName.rateWords.contains { $0.occurs(in: bytes) }
-    }
+    var mentionsRate: Bool { text.contains("%") || mentions(ColumnName.rateWords) }
 
     private static let rateWords = Vocabulary.stems("percent, prozent, pourcent, porcent, pct, =rate, 比例, 折扣率")
 
@@ -105,11 +105,11 @@ struct ColumnName {
     }
 
     /// True for a name that usually means what the shop paid, although it may be a table's only amount.
-    var isCost: Bool { ColumnName.costWords.contains { $0.occurs(in: Array(normalised.utf8)) } }
+    var isCost: Bool { mentions(ColumnName.costWords) }
 
     private static let costWords = Vocabulary.stems("=custo, =costo, =coste, =cout, =cogs, 成本, 原価")
 
-    var isIrrelevantNumber: Bool { Vocabulary.irrelevantNumbers.contains { $0.occurs(in: Array(normalised.utf8)) } }
+    var isIrrelevantNumber: Bool { mentions(Vocabulary.irrelevantNumbers) }
 
     var refersToDelivery: Bool { has(.shipping) || normalised.contains("fulfil") }
 
@@ -123,6 +123,9 @@ struct ColumnName {
         }
     }
 
+    private func mentions(_ stems: [Vocabulary.Stem]) -> Bool {
+        stems.contains { $0.occurs(in: Array(normalised.utf8)) }
+    }
     func has(_ concept: Concepts) -> Bool { concepts.contains(concept) }
     func hasAll(_ wanted: Concepts) -> Bool { concepts.isSuperset(of: wanted) }
     func hasAny(_ wanted: Concepts) -> Bool { !concepts.isDisjoint(with: wanted) }

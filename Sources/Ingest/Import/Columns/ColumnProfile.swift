@@ -99,6 +99,8 @@ struct ColumnProfile {
 
     /// True if at least 90% of the rows have a value.
     var isMostlyFilled: Bool { filledRows * 10 >= rows * 9 }
+    /// True if at least 10% of the rows are empty or zero.
+    var isSparse: Bool { nonzeroRows * 10 <= rows * 9 }
     var isTime: Bool { nearlyAll(times) }
     var isSerialTime: Bool { nearlyAll(serialTimes + times) }
     var isTimeOfDay: Bool { nearlyAll(timesOfDay) }
@@ -124,8 +126,6 @@ struct ColumnProfile {
     }
     /// True if hardly any value occurs twice.
     var isMostlyDistinct: Bool { valueCounts.values.reduce(0, +) - valueCounts.count <= valueCounts.count / 20 }
-    /// True if no two consecutive rows have the same value.
-    var hasNoConsecutiveRepeats: Bool { repeated == 0 }
 
     /// Returns true if a cell is ticked, says yes, or says "returned".
     static func isTicked(_ text: String) -> Bool {

@@ -20,7 +20,7 @@ final class ParsedSample {
                 let text = UnsafeRawBufferPointer(bytes)
                 return (try? AmountText(text, decimalSeparator: nil)) ?? (try? AmountText(text, decimalSeparator: 0x2E))
             }
-            return amount.flatMap { Double("\($0.number.coefficient)e\(-$0.number.scale)") }
+            return amount.flatMap { ParsedSample.double($0.number) }
         }
         numbers[column] = found
         return found
@@ -53,6 +53,16 @@ final class ParsedSample {
         zip(numbers(one), numbers(other)).compactMap { one, other in one.flatMap { one in other.map { (one, $0) } } }
     }
 
+    /// Groups the rows by their cell in `column`, such as the order number. Without a column, each row is a group.
+    func groups(by column: Int?) -> [String: [Int]] {
+        Dictionary(grouping: sample.indices) { row in column.map { sample[row][$0] } ?? "\(row)" }
+    }
+
+    /// Returns true if the rows all have the same cell in `column`.
+    func agree(_ rows: [Int], on column: Int) -> Bool { Set(rows.map { sample[$0][column] }).count == 1 }
+
+    static func double(_ number: Decimal) -> Double? { Double("\(number.coefficient)e\(-number.scale)") }
+
     /// Returns true if two amounts differ by no more than a rounding error.
     static func areEqual(_ one: Double, _ other: Double) -> Bool { abs(one - other) < 0.015 }
 
@@ -76,4 +86,6 @@ final class ParsedSample {
 extension Array {
     /// Returns true if more than 90% of the elements match, which is never so in an empty array.
     func nearlyAll(_ matches: (Element) -> Bool) -> Bool { count(where: matches) * 10 > count * 9 }
+    /// Returns true if more than half of the elements match.
+    func mostly(_ matches: (Element) -> Bool) -> Bool { count(where: matches) * 2 > count }
 }

@@ -32,7 +32,7 @@ struct TableEvidence {
             for (index, column) in columns.times.enumerated() {
                 dates.add(row, column, key: index == 0 ? columns.orderKey : nil, isPrimaryTimeColumn: index == 0)
             }
-            for column in columns.pastTimes { dates.learn(row, column) }
+            for column in columns.pastTimes { dates.learn(CellTime(row[column])) }
             for column in amountColumns { separatorEvidence[column]?.add(row, column) }
             for index in detectors.indices { detectors[index].add(row) }
             if !hasReturns { hasReturns = signedColumns.contains(where: row.hasMinus) }
@@ -161,13 +161,8 @@ struct DateOrderEvidence {
         } else if row[column].contains(0x2F), !time.isAmbiguous, textDate == nil {
             textDate = (row.text(column), row.number, column)
         }
-        if time.isAmbiguous {
-            if ambiguous == nil { ambiguous = (row.text(column), row.number, column) }
-        } else if time.monthFirst == nil {
-            onlyDayFirst += 1
-        } else if time.dayFirst == nil {
-            onlyMonthFirst += 1
-        }
+        if time.isAmbiguous && ambiguous == nil { ambiguous = (row.text(column), row.number, column) }
+        learn(time)
         guard isPrimaryTimeColumn, days.count < DateOrderEvidence.maxDays, onlyDayFirst + onlyMonthFirst == 0,
             let one = time.dayFirst, let other = time.monthFirst
         else { return }
@@ -175,9 +170,9 @@ struct DateOrderEvidence {
         days.append((one, other, digits.count > 18 ? 0 : digits.reduce(0) { $0 * 10 + Int64($1 &- 0x30) }))
     }
 
-    /// Adds the evidence from a secondary time column, whose date order also applies to the order time.
-    fileprivate mutating func learn(_ row: Row, _ column: Int) {
-        guard let time = CellTime(row[column]), !time.isAmbiguous else { return }
+    /// Counts a date that is valid in only one order. It may be from any time column, because all use the same order.
+    fileprivate mutating func learn(_ time: CellTime?) {
+        guard let time, !time.isAmbiguous else { return }
         if time.monthFirst == nil { onlyDayFirst += 1 } else if time.dayFirst == nil { onlyMonthFirst += 1 }
     }
 

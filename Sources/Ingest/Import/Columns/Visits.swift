@@ -60,9 +60,8 @@ struct Visits {
             grouping.rows += 1
             if let previous = byValue.updateValue(visit, forKey: visit.cells[column]) {
                 if !visit.customer.isEmpty && !previous.customer.isEmpty && visit.customer != previous.customer {
-                    (grouping.conflicting, grouping.otherCustomers) = (
-                        grouping.conflicting + 1, grouping.otherCustomers + 1
-                    )
+                    grouping.conflicting += 1
+                    grouping.otherCustomers += 1
                 } else if visit.day != nil && previous.day != nil && visit.day != previous.day {
                     grouping.conflicting += 1
                 } else {
