@@ -91,297 +91,160 @@ enum Vocabulary {
 
     private static let totals = concepts.first { $0.0 == .total }?.1 ?? []
 
-    static let concepts: [(ColumnName.Concepts, [Stem])] = [
-        (
-            .order,
-            stems(
-                """
-                παραγγελ, طلب, הזמנ, คำสั่งซื้อ, ออเดอร์, don hang, pesanan, order, bestell, auftrag, commande, pedido, ordine, encomenda, \
-                zamowieni, objednavk, ordre, tilaus, siparis, rendeles, comand, comenz, заказ, 订单, 訂單, 注文, 受注, 주문
-                """)
-        ),
-        (
-            .invoice,
-            stems(
-                """
-                τιμολογ, αποδειξ, فاتورة, חשבונית, ใบเสร็จ, hoa don, invoice, sales document, document no, document number, rechnung, factur, \
-                fattura, faktur, fatura, receipt, beleg, =bon, quittung, ticket, recibo, nota fiscal, scontrino, 发票, 請求, 小票, счет, 영수증
-                """)
-        ),
-        (
-            .transaction,
-            stems(
-                """
-                transaction, transaktion, transaccion, transazione, =txn, deal, =sale, =sales, =sold, booking, buchung, payment, zahlung, charge, \
-                purchase, opportunity, reservation, transaksi, =kauf, verkauf, vente, venta, vendita, venda, 交易, 取引, 流水, 거래, продаж
-                """)
-        ),
-        (
-            .number,
-            stems(
-                """
-                αριθμος, رقم, מספר, เลขที่, หมายเลข, =ma, nomor, =so, =id, =ids, =no, =nr, numar, =num, =number, =code, =ref, =reference, =key, =#, \
-                =uuid, =guid, nummer, numer, kennung, identifi, 编号, 编码, 單號, 单号, 订单号, 番号, 번호, номер, =cislo, cod cli
-                """)
-        ),
-        (
-            .item,
-            stems(
-                """
-                προιον, المنتج, מוצר, สินค้า, san pham, produk, item, =line, =lines, position, product, =sku, =asin, artikel, article, articulo, \
-                articolo, produkt, produit, producto, produto, prodott, stock code, stockcode, variant, =isbn, =ean, 宝贝, 商品, 货号, 子订单, \
-                品名, 상품, товар
-                """)
-        ),
-        (
-            .customer,
-            stems(
-                """
-                πελατ, عميل, العميل, زبون, לקוח, ลูกค้า, ผู้ซื้อ, khach, pelanggan, customer, buyer, retailer name, odberatel, client, 用户, openid, unionid, pembeli, \
-                debitor, debiteur, kunde, kaufer, acheteur, comprador, acquirente, klient, klant, zakaznik, =kund, kundnummer, asiakas, musteri, \
-                vasarlo, kundnr, =kd, nabywc, kontrahent, =partner, besteller, покупател, клиент, 买家, 買家, 客户, 客戶, 会员, 会員, 會員, 顧客, \
-                購入者, お客様, 고객, 구매자, 주문자, 注文者, member, mitglied, account, =konto, =user, userid, =contact, shopper, subscriber, \
-                =from, guest name, guest id, booker, заказчик, payer, bill to, =party, benutzer, =cust, =custid, =custno, cod cli
-                """)
-        ),
-        (
-            .login,
-            stems(
-                "username, user name, =login, 会员名, 會員名, =handle, benutzername, nutzername, nome de usuario, nombre de usuario, nome utente, 用户名, 账号, 帐号, 帳號, 아이디"
-            )
-        ),
-        (
-            .email,
-            stems(
-                "ηλεκτρονικ, البريد, אימייל, อีเมล, surel, e post, epost, e posta, sahkoposti, email, e mail, =mail, mailadresse, correo, courriel, 邮箱, 郵箱, 电子邮件, 電子郵件, メール, 이메일, почта"
-            )
-        ),
-        (
-            .phone,
-            stems(
-                "τηλεφων, هاتف, جوال, טלפון, โทร, dien thoai, phone, telefon, telephone, =tel, =mobile, =handy, =mobil, 手机, 手機, 电话, 電話, 전화, 휴대, телефон"
-            )
-        ),
-        (
-            .name,
-            stems(
-                """
-                =氏, =名, ονομα, اسم, שם, ชื่อ, =ten, =nama, name, =nom, prenom, nombre, =nome, cognome, =imie, nazwisko, naam, =navn, =namn, apellido, 姓名, \
-                昵称, 暱稱, 氏名, 名前, 이름, 자명, имя, 名称
-                """)
-        ),
-        (
-            .time,
-            stems(
-                """
-                ημερομην, تاريخ, תאריך, วันที่, =ngay, tanggal, date, datum, =day, =time, =uhrzeit, =zeit, zeitpunkt, fecha, =data, =dato, =jour, \
-                =hora, =heure, =ora, timestamp, =at, =on, created, =when, =tag, =dia, =giorno, =paivays, tarih, 日期, 时间, 時間, 日時, 日付, 日, \
-                날짜, 일시, 일자, дата, время
-                """)
-        ),
-        (
-            .created,
-            stems(
-                """
-                created, placed, creation, erstellt, =cree, creado, creato, utworz, vytvor, 创建, 下单, 成交, 拍下, 作成, processed, 생성, создан
-                """)
-        ),
-        (
-            .paid,
-            stems(
-                """
-                betaal, betal, zaplac, zaplat, placen, =oden, odeme, odendi, оплач, πληρω, مدفوع, שולם, ชำระ, thanh toan, lunas, dibayar, =regle, \
-                khach can tra, =settled, 支払, 입금, incassat, 收款, 付款, =maksettu, fizet, paid, payment, bezahl, zahlung, =paye, payee, paiement, pagado, \
-                pagato, pagamento, =pago, oplac, 支付, 实付, 實付, 入金, 결제, оплат
-                """)
-        ),
-        (
-            .laterEvent,
-            stems(
-                """
-                ship, deliver, fulfil, update, modif, changed, geandert, refund, cancel, export, deposit, versand, versend, liefer, livraison, \
-                entrega, envio, consegna, 发货, 發貨, 收货, 退款, 关闭, 更新, 修改, 配送, 发送, return, print, dispatch, payout, follow, last, \
-                erstatt, storni, settle
-                """)
-        ),
-        (
-            .dueOrBirthDate,
-            stems(
-                """
-                =due, =dni, =gun, =days, =tage, =dage, =jours, =dias, =dagen, vadesi, termin zaplat, frist, =term, =terms, taksit, vilkar, villkor, \
-                termijn, splatnost, hatarid, zahlungsziel, ship by, deliver by, expected, erwartet, next, expir, ablauf, birth, geburt, available, \
-                estimated, valid, fallig, 预计, 截止, 生日, promised
-                """)
-        ),
-        (
-            .total,
-            stems(
-                """
-                συνολ, إجمالي, اجمالي, المجموع, סה כ, סהכ, ยอดรวม, รวมทั้งหมด, =tong, total, gesamt, =summe, =sum, grand, =suma, =somme, khach can tra, endbetrag, \
-                razem, celkem, итог, 合计, 合計, 总金额, 总额, 總金額, 总价, 实付, 實付, 实际支付, 实收, 应付, 총, 결제금액, =ttc, collected, \
-                toplam, totaal, osszesen, yhteensa, =summa
-                """)
-        ),
-        (
-            .amount,
-            stems(
-                """
-                ποσο, مبلغ, סכום, ยอด, จำนวนเงิน, so tien, thanh tien, amount, betrag, montant, wartosc, ukupno, osszeg, celkem, importe, importo, \
-                valor, =monto, =value, wert, kwota, belop, belob, bedrag, castka, revenue, umsatz, charge, spend, ingresos, =spent, gross, brutto, dollars, \
-                =price, preis, prijs, =prix, precio, prezzo, =preco, =cena, 金额, 金額, 货款, 价, 금액, сумма, turnover, =sales, =sum, =summe, \
-                total, gesamt, =eur, =usd, =gbp, =worth, chiffre, tutar
-                """)
-        ),
-        (
-            .price,
-            stems(
-                """
-                =τιμη, سعر, מחיר, ราคา, =gia, harga, price, preis, prijs, =prix, precio, prezzo, =preco, =cena, 单价, 單價, 単価, 价格, 단가, цена, \
-                =fiyat, =pris
-                """)
-        ),
-        (
-            .unit,
-            stems(
-                """
-                unit, =uni, each, einzel, stuckpreis, per piece, unitaire, unitario, 单价, 單價, 単価, 단가, jednostk, lineitem price, =rate
-                """)
-        ),
-        (
-            .quantity,
-            stems(
-                """
-                ποσοτητ, كمية, الكمية, כמות, จำนวนชิ้น, so luong, quantity, =qty, =quantities, menge, anzahl, =stuck, quantite, cantidad, quantita, \
-                quantidade, ilosc, antal, aantal, mnozstvi, 数量, 數量, 个数, 件数, 受注数, 총수량, 수량, количеств, =pieces, =pcs, =units, =count, \
-                unidades, jumlah
-                """)
-        ),
-        (
-            .shipping,
-            stems(
-                """
-                shipping, postage, handling, delivery, versand, =porto, portokost, livraison, =port, envio, spedizione, wysylk, =frete, =frais, 运费, 邮费, \
-                郵費, 快递费, 送料, 배송비, freight
-                """)
-        ),
-        (
-            .tax,
-            stems(
-                "=tax, taxes, =vat, vatamount, mwst, =mw st, =ust, steuer, =tva, =iva, =moms, =gst, 税, 稅, 세금, ндс, duties, =duty"
-            )
-        ),
-        (
-            .discount,
-            stems(
-                """
-                discount, promotion, rabatt, remise, reduction, descuento, sconto, desconto, znizk, coupon, gutschein, voucher, 优惠, 折扣, 红包, \
-                割引, クーポン, 할인, скидк
-                """)
-        ),
-        (
-            .otherAmount,
-            stems(
-                """
-                you received, subtotal, sub total, zwischensumme, sous total, =cargo, comision, guthaben, poplat, kosten, =fee, =fees, gebuhr, commission, \
-                provision, 手续费, 佣金, points, punkte, 积分, 積分, =tip, =tips, trinkgeld, balance, outstanding, saldo, =cash, gift, =cost, \
-                =costs, einkauf, margin, =marge, profit, gewinn, weight, gewicht, 重量, insurance, =credit, =credits, adjust, surcharge, subsid, \
-                补贴, probability, percent, =rate, =card, deposit, budget, unused, prepayment, =ht, compare, =due, \
-                peso total, peso do, peso del, poids, =waga, =berat, =kg, =вес, 무게, taxa de, cumul, kumul, running, =ytd
-                """)
-        ),
-        (
-            .returned,
-            stems(
-                """
-                refund, erstatt, ruckzahl, ruckerstatt, gutgeschrieben, gutschrift, rembours, reembols, rimbors, zwrot, returned, =returns, \
-                retourn, retoure, retour wert, terugbetaal, terugbetal, aterbetal, tilbagebetal, tilbakebetal, =iade, vracen, =avoir, 退款, 返金, \
-                환불, возвр, credited, chargeback, devoluc, devolvid, =reso, estorn, =retour, zwroc, 返品, επιστροφ, مسترجع, مرتجع, החזר, คืนเงิน, \
-                hoan tien, pengembalian
-                """)
-        ),
-        (
-            .currency,
-            stems(
-                """
-                νομισμ, عملة, מטבע, สกุลเงิน, tien te, mata uang, currency, wahrung, devise, moneda, valuta, moeda, waluta, =mena, 币种, 幣別, \
-                货币, 通貨, 통화, валюта, waehrung, =divisa, =monnaie, para birimi, penznem, valuutta, munteenheid, =ccy, 币别, 幣種, 貨幣
-                """)
-        ),
-        (
-            .status,
-            stems(
-                """
-                καταστασ, حالة, סטטוס, สถานะ, trang thai, status, situac, =tila, allapot, =state, =stage, =phase, zustand, =statut, =estado, \
-                =stato, =stav, =durum, etat, belegart, belegtyp, auftragsart, =tipo, =soort, =vorgang, 单据类型, 状態, dokumentart, dokumenttyp, vorgangsart, vorgangstyp, transaktionsart, \
-                transaktionstyp, reporting category, 状态, 狀態, 状況, ステータス, 상태, статус, event type, =type, =typ, =outcome, =result, \
-                =captured, =success, transaction kind
-                """)
-        ),
-        (.zone, stems("time zone, timezone, zeitzone, 时区, 時區, タイムゾーン, fuseau, huso")),
-        (
-            .cancelled,
-            stems(
-                "cancel, storni, storno, annul, =anulada, =anulado, anulow, キャンセル, =void, =voided, =deleted, geloscht, 作废, 取消, 关闭, 취소, отмен"
-            )
-        ),
-        (
-            .lifetime,
-            stems(
-                """
-                last purchase, first purchase, letzter kauf, erster kauf, letzter einkauf, ultima compra, dernier achat, total spent, total orders, \
-                orders count, order count, number of orders, lifetime, last order, first order, average order, avg order, ltv, anzahl bestellungen, \
-                bestellanzahl, letzte bestellung, erste bestellung, gesamtumsatz, umsatz gesamt, total depense, nombre de commandes, 累计, \
-                消费次数, 交易笔数, 交易次数, 交易总额, 最近交易, 上次交易, 最近消费, 总消费, 累計, 購入回数, money spent, total spend, \
-                amount spent, =aov, 客单价, orders placed
-                """)
-        ),
-        (
-            .otherParty,
-            stems(
-                """
-                courier, kurier, spediteur, transporteur, transportista, corriere, 快递, 物流, 택배, seller, vendor, staff, employee, =owner, \
-                cashier, merchant, recipient, receiver, ship to, shipping, empfanger, lieferant, verkaufer, salesperson, sales person, sales rep, =to, vendeur, \
-                vendedor, 收货人, 收件人, 卖家, 客服, 店员, manager, affiliate, entregador, repartidor, =driver, carrier, supplier, bearbeiter, 配送先, お届け先
-                """)
-        ),
-        (
-            .incidental,
-            stems(
-                """
-                city, =ort, country, land, address, adresse, 地址, zip, postal, plz, street, strasse, region, province, note, remark, group, \
-                gruppe, message, comment, tags, since, language, segment, description, beschreibung, marketing, notiz, 留言, 备注, 備考, risk, \
-                source, channel, method, methode, device, website, =notas, observa, comentari, bemerkung, kommentar, opmerking, =uwagi, catatan, \
-                location, customer memo, accounting, gender, =age, rating, =size
-                """)
-        ),
-        (
-            .company,
-            stems(
-                "company, companies, =firma, firmen, versandfirma, organization, organisation, entreprise, empresa, azienda, 公司, 单位, 会社, 회사"
-            )
-        ),
-        (
-            .signUp,
-            stems(
-                """
-                registr, =joined, signup, sign up, signed up, customer since, member since, kunde seit, =seit, angemeldet, inscri, 注册, 註冊, \
-                入会, 가입
-                """)
-        ),
-        (.converted, stems("converted, umgerechnet, settlement, presentment, exchange, 汇率")),
-        (
-            .original,
-            stems("original, related, reference txn, parent, =initial, ursprung, bezug, zugehorig, 原订单, 原單, 关联")
-        ),
-        (
-            .remaining,
-            stems(
-                """
-                adjusted order total, adjusted total, current total, current order total, after refund, after return, nach erstattung, \
-                nach ruckerstattung, apres remboursement, tras reembolso, dopo rimborso, 退款后
-                """)
-        ),
-        (.test, stems("=test, =tests, =sandbox, =istest, testbestellung, 测试")),
-        (.net, stems("=net, netto, =nett, net total")),
+    static let concepts = words.map { ($0.key, stems($0.value)) }
+
+    private static let words: KeyValuePairs<ColumnName.Concepts, String> = [
+        .order: """
+        παραγγελ, طلب, הזמנ, คำสั่งซื้อ, ออเดอร์, don hang, pesanan, order, bestell, auftrag, commande, pedido, ordine, encomenda, \
+        zamowieni, objednavk, ordre, tilaus, siparis, rendeles, comand, comenz, заказ, 订单, 訂單, 注文, 受注, 주문
+        """,
+        .invoice: """
+        τιμολογ, αποδειξ, فاتورة, חשבונית, ใบเสร็จ, hoa don, invoice, sales document, document no, document number, rechnung, factur, \
+        fattura, faktur, fatura, receipt, beleg, =bon, quittung, ticket, recibo, nota fiscal, scontrino, 发票, 請求, 小票, счет, 영수증
+        """,
+        .transaction: """
+        transaction, transaktion, transaccion, transazione, =txn, deal, =sale, =sales, =sold, booking, buchung, payment, zahlung, charge, \
+        purchase, opportunity, reservation, transaksi, =kauf, verkauf, vente, venta, vendita, venda, 交易, 取引, 流水, 거래, продаж
+        """,
+        .number: """
+        αριθμος, رقم, מספר, เลขที่, หมายเลข, =ma, nomor, =so, =id, =ids, =no, =nr, numar, =num, =number, =code, =ref, =reference, =key, =#, \
+        =uuid, =guid, nummer, numer, kennung, identifi, 编号, 编码, 單號, 单号, 订单号, 番号, 번호, номер, =cislo, cod cli
+        """,
+        .item: """
+        προιον, المنتج, מוצר, สินค้า, san pham, produk, item, =line, =lines, position, product, =sku, =asin, artikel, article, articulo, \
+        articolo, produkt, produit, producto, produto, prodott, stock code, stockcode, variant, =isbn, =ean, 宝贝, 商品, 货号, 子订单, \
+        品名, 상품, товар
+        """,
+        .customer: """
+        πελατ, عميل, العميل, زبون, לקוח, ลูกค้า, ผู้ซื้อ, khach, pelanggan, customer, buyer, retailer name, odberatel, client, 用户, openid, unionid, pembeli, \
+        debitor, debiteur, kunde, kaufer, acheteur, comprador, acquirente, klient, klant, zakaznik, =kund, kundnummer, asiakas, musteri, \
+        vasarlo, kundnr, =kd, nabywc, kontrahent, =partner, besteller, покупател, клиент, 买家, 買家, 客户, 客戶, 会员, 会員, 會員, 顧客, \
+        購入者, お客様, 고객, 구매자, 주문자, 注文者, member, mitglied, account, =konto, =user, userid, =contact, shopper, subscriber, \
+        =from, guest name, guest id, booker, заказчик, payer, bill to, =party, benutzer, =cust, =custid, =custno, cod cli
+        """,
+        .login:
+            "username, user name, =login, 会员名, 會員名, =handle, benutzername, nutzername, nome de usuario, nombre de usuario, nome utente, 用户名, 账号, 帐号, 帳號, 아이디",
+        .email:
+            "ηλεκτρονικ, البريد, אימייל, อีเมล, surel, e post, epost, e posta, sahkoposti, email, e mail, =mail, mailadresse, correo, courriel, 邮箱, 郵箱, 电子邮件, 電子郵件, メール, 이메일, почта",
+        .phone:
+            "τηλεφων, هاتف, جوال, טלפון, โทร, dien thoai, phone, telefon, telephone, =tel, =mobile, =handy, =mobil, 手机, 手機, 电话, 電話, 전화, 휴대, телефон",
+        .name: """
+        =氏, =名, ονομα, اسم, שם, ชื่อ, =ten, =nama, name, =nom, prenom, nombre, =nome, cognome, =imie, nazwisko, naam, =navn, =namn, apellido, 姓名, \
+        昵称, 暱稱, 氏名, 名前, 이름, 자명, имя, 名称
+        """,
+        .time: """
+        ημερομην, تاريخ, תאריך, วันที่, =ngay, tanggal, date, datum, =day, =time, =uhrzeit, =zeit, zeitpunkt, fecha, =data, =dato, =jour, \
+        =hora, =heure, =ora, timestamp, =at, =on, created, =when, =tag, =dia, =giorno, =paivays, tarih, 日期, 时间, 時間, 日時, 日付, 日, \
+        날짜, 일시, 일자, дата, время
+        """,
+        .created: """
+        created, placed, creation, erstellt, =cree, creado, creato, utworz, vytvor, 创建, 下单, 成交, 拍下, 作成, processed, 생성, создан
+        """,
+        .paid: """
+        betaal, betal, zaplac, zaplat, placen, =oden, odeme, odendi, оплач, πληρω, مدفوع, שולם, ชำระ, thanh toan, lunas, dibayar, =regle, \
+        khach can tra, =settled, 支払, 입금, incassat, 收款, 付款, =maksettu, fizet, paid, payment, bezahl, zahlung, =paye, payee, paiement, pagado, \
+        pagato, pagamento, =pago, oplac, 支付, 实付, 實付, 入金, 결제, оплат
+        """,
+        .laterEvent: """
+        ship, deliver, fulfil, update, modif, changed, geandert, refund, cancel, export, deposit, versand, versend, liefer, livraison, \
+        entrega, envio, consegna, 发货, 發貨, 收货, 退款, 关闭, 更新, 修改, 配送, 发送, return, print, dispatch, payout, follow, last, \
+        erstatt, storni, settle
+        """,
+        .dueOrBirthDate: """
+        =due, =dni, =gun, =days, =tage, =dage, =jours, =dias, =dagen, vadesi, termin zaplat, frist, =term, =terms, taksit, vilkar, villkor, \
+        termijn, splatnost, hatarid, zahlungsziel, ship by, deliver by, expected, erwartet, next, expir, ablauf, birth, geburt, available, \
+        estimated, valid, fallig, 预计, 截止, 生日, promised
+        """,
+        .total: """
+        συνολ, إجمالي, اجمالي, المجموع, סה כ, סהכ, ยอดรวม, รวมทั้งหมด, =tong, total, gesamt, =summe, =sum, grand, =suma, =somme, khach can tra, endbetrag, \
+        razem, celkem, итог, 合计, 合計, 总金额, 总额, 總金額, 总价, 实付, 實付, 实际支付, 实收, 应付, 총, 결제금액, =ttc, collected, \
+        toplam, totaal, osszesen, yhteensa, =summa
+        """,
+        .amount: """
+        ποσο, مبلغ, סכום, ยอด, จำนวนเงิน, so tien, thanh tien, amount, betrag, montant, wartosc, ukupno, osszeg, celkem, importe, importo, \
+        valor, =monto, =value, wert, kwota, belop, belob, bedrag, castka, revenue, umsatz, charge, spend, ingresos, =spent, gross, brutto, dollars, \
+        =price, preis, prijs, =prix, precio, prezzo, =preco, =cena, 金额, 金額, 货款, 价, 금액, сумма, turnover, =sales, =sum, =summe, \
+        total, gesamt, =eur, =usd, =gbp, =worth, chiffre, tutar
+        """,
+        .price: """
+        =τιμη, سعر, מחיר, ราคา, =gia, harga, price, preis, prijs, =prix, precio, prezzo, =preco, =cena, 单价, 單價, 単価, 价格, 단가, цена, \
+        =fiyat, =pris
+        """,
+        .unit: """
+        unit, =uni, each, einzel, stuckpreis, per piece, unitaire, unitario, 单价, 單價, 単価, 단가, jednostk, lineitem price, =rate
+        """,
+        .quantity: """
+        ποσοτητ, كمية, الكمية, כמות, จำนวนชิ้น, so luong, quantity, =qty, =quantities, menge, anzahl, =stuck, quantite, cantidad, quantita, \
+        quantidade, ilosc, antal, aantal, mnozstvi, 数量, 數量, 个数, 件数, 受注数, 총수량, 수량, количеств, =pieces, =pcs, =units, =count, \
+        unidades, jumlah
+        """,
+        .shipping: """
+        shipping, postage, handling, delivery, versand, =porto, portokost, livraison, =port, envio, spedizione, wysylk, =frete, =frais, 运费, 邮费, \
+        郵費, 快递费, 送料, 배송비, freight
+        """,
+        .tax:
+            "=tax, taxes, =vat, vatamount, mwst, =mw st, =ust, steuer, =tva, =iva, =moms, =gst, 税, 稅, 세금, ндс, duties, =duty",
+        .discount: """
+        discount, promotion, rabatt, remise, reduction, descuento, sconto, desconto, znizk, coupon, gutschein, voucher, 优惠, 折扣, 红包, \
+        割引, クーポン, 할인, скидк
+        """,
+        .otherAmount: """
+        you received, subtotal, sub total, zwischensumme, sous total, =cargo, comision, guthaben, poplat, kosten, =fee, =fees, gebuhr, commission, \
+        provision, 手续费, 佣金, points, punkte, 积分, 積分, =tip, =tips, trinkgeld, balance, outstanding, saldo, =cash, gift, =cost, \
+        =costs, einkauf, margin, =marge, profit, gewinn, weight, gewicht, 重量, insurance, =credit, =credits, adjust, surcharge, subsid, \
+        补贴, probability, percent, =rate, =card, deposit, budget, unused, prepayment, =ht, compare, =due, \
+        peso total, peso do, peso del, poids, =waga, =berat, =kg, =вес, 무게, taxa de, cumul, kumul, running, =ytd
+        """,
+        .returned: """
+        refund, erstatt, ruckzahl, ruckerstatt, gutgeschrieben, gutschrift, rembours, reembols, rimbors, zwrot, returned, =returns, \
+        retourn, retoure, retour wert, terugbetaal, terugbetal, aterbetal, tilbagebetal, tilbakebetal, =iade, vracen, =avoir, 退款, 返金, \
+        환불, возвр, credited, chargeback, devoluc, devolvid, =reso, estorn, =retour, zwroc, 返品, επιστροφ, مسترجع, مرتجع, החזר, คืนเงิน, \
+        hoan tien, pengembalian
+        """,
+        .currency: """
+        νομισμ, عملة, מטבע, สกุลเงิน, tien te, mata uang, currency, wahrung, devise, moneda, valuta, moeda, waluta, =mena, 币种, 幣別, \
+        货币, 通貨, 통화, валюта, waehrung, =divisa, =monnaie, para birimi, penznem, valuutta, munteenheid, =ccy, 币别, 幣種, 貨幣
+        """,
+        .status: """
+        καταστασ, حالة, סטטוס, สถานะ, trang thai, status, situac, =tila, allapot, =state, =stage, =phase, zustand, =statut, =estado, \
+        =stato, =stav, =durum, etat, belegart, belegtyp, auftragsart, =tipo, =soort, =vorgang, 单据类型, 状態, dokumentart, dokumenttyp, vorgangsart, vorgangstyp, transaktionsart, \
+        transaktionstyp, reporting category, 状态, 狀態, 状況, ステータス, 상태, статус, event type, =type, =typ, =outcome, =result, \
+        =captured, =success, transaction kind
+        """,
+        .zone: "time zone, timezone, zeitzone, 时区, 時區, タイムゾーン, fuseau, huso",
+        .cancelled:
+            "cancel, storni, storno, annul, =anulada, =anulado, anulow, キャンセル, =void, =voided, =deleted, geloscht, 作废, 取消, 关闭, 취소, отмен",
+        .lifetime: """
+        last purchase, first purchase, letzter kauf, erster kauf, letzter einkauf, ultima compra, dernier achat, total spent, total orders, \
+        orders count, order count, number of orders, lifetime, last order, first order, average order, avg order, ltv, anzahl bestellungen, \
+        bestellanzahl, letzte bestellung, erste bestellung, gesamtumsatz, umsatz gesamt, total depense, nombre de commandes, 累计, \
+        消费次数, 交易笔数, 交易次数, 交易总额, 最近交易, 上次交易, 最近消费, 总消费, 累計, 購入回数, money spent, total spend, \
+        amount spent, =aov, 客单价, orders placed
+        """,
+        .otherParty: """
+        courier, kurier, spediteur, transporteur, transportista, corriere, 快递, 物流, 택배, seller, vendor, staff, employee, =owner, \
+        cashier, merchant, recipient, receiver, ship to, shipping, empfanger, lieferant, verkaufer, salesperson, sales person, sales rep, =to, vendeur, \
+        vendedor, 收货人, 收件人, 卖家, 客服, 店员, manager, affiliate, entregador, repartidor, =driver, carrier, supplier, bearbeiter, 配送先, お届け先
+        """,
+        .incidental: """
+        city, =ort, country, land, address, adresse, 地址, zip, postal, plz, street, strasse, region, province, note, remark, group, \
+        gruppe, message, comment, tags, since, language, segment, description, beschreibung, marketing, notiz, 留言, 备注, 備考, risk, \
+        source, channel, method, methode, device, website, =notas, observa, comentari, bemerkung, kommentar, opmerking, =uwagi, catatan, \
+        location, customer memo, accounting, gender, =age, rating, =size
+        """,
+        .company:
+            "company, companies, =firma, firmen, versandfirma, organization, organisation, entreprise, empresa, azienda, 公司, 单位, 会社, 회사",
+        .signUp: """
+        registr, =joined, signup, sign up, signed up, customer since, member since, kunde seit, =seit, angemeldet, inscri, 注册, 註冊, \
+        入会, 가입
+        """,
+        .converted: "converted, umgerechnet, settlement, presentment, exchange, 汇率",
+        .original: "original, related, reference txn, parent, =initial, ursprung, bezug, zugehorig, 原订单, 原單, 关联",
+        .remaining: """
+        adjusted order total, adjusted total, current total, current order total, after refund, after return, nach erstattung, \
+        nach ruckerstattung, apres remboursement, tras reembolso, dopo rimborso, 退款后
+        """,
+        .test: "=test, =tests, =sandbox, =istest, testbestellung, 测试",
+        .net: "=net, netto, =nett, net total",
     ]
 }
