@@ -163,6 +163,9 @@ import Testing
             "a cost and no other amount", table("Cost,Deposit amount", "50.00,9.50", "30.00,4.50"),
             ["--amount COLUMN: perhaps 'Cost'": orders(50, 30)]),
         AmbiguousTable(
+            "whole prices beside a count", table("clicks,Xyzzy", "37,1980", "124,499"),
+            ["--amount COLUMN: perhaps 'Xyzzy'": orders(1980, 499)]),
+        AmbiguousTable(
             "an amount under an unknown header", "Date,Customer,Xyzzy\n2025-01-14,ann,5.50\n",
             ["--amount COLUMN: perhaps 'Xyzzy'": ["ann 5.50"]]),
     ]
@@ -214,6 +217,7 @@ import Testing
 
     @Test(arguments: [
         table("freight,Month,ship_via", "4.50,1,3", "7.25,1,2"),
+        table("clicks,views,Xyzzy", "37,1204,14.0", "120,86,53.0"),
         "Order no,Date,Buyer paid amount\n1,2025-01-14,80.00\n",
     ])
     func implausibleColumnsAreNotProposed(table: String) {

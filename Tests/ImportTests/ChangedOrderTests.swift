@@ -200,10 +200,21 @@ struct ChangedOrderTests {
         #expect(try ImportResults.orders(twoOrders(columns, first, second)) == ["ann 180.00", "bo 50.00"])
     }
 
-    @Test func aDiscountedPriceThatManyRowsLackIsReportedAsUnread() throws {
-        let text = twoOrders("Price,Quantity,Discounted price", "100.00,2,90.00", "50.00,1,")
-        #expect(try ImportResults.orders(text) == ["ann 200.00", "bo 50.00"])
-        #expect(try importer(text).report.contains("too many rows have no discounted price\n"))
+    @Test(arguments: ["Discounted price", "Discount price", "Sale price", "Xyzzy"], ["", "0.00"])
+    func aDiscountedPriceThatManyRowsLackRaisesADoubt(name: String, gap: String) throws {
+        let columns = "Unit price,Quantity,\(name)"
+        let partial = try importer(twoOrders(columns, "100.00,2,90.00", "50.00,1,\(gap)"))
+        #expect(ImportResults.orders(partial.events) == ["ann 200.00", "bo 50.00"])
+        #expect(partial.doubts.first?.hasSuffix("pass --amount '\(name)' --quantity 'Quantity'.") == true)
+        let filled = try ImportResults.events(twoOrders(columns, "100.00,2,90.00", "50.00,1,50.00")) {
+            $0.columns = [.amount: name, .quantity: "Quantity"]
+        }
+        #expect(ImportResults.orders(filled) == ["ann 180.00", "bo 50.00"])
+    }
+
+    @Test func aDiscountedPriceRaisesNoDoubtIfItsDiscountIsDeducted() throws {
+        let text = twoOrders("Price,Quantity,Discount %,Discounted price", "100.00,2,10,90.00", "50.00,1,0,")
+        #expect(try importer(text).doubts.isEmpty)
     }
 
     @Test func reportSaysWhetherAnItemTotalIsDiscounted() throws {

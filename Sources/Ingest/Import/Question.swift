@@ -93,7 +93,7 @@ extension Question {
     /// the role.
     static func column(_ role: ImportChoices.Role, in table: Table, among candidates: [Int]? = nil) -> Question {
         let columns =
-            candidates ?? (role == .amount ? table.possibleAmounts : nil)
+            candidates ?? (role == .amount ? table.plausibleAmounts : nil)
             ?? table.columns.indices.filter { column in
                 let profile = table.profiles[column]
                 return switch role {

@@ -8,9 +8,6 @@ extension ColumnFinder {
     /// Finds the discounts to deduct from a price or an item total. The amount paid already includes them.
     func findDiscounts(_ columns: inout Columns) throws(Refusal) {
         guard let price = priceBeforeDiscounts(in: columns.amount) else { return }
-        for column in names.indices where isDiscountedPrice(column) && !priceCandidates.contains(column) {
-            columns.reasons[column] = "too many rows have no discounted price"
-        }
         if isDiscountedPrice(price) { columns.reasons[price] = "it is the price after discounts" }
         for column in discountColumns {
             if let reason = reasonToSkip(column, deductedFrom: price) {

@@ -12,13 +12,12 @@ extension ColumnFinder {
         defer { columns.rivalAmounts = rivals }
         var (reasons, readings, isStrong) = ([String](), [Columns.Amount](), false)
         let factor = chosen.quantity
-        if let factor {
-            rivals += others.filter { names[$0].has(.price) && !names[$0].has(.total) }.map {
-                .product(price: $0, quantity: factor)
-            }
+        if factor != nil {
+            rivals += others.filter { names[$0].has(.price) && !names[$0].has(.total) }.map(chosen.reading)
         }
-        guard factor != nil || singleColumn(of: columns) != nil else { return }
         let rows = rowsWithOwnAmount(amount, columns.orderKey)
+        warnOfOfferPrices(in: rows, &columns)
+        guard factor != nil || singleColumn(of: columns) != nil else { return }
         // A reading that deducts a discount is expected to have a lower column beside it.
         let candidates = columns.discounts.isEmpty ? others : []
         for other in candidates + names.indices.filter({ $0 != amount && mayBeDiscounted($0) }) {
@@ -48,6 +47,28 @@ extension ColumnFinder {
         let reason = reasons.joined(separator: ", and ")
         if isStrong && userColumn(for: .amount) == nil { throw refusal(reason, readings + [chosen]) }
         columns.doubts.append("\(reason). If so, pass \(Question.amount(in: table, among: readings).advice).")
+    }
+
+    /// Warns of an unread column that undercuts the price in some rows and is empty in others. This is no refusal,
+    /// because no option reads the price from two columns.
+    private func warnOfOfferPrices(in rows: [Int], _ columns: inout Columns) {
+        let (price, used) = (columns.amounts[0], columns.amounts)
+        guard columns.amount.quantity != nil || names[price].has(.price) && !names[price].has(.total) else { return }
+        let full = table.parsed.values(price)
+        let named = numericColumns(.price, except: [.otherAmount, .tax, .shipping, .returned, .converted, .net])
+        for other in named + unknownColumns(given: columns) where profiles[other].isSparse && !used.contains(other) {
+            let offer = table.parsed.values(other)
+            let offers = rows.filter { row in
+                offer[row] > 0 && !columns.discounts.contains { table.sample[row][$0.column].hasNonzeroDigit }
+            }
+            guard offers.nearlyAll({ offer[$0] <= full[$0] }), offers.contains(where: { offer[$0] < full[$0] }),
+                isDiscountedPrice(other) || offers.mostly({ offer[$0] * 2 >= full[$0] })
+            else { continue }
+            let options = Question.amount(in: table, among: [columns.amount.reading(other)]).advice
+            columns.doubts.append(
+                "'\(names[other].text)' looks like '\(names[price].text)' after a discount, but is not read because many rows lack it. "
+                    + "If customers paid it, copy the full price into those rows and pass \(options).")
+        }
     }
 
     func refusal(_ reason: String, _ readings: [Columns.Amount]) -> Refusal {
@@ -174,9 +195,26 @@ extension ColumnFinder {
 }
 
 extension Table {
-    /// The columns that may be proposed as the amount, with the likely ones first.
-    var possibleAmounts: [Int] {
-        let all = columns.indices.filter { column in
+    /// The columns that arithmetic may show to be the amount.
+    var possibleAmounts: [Int] { amounts(among: Array(columns.indices)) }
+
+    /// The columns to propose if no amount was found. Plain integers under an unknown name, such as `clicks`, are
+    /// counts unless they end as prices do.
+    var plausibleAmounts: [Int] {
+        let plausible = columns.indices.filter { column in
+            let (name, cells) = (columns[column], profiles[column].valueCounts.keys)
+            let numbers = parsed.values(column).map(abs).filter { $0 > 0 }
+            return name.hasAny([.money, .net, .otherAmount]) || name.isCost || CellCurrency.code(in: name) != nil
+                || name.text.contains(where: \.isCurrencySymbol) || numbers.contains { $0 != $0.rounded() }
+                || Array(cells).mostly { $0.hasSuffix("00") || $0.contains { $0.isCurrencySymbol || $0.isLetter } }
+                || numbers.nearlyAll { [0, 5, 8, 9].contains($0.truncatingRemainder(dividingBy: 10)) }
+        }
+        return amounts(among: plausible)
+    }
+
+    /// Returns the candidates that may hold the amount, with the likely ones first.
+    private func amounts(among candidates: [Int]) -> [Int] {
+        let all = candidates.filter { column in
             let (name, profile) = (columns[column], profiles[column])
             let isOther =
                 name.hasAny([.laterEvent, .customer, .time, .dueOrBirthDate]) || name.isIrrelevantNumber

@@ -51,7 +51,7 @@ struct ColumnFinder {
         }
         guard let amount, !times.isEmpty, !customers.isEmpty else {
             let lacksAmount = if case .success(let amount) = found { amount == nil } else { !hasMoney }
-            let amountHint = suggestions(table.possibleAmounts)
+            let amountHint = lacksAmount ? suggestions(table.plausibleAmounts) : ""
             let missing: [(text: String, question: Question)] = [
                 customers.isEmpty ? ("the customer (use --buyer COLUMN\(customerHint))", buyerQuestion()) : nil,
                 times.isEmpty ? ("the order date\(unreadableTimeHint)", .column(.time, in: table)) : nil,
