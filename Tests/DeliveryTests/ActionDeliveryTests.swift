@@ -123,8 +123,9 @@ extension SenderSimulation {
     }
 
     @Test func aManualRetrySendsNoStaleAction() throws {
-        let simulation = try SenderSimulation.forActions(.segment)
-        simulation.respond = { _ in status(422) }
+        let simulation = try SenderSimulation.forActions(.customerio)
+        simulation.respond = { _ in status(207, #"{"errors":[{"batch_index":0},{"batch_index":1},{"batch_index":2}]}"#)
+        }
         for trial in 1...3 { try simulation.due(trial, expiresIn: trial == 1 ? hour : 9 * hour) }
         try simulation.run(for: minute)
         var numbers: [Int64] = []
@@ -262,6 +263,18 @@ extension SenderSimulation {
         #expect(!text.contains("shortened"))
         #expect(try simulation.states() == ["done": 50, "withdrawn": 1, "skipped": 1])
         #expect(try simulation.queue.deliveredActions().map(\.count) == [49])
+    }
+
+    @Test func aChatsRejectedActionDoesNotHoldBackLaterOnes() throws {
+        let simulation = try SenderSimulation.forActions(.wecom)
+        simulation.respond = { [unowned simulation] _ in
+            status(200, #"{"errcode":\#(simulation.bodies.last?.contains("• c1:") == true ? 7 : 0)}"#)
+        }
+        for trial in 1...2 {
+            try simulation.due(trial)
+            try simulation.run(for: minute)
+        }
+        #expect(try simulation.states() == ["done": 1, "refused": 1])
     }
 
     @Test func aFormat1QueueKeepsItsMessagesAndAcceptsActions() throws {

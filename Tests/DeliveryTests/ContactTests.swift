@@ -174,9 +174,12 @@ private func reasons(_ simulation: SenderSimulation) throws -> [String: String] 
     @Test func anEchoedAddressReachesNeitherTheQueueNorAReport() throws {
         let simulation = try SimulatedCockpit().simulation(.klaviyo)
         let echo = Array(#"{"detail":"ann0@shop.example is invalid"}"#.utf8)
-        simulation.respond = { _ in (.response(WebPool.Response(status: 400, body: echo)), 10) }
-        try simulation.add(0..<1, customers: 1)
-        try simulation.run(for: 2_000)
+        simulation.respond = { [unowned simulation] _ in
+            let isBad = simulation.bodies.last?.lowercased().contains("ann0") == true
+            return (.response(WebPool.Response(status: isBad ? 400 : 202, body: echo)), 10)
+        }
+        try simulation.add(0..<2, customers: 2)
+        try simulation.run(for: 5_000)
         #expect(try reasons(simulation) == ["c0": #"HTTP 400: {"detail":"*** is invalid"}"#])
         #expect(simulation.reports.contains("is invalid") && !simulation.reports.lowercased().contains("ann0"))
     }

@@ -183,17 +183,12 @@ private struct BuiltRequest {
         }
     }
 
-    @Test(arguments: marketingKinds) func samplesAndAlertsUseTheDefaultIdentifier(kind: KindName) throws {
-        let cases = [
-            (message("test", #""customer_id":"rfmd-test","test":true"#), "rfmd-test", "rfm_test"),
-            (message("alert.raised", #""alert":"churn","value":0.2"#), "rfmd-alerts", "rfm_alert_raised"),
-        ]
+    @Test(arguments: marketingKinds) func samplesUseTheDefaultIdentifier(kind: KindName) throws {
+        let sample = message("test", #""customer_id":"rfmd-test","test":true"#)
         for identifier in kind.identifiers {
-            for (sent, customer, name) in cases {
-                let body = try BuiltRequest(kind, [sent], idIs: identifier).body
-                #expect(body.contains(#""\#(kind.identifiers[0])":"\#(customer)""#))
-                #expect(body.contains(#""\#(name)""#) && !body.contains("rfm_updated_at"))
-            }
+            let body = try BuiltRequest(kind, [sample], idIs: identifier).body
+            #expect(body.contains(#""\#(kind.identifiers[0])":"rfmd-test""#))
+            #expect(body.contains(#""rfm_test""#) && !body.contains("rfm_updated_at"))
         }
     }
 
@@ -233,7 +228,7 @@ private struct BuiltRequest {
     }
 
     @Test(arguments: marketingKinds) func failingStatusesMeanTheSameEverywhere(kind: KindName) {
-        #expect(verdict(kind, 400, "bad") == .refused("HTTP 400: bad"))
+        #expect(verdict(kind, 400, "bad") == .rejected("HTTP 400: bad"))
         #expect(verdict(kind, 401) == .misconfigured("HTTP 401"))
         #expect(verdict(kind, 429) == .slowDown(nil))
         #expect(verdict(kind, 500) == .unavailable("HTTP 500"))
@@ -257,7 +252,7 @@ private struct BuiltRequest {
             """
         #expect(verdict(.customerio, 207, body) == .done(refused: [1: "invalid: id: too long", 2: "required"]))
         for body in [#"{"errors":[{"batch_index":6}]}"#, #"{"errors":[{"batch_index":-1}]}"#, #"{"errors":["no"]}"#] {
-            #expect(verdict(.customerio, 207, body) == .refused("HTTP 207: \(body)"))
+            #expect(verdict(.customerio, 207, body) == .rejected("HTTP 207: \(body)"))
         }
         #expect(verdict(.customerio, 207, "<html>") == .unknown("HTTP 207: <html>"))
     }
@@ -271,7 +266,7 @@ private struct BuiltRequest {
             """
         #expect(verdict(.braze, 201, body) == .done(refused: [0: "events: c", 2: "attributes: a; events: b"]))
         let fatal = #"{"message":"no valid data","errors":[{"type":"a"}]}"#
-        #expect(verdict(.braze, 200, fatal) == .refused("HTTP 200: \(fatal)"))
+        #expect(verdict(.braze, 200, fatal) == .rejected("HTTP 200: \(fatal)"))
     }
 
     @Test func brazeLeavesUnclearResponsesInDoubt() {

@@ -9,6 +9,8 @@ private func answer(_ status: Int, _ body: String = "") -> (outcome: WebPool.Out
 }
 
 @Suite struct RejectedMessageTests {
+    private static let success = #"{"errcode":0,"message":"success"}"#
+
     @Test(arguments: [(400, 1, 0), (400, 40, 0), (422, 3, 0), (400, 40, 30)])
     func aWrongSecretLosesAndReordersNothing(status: Int, customers: Int, worksFor: Int) throws {
         let simulation = try SenderSimulation()
@@ -55,17 +57,63 @@ private func answer(_ status: Int, _ body: String = "") -> (outcome: WebPool.Out
         #expect(counts.done == 50 && counts.refused == Int64(bad) && simulation.pauses == 0, "\(counts)")
     }
 
-    @Test func anUnknownCodePausesAChatButNotForGood() throws {
-        let simulation = try SenderSimulation(kind: .wecom)
-        simulation.respond = { _ in answer(200, #"{"errcode":7}"#) }
-        try simulation.add(0..<3, customers: 3)
-        for _ in 0..<Rejections.digestAttempts {
-            #expect(try simulation.queue.counts().waiting == 3)
-            simulation.now += 3_600_000
-            try simulation.run(for: 1_000)
-            #expect(simulation.sender?.pause?.name == "misconfigured")
+    /// Until another customer's message succeeds, this receiver cannot be told from one with a wrong secret.
+    @Test func aRejectedSampleHoldsTheCustomerUntilAnotherSucceeds() throws {
+        let simulation = try SenderSimulation()
+        simulation.respond = { answer($0 <= 0 ? 400 : 200) }
+        try simulation.add(0..<3, customers: 1)
+        try simulation.run(for: 120_000)
+        #expect(try simulation.queue.counts().waiting == 3 && simulation.sender?.pause == .misconfigured("HTTP 400"))
+        try simulation.add(3..<4, customers: 4)
+        try simulation.run(for: 2_000)
+        let counts = try simulation.queue.counts()
+        #expect(counts.done == 3 && counts.refused == 1 && simulation.sender?.pause == nil, "\(counts)")
+    }
+
+    @Test(arguments: [KindName.klaviyo, .customerio, .segment, .braze, .wecom])
+    func aReceiverThatRejectsEverythingLosesNothing(kind: KindName) throws {
+        let simulation = try SenderSimulation(kind: kind)
+        simulation.respond = { _ in answer(400) }
+        for numbers in [0..<20, 20..<40] {
+            try simulation.add(numbers, customers: 30)
+            try simulation.run(for: 100_000)
+            #expect(simulation.sender?.pause == .misconfigured("HTTP 400"))
         }
-        #expect(try simulation.queue.counts().refused == 3)
+        let rejected = simulation.requests.count
+        simulation.respond = { _ in answer(200, Self.success) }
+        try simulation.run(for: 65_000)
+        #expect(try simulation.queue.counts().done == 40 && simulation.sender?.pause == nil)
+        #expect(rejected < 260 && simulation.requests.count - rejected < 20)
+        #expect(!simulation.bodies.contains { $0.contains(Destination.sampleCustomer) })
+    }
+
+    @Test(arguments: [KindName.klaviyo, .customerio, .segment, .braze])
+    func aMarketingSystemsBadMessageIsSetAsideWithoutAPause(kind: KindName) throws {
+        let simulation = try SenderSimulation(kind: kind)
+        simulation.respond = { [unowned simulation] _ in
+            answer(simulation.bodies.last?.contains(/"c(0|7)"/) == true ? 400 : 200, Self.success)
+        }
+        for numbers in [0..<1, 1..<40] {
+            try simulation.add(numbers, customers: 40)
+            try simulation.run(for: 20_000)
+        }
+        let counts = try simulation.queue.counts()
+        #expect(counts.done == 38 && counts.refused == 2 && simulation.pauses == 0, "\(counts)")
+    }
+
+    @Test func aDigestWithAnUnknownCodeDoesNotHoldBackLaterEvents() throws {
+        let simulation = try SenderSimulation(kind: .wecom)
+        simulation.respond = { [unowned simulation] _ in
+            // Only the second digest has two events.
+            answer(200, (try? simulation.queue.counts().sending) == 2 ? Self.success : #"{"errcode":7}"#)
+        }
+        try simulation.add(0..<3, customers: 3)
+        try simulation.run(for: 120_000)
+        #expect(try simulation.queue.counts().waiting == 3 && simulation.sender?.pause?.name == "misconfigured")
+        try simulation.add(3..<5, customers: 3)
+        try simulation.run(for: 45_000)
+        let counts = try simulation.queue.counts()
+        #expect(counts.done == 2 && counts.refused == 3 && simulation.sender?.pause == nil, "\(counts)")
     }
 
     @Test(arguments: [1, 20], [false, true]) func klaviyoRepeatsEndAsDone(count: Int, crashes: Bool) throws {

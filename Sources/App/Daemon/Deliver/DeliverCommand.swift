@@ -120,7 +120,8 @@ struct DeliverCommand {
         switch verdict {
         case .done(let refused) where refused.isEmpty: return
         case .done(let refused): (reason, advice) = (refused.values.first ?? "", "Check the receiver's settings")
-        case .refused(let text): (reason, advice) = (text, "Check that the receiver accepts events of type \(type)")
+        case .rejected(let text) where destination.kind.isMarketing, .refused(let text):
+            (reason, advice) = (text, "Check that the receiver accepts events of type \(type)")
         case .rejected(let text):
             reason = text
             advice =

@@ -45,7 +45,7 @@ package enum Braze: EventKind {
         guard let message = body.string("message") else { return nil }
         let errors = body.errors(indexName: "index", textNames: ["input_array", "type"])
         // Any other `message` value that comes with errors is fatal, and means that Braze accepted nothing.
-        guard message == "success" || message == "queued" else { return errors.isEmpty ? nil : .refused(summary) }
+        guard message == "success" || message == "queued" else { return errors.isEmpty ? nil : .rejected(summary) }
         var refused: [Int: String] = [:]
         for (index, text) in errors {
             guard let index = count == 1 ? 0 : index, (0..<count).contains(index) else { return nil }

@@ -37,7 +37,6 @@ extension ChatKind {
             }
         }
         if let byStatus = Verdict(status: response) {
-            if case .refused(let text) = byStatus { return code.flatMap(meaning) ?? .rejected(text) }
             return (400..<500).contains(response.status) ? code.flatMap(meaning) ?? byStatus : byStatus
         }
         guard let code else { return .unknown(response.summary) }

@@ -44,9 +44,9 @@ package enum CustomerIO: EventKind {
         if errors.isEmpty { return response.status == 207 ? .unknown(response.summary) : .done() }
         var refused: [Int: String] = [:]
         for (index, text) in errors {
-            // If an error does not identify an operation, refuse the whole request. The sender then halves the batch to
+            // If an error does not identify an operation, reject the whole request. The sender then halves the batch to
             // find the cause, which is safe because duplicates are dropped.
-            guard let index, (0..<2 * count).contains(index) else { return .refused(response.summary) }
+            guard let index, (0..<2 * count).contains(index) else { return .rejected(response.summary) }
             // The events follow the profile updates, in the same order.
             if refused[index % count] == nil { refused[index % count] = text.isEmpty ? response.summary : text }
         }

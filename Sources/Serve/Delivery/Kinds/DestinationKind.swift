@@ -118,7 +118,8 @@ extension Verdict {
         case 408, 425, 500, 503: self = response.retryAfter.map { .slowDown($0) } ?? .unavailable(text)
         // The other 5xx codes may come from a gateway that lost the receiver's response.
         case 501...: self = .unknown(text)
-        default: self = .refused(text)
+        // Receivers answer 400 to a wrong signature or identifier as well as to a bad message.
+        default: self = .rejected(text)
         }
     }
 }

@@ -32,29 +32,23 @@ struct MarketingEvent {
 
     private typealias Property = (name: String, value: OutputEvent.Scalar)
 
-    /// The placeholder customer id under which alerts are recorded, because an alert is not about any one customer.
-    private static let alertCustomer = "rfmd-alerts"
     /// The members of an event's `data` that become properties under their own names.
     private static let copiedFields: Set = [
         "from", "to", "rank", "lost", "warning", "severity", "episode", "raised_at", "effective_at", "rules_version",
-        "alert", "value", "usual", "unit", "since", "ladder", "rung", "test", "tag", "playbook", "arm", "trial",
-        "phase",
-        "favourite", "triggered_at", "expires_at",
+        "ladder", "rung", "test", "tag", "playbook", "arm", "trial", "phase", "favourite", "triggered_at", "expires_at",
     ]
     private static let scoreNames = Set(Score.allCases.map(\.name))
 
     init?(_ message: Message, to destination: Destination, _ document: Document) {
-        guard let event = message.event(document) else { return nil }
+        guard let event = message.event(document), let customer = event.customer else { return nil }
         (id, time) = (message.id, event.time)
         name = event.type.split(separator: ".").dropLast().joined(separator: "_")
-        // The ids of test events and of alerts are not email addresses or phone numbers, so they use the default
-        // identifier, unless the test has an address.
-        let isCustomer = event.customer != nil && event.kind != .test && event["test"] != .bool(true)
+        // A test's id is not an address, so it uses the default identifier, unless the test has an address.
+        let isCustomer = event.kind != .test && event["test"] != .bool(true)
         let identifier =
             (isCustomer || message.contact != nil ? destination.identifier : nil) ?? destination.kind.identifiers.first
             ?? "id"
-        let customer = message.contact?.revealed() ?? event.customer ?? Self.alertCustomer
-        identity = Self.members([(identifier, .string(customer))])
+        identity = Self.members([(identifier, .string(message.contact?.revealed() ?? customer))])
         let measures = Self.measures(of: event)
         properties = message.sendsEvent ? Self.members(Self.properties(of: event, measures)) : nil
         profile =

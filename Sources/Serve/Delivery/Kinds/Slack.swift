@@ -32,9 +32,7 @@ enum Slack: ChatKind {
         case "channel_not_found", "action_prohibited", "invalid_token", "no_service":
             return .misconfigured(response.summary)
         case "invalid_payload": return .refused(response.summary)
-        default:
-            if case .refused(let text)? = byStatus { return .rejected(text) }
-            return byStatus ?? .unknown(response.summary)
+        default: return byStatus ?? .unknown(response.summary)
         }
     }
 

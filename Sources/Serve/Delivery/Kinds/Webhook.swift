@@ -44,9 +44,6 @@ package enum Webhook: EventKind {
     }
 
     package static func verdict(on response: WebPool.Response, count: Int, now: Int64) -> Verdict {
-        let verdict = Verdict(status: response) ?? .done()
-        // The specification names no status for a wrong signature or timestamp, and many receivers answer 400.
-        if case .refused(let text) = verdict { return .rejected(text) }
-        return verdict
+        Verdict(status: response) ?? .done()
     }
 }

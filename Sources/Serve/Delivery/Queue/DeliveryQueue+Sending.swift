@@ -117,12 +117,15 @@ extension DeliveryQueue {
     /// Calls `body` with the oldest `limit` waiting messages of all customers, in order, and returns their claims.
     /// Actions are skipped, and messages for which `body` returns false are left out of the result. The caller must
     /// ensure that no message is in the `sending` state.
-    func forEachWaiting(limit: Int, _ body: ([UInt8]) -> Bool) throws(DatabaseFailure) -> [Claim] {
+    func forEachWaiting(in numbers: ClosedRange<Int64>, limit: Int, _ body: ([UInt8]) -> Bool) throws(DatabaseFailure)
+        -> [Claim]
+    {
         try reading { database throws(DatabaseFailure) in
             var claims: [Claim] = []
             try database.run(
-                "SELECT number, customer_hash, attempts, body FROM messages INDEXED BY open WHERE state < 3 AND type != ? ORDER BY number LIMIT ?",
-                .text(OutputEvent.actionType), .number(Int64(limit))
+                "SELECT number, customer_hash, attempts, body FROM messages INDEXED BY open WHERE state < 3 AND type != ? AND number BETWEEN ? AND ? ORDER BY number LIMIT ?",
+                .text(OutputEvent.actionType), .number(numbers.lowerBound), .number(numbers.upperBound),
+                .number(Int64(limit))
             ) { row in
                 guard body(row.bytes(3)) else { return }
                 claims.append(
@@ -143,11 +146,11 @@ extension DeliveryQueue {
     }
 
     /// Returns when the oldest open message was queued, in ms, ignoring actions.
-    func oldestEventQueuedAt() throws(DatabaseFailure) -> Int64? {
+    func oldestEventQueuedAt(in numbers: ClosedRange<Int64>) throws(DatabaseFailure) -> Int64? {
         try reading { database throws(DatabaseFailure) in
             try database.number(
-                "SELECT queued_at FROM messages INDEXED BY open WHERE state < 3 AND type != ? ORDER BY number LIMIT 1",
-                .text(OutputEvent.actionType))
+                "SELECT queued_at FROM messages INDEXED BY open WHERE state < 3 AND type != ? AND number BETWEEN ? AND ? ORDER BY number LIMIT 1",
+                .text(OutputEvent.actionType), .number(numbers.lowerBound), .number(numbers.upperBound))
         }
     }
 

@@ -2,9 +2,13 @@
 // to a wrong signature as well as to a bad event, and 404 to a wrong URL as well as to an unknown customer.
 //
 // A message is at fault only if the receiver rejects it twice, and accepts another request in between. If no other
-// message settles the question, a webhook gets a sample event. Tags number the requests as they start. Times are in ms.
+// message settles the question, a webhook gets a sample event. Other receivers get none, because people would read it
+// or it would create a profile. Tags number the requests as they start. Times are in ms.
 
 struct Rejections {
+    private let kind: KindName
+    /// The average time between retries, which leaves at least half of the rate limit to untried messages.
+    private let retrySpacing: Int64
     /// The highest tag of an accepted request.
     private(set) var acceptedTag = 0
     /// Why the receiver seems to reject everything, if it does.
@@ -21,40 +25,54 @@ struct Rejections {
     private var nextSampleAt: Int64 = 0
     /// The tag of the sample that is in flight.
     private(set) var sampleTag: Int?
+    /// The last event of a chat's rejected digests, and when to retry them. Later events get a digest of their own.
+    var digest: (last: Int64, due: Int64)?
 
-    /// How often a chat may reject an event's digest before the event is set aside. The probes take about a day.
-    static let digestAttempts: Int64 = 30
     private static let minute: Int64 = 60_000
 
-    /// Records a rejection, and returns whether the message is at fault. `acceptedBefore` is the value that
-    /// `acceptedTag` had when the request started.
-    mutating func blames(_ number: Int64, acceptedBefore: Int, lastTag: Int, now: Int64) -> Bool {
-        if let earlier = rejectedAt.removeValue(forKey: number), acceptedBefore > earlier, now >= unsteadyUntil {
-            return true
-        }
+    init(_ kind: KindName, spacing: Double) { (self.kind, retrySpacing) = (kind, max(1_000, Int64(2 * spacing))) }
+
+    /// Returns whether a further rejection could be blamed on this message, so that it must be kept apart from others.
+    func suspects(_ claim: Claim, now: Int64) -> Bool { rejectedAt[claim.number] != nil && now >= unsteadyUntil }
+
+    /// Records the rejection of one message or digest, and returns whether it is at fault. `acceptedBefore` is the
+    /// value that `acceptedTag` had when the request started.
+    mutating func blames(_ claims: [Claim], acceptedBefore: Int, lastTag: Int, now: Int64) -> Bool {
+        let isAtFault = now >= unsteadyUntil && claims.allSatisfy { acceptedBefore > rejectedAt[$0.number] ?? .max }
         // Expired and erased messages leave their entries behind. Forgetting an entry costs only a further attempt.
         if rejectedAt.count >= 1_000_000 { rejectedAt = [:] }
-        rejectedAt[number] = lastTag
-        return false
+        for claim in claims { rejectedAt[claim.number] = isAtFault ? nil : lastTag }
+        return isAtFault
     }
 
-    /// Returns when to retry a rejected message. Together, such retries average at most one a second. Untried messages
-    /// are not held back, so that no run of bad messages delays the good ones behind it.
-    mutating func postpone(_ claim: Claim, reason: String, now: Int64) -> Int64 {
-        let due = now + min(Pace.delay(afterAttempt: claim.attempts + 1, jitter: 0.5), Rejections.minute)
-        if now < unsteadyUntil { return due }
-        postponed.insert(claim.number)
-        lastReason = reason
-        if claim.attempts > 0 && now >= nextSampleAt { needsSample = true }
-        nextRetryAt = max(nextRetryAt, now) + 1_000
-        return max(due, nextRetryAt)
+    /// Returns when to retry a rejected message or digest. Untried messages are not held back, so that no run of bad
+    /// messages delays the good ones behind it.
+    mutating func postpone(_ claims: [Claim], reason: String, now: Int64) -> Int64 {
+        let attempts = claims[0].attempts
+        var due = now + min(Pace.delay(afterAttempt: attempts + 1, jitter: 0.5), Rejections.minute)
+        if now >= unsteadyUntil {
+            postponed.formUnion(claims.map(\.number))
+            lastReason = reason
+            if kind == .webhook {
+                if attempts > 0 && now >= nextSampleAt { needsSample = true }
+            } else if kind.isChat ? attempts > 0 : postponed.count >= Pace.failuresBeforePause {
+                problem = reason
+            }
+            nextRetryAt = max(nextRetryAt, now) + retrySpacing
+            due = max(due, nextRetryAt)
+        }
+        if kind.isChat, let last = claims.last, !last.isAction { digest = (last.number, due) }
+        return due
     }
 
     /// Records an accepted request, and returns the postponed messages that should now be retried.
-    mutating func accept(_ number: Int64?, tag: Int, now: Int64) -> Set<Int64> {
+    mutating func accept(_ claims: [Claim], tag: Int, now: Int64) -> Set<Int64> {
         acceptedTag = max(acceptedTag, tag)
+        digest?.due = 0
         // The receiver has changed its answer, so perhaps only some of its servers have the right secret yet.
-        if let number, rejectedAt.removeValue(forKey: number) != nil { unsteadyUntil = now + Rejections.minute }
+        for claim in claims where rejectedAt.removeValue(forKey: claim.number) != nil {
+            unsteadyUntil = now + Rejections.minute
+        }
         if postponed.isEmpty { return [] }
         let due = postponed.filter { rejectedAt[$0] ?? 0 < tag }
         if due.isEmpty { return [] }

@@ -59,7 +59,7 @@ final class Sender {
     /// The messages in `buffer`, `flights` or `outcomes`, as a map from message number to customer hash.
     private var held: [Int64: Int64] = [:]
     private var lastTag = 0
-    private var rejections = Rejections()
+    private var rejections: Rejections
     /// The size of the next batch. It is halved to isolate the message that causes a batch to be refused.
     private var batchLimit: Int
     /// Whether some due actions did not fit in the latest action digest.
@@ -96,6 +96,7 @@ final class Sender {
             rate: destination.rate ?? traits.rate,
             concurrency: destination.kind.isChat ? 1 : destination.concurrency ?? traits.concurrency,
             notBefore: try queue.value(of: .notBefore) ?? 0, isGone: try queue.value(of: .goneAt) != nil, now: now())
+        rejections = Rejections(destination.kind, spacing: pace.spacing)
         (storedAt, checkedAt, resumedAt) = (now(), now(), try queue.value(of: .resumedAt))
         let inDoubtCount = try queue.recover()
         if inDoubtCount > 0 {
@@ -280,7 +281,8 @@ final class Sender {
         {
             buffer = try sendable(Array(buffer))[...]
         }
-        let offered = Array(buffer.prefix(batchLimit))
+        let unsuspected = buffer.prefix(batchLimit).prefix { !rejections.suspects($0.claim, now: now()) }
+        let offered = Array(buffer.prefix(max(1, unsuspected.count)))
         if offered.isEmpty { return nil }
         let (request, included) = kind.request(for: offered.map(\.message), to: destination, now: now())
         buffer = buffer.dropFirst(offered.count)
@@ -318,8 +320,11 @@ final class Sender {
 
     private func nextActionDigest(_ chat: any ChatKind.Type) throws(DatabaseFailure) -> Prepared? {
         let found = try queue.dueActions(now: now(), limit: ChatDigest.maxActions + 1)
-        let due = try withoutErased(found)
-        guard let oldest = due.first?.claim.queuedAt, try isDigestDue(oldest: oldest, last: .lastActionDigestAt)
+        var due = try withoutErased(found)
+        let suspects = due.filter { rejections.suspects($0.claim, now: now()) }
+        if !suspects.isEmpty { due = suspects }
+        guard let oldest = due.first?.claim.queuedAt,
+            try isDigestDue(oldest: oldest, last: .lastActionDigestAt) || !suspects.isEmpty
         else { return nil }
         let document = Document()
         let actions = try sendable(due).prefix(ChatDigest.maxActions).compactMap { claim, message in
@@ -335,13 +340,20 @@ final class Sender {
 
     private func nextDigest(_ chat: any ChatKind.Type) throws(DatabaseFailure) -> Prepared? {
         try store()
-        guard let oldest = try queue.oldestEventQueuedAt(), try isDigestDue(oldest: oldest, last: .lastDigestAt)
+        if let last = rejections.digest?.last, try queue.oldestEventQueuedAt(in: 0...last) == nil {
+            rejections.digest = nil
+        }
+        let (lastRejected, retryAt) = rejections.digest ?? (-1, .max)
+        let isRetry = now() >= retryAt
+        let numbers = isRetry ? 0...lastRejected : lastRejected + 1...Int64.max
+        guard let oldest = try queue.oldestEventQueuedAt(in: numbers),
+            try isDigestDue(oldest: oldest, last: .lastDigestAt) || isRetry
         else { return nil }
         try sweep()
         var digest = ChatDigest()
         if let refusals { digest.mayContact = { [destination] in refusals.allows($0, to: destination) } }
         let (document, erased) = (Document(), erasure?.known.list)
-        let claims = try queue.forEachWaiting(limit: Sender.digestSize) { body in
+        let claims = try queue.forEachWaiting(in: numbers, limit: Sender.digestSize) { body in
             guard let event = body.withUnsafeBytes({ OutputEvent($0, document) }) else { return true }
             // Skip a message about an erased customer. The sweep kept it, because only a newer list of erased customers
             // can show whether they have returned.
@@ -366,7 +378,7 @@ final class Sender {
             defer { if pause?.name != before { report(pause.map { .paused($0) } ?? .resumed) } }
             if tag == rejections.sampleTag {
                 let verdict = destination.verdict(on: outcome, count: 1, now: now())
-                if case .done = verdict { try didAccept(nil, tag: tag) }
+                if case .done = verdict { try didAccept([], tag: tag) }
                 if case .slowDown = verdict { pace.record(verdict, customerHashes: [], wasProbe: false, now: now()) }
                 rejections.endSample()
             }
@@ -374,7 +386,7 @@ final class Sender {
             var verdict = destination.verdict(
                 on: outcome, count: flight.claims.count, contacts: flight.contacts, now: now())
             if case .response(let response) = outcome {
-                if case .done = verdict { try didAccept(flight.claims[0].number, tag: tag) }
+                if case .done = verdict { try didAccept(flight.claims, tag: tag) }
                 verdict = refusingIfOnlyThisMessageFails(verdict, flight)
                 if case .unknown = verdict, let delay = response.retryAfter {
                     pace.hold(for: delay, now: now())
@@ -393,19 +405,24 @@ final class Sender {
         if isUrgent || now() - storedAt >= Sender.storeInterval { try store() }
     }
 
-    private func didAccept(_ number: Int64?, tag: Int) throws(DatabaseFailure) {
-        let due = rejections.accept(number, tag: tag, now: now())
+    private func didAccept(_ claims: [Claim], tag: Int) throws(DatabaseFailure) {
+        let due = rejections.accept(claims, tag: tag, now: now())
         if due.isEmpty { return }
         try store()
         try queue.makeDue(due)
     }
 
+    /// Whether a rejected request says nothing yet about any one message, and must be repeated in another form.
+    private func needsIsolating(_ claims: [Claim]) -> Bool {
+        claims.count > 1 && chatKind == nil || traits.refusesRepeats && claims[0].attempts == 0
+    }
+
     private func refusingIfOnlyThisMessageFails(_ verdict: Verdict, _ flight: Flight) -> Verdict {
-        guard flight.claims.count == 1, chatKind == nil else { return verdict }
+        let claims = flight.claims
         switch verdict {
-        case .misconfigured(let reason), .rejected(let reason):
-            let number = flight.claims[0].number
-            let isBad = rejections.blames(number, acceptedBefore: flight.acceptedTag, lastTag: lastTag, now: now())
+        case .misconfigured(let reason) where claims.count == 1 && chatKind == nil,
+            .rejected(let reason) where !needsIsolating(claims):
+            let isBad = rejections.blames(claims, acceptedBefore: flight.acceptedTag, lastTag: lastTag, now: now())
             return isBad ? .refused(reason) : verdict
         default: return verdict
         }
@@ -423,8 +440,7 @@ final class Sender {
             : isChat
                 ? [claims[0].number]
                 : claims.prefix(Pace.failuresBeforePause).map(\.customerHash)
-        let paced: Verdict = if isChat, case .rejected(let reason) = verdict { .misconfigured(reason) } else { verdict }
-        pace.record(paced, customerHashes: customerHashes, wasProbe: flight.isProbe, now: now())
+        pace.record(verdict, customerHashes: customerHashes, wasProbe: flight.isProbe, now: now())
         report(.response(verdict))
         retryReason = nil
         func settleAll(_ outcome: (Claim) -> DeliveryOutcome) { outcomes += claims.map { ($0, outcome($0)) } }
@@ -441,18 +457,16 @@ final class Sender {
             let hasMore =
                 claims[0].isAction ? hasMoreActions : claims.count >= min(Sender.digestSize, destination.queueLimit)
             if isChat && !hasMore { try queue.set(lastDigest, to: now()) }
-        case .rejected(let reason):
-            retryReason = reason
-            let due = isChat ? 1 : rejections.postpone(claims[0], reason: reason, now: now())
-            func isSpent(_ claim: Claim) -> Bool { isChat && claim.attempts + 1 >= Rejections.digestAttempts }
-            settleAll { isSpent($0) ? .refused(reason) : .later(due: due, attempts: $0.attempts + 1, reason: reason) }
-            if claims.contains(where: isSpent) { report(.refused(count: claims.count(where: isSpent), reason: reason)) }
-        case .refused(let reason) where claims.count > 1 && !isChat || traits.refusesRepeats && claims[0].attempts == 0:
+        case .rejected(let reason) where needsIsolating(claims):
             batchLimit = max(1, claims.count / 2)
             settleAll { .later(due: 1, attempts: max(1, $0.attempts), reason: reason) }
             // Empty the buffer, so that the two halves are sent next and the refused message is found before the
             // batches grow again.
             emptyBuffer()
+        case .rejected(let reason):
+            retryReason = reason
+            let due = rejections.postpone(claims, reason: reason, now: now())
+            settleAll { .later(due: due, attempts: $0.attempts + 1, reason: reason) }
         case .refused(let reason):
             settleAll { _ in .refused(reason) }
             report(.refused(count: claims.count, reason: reason))
