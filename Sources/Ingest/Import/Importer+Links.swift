@@ -73,7 +73,7 @@ extension Importer {
     /// Applies the customer merges and erasures that the daemon has already carried out. Call this before the files are
     /// compared with the records in Kafka.
     package func use(_ aliases: AliasTable, _ erased: ErasedList) {
-        links.use(erased)
+        links.erased = erased
         // Mark the orders before the links are recomputed. The files' own links still apply at this point, so the
         // orders that an erased account placed as a guest are left out too.
         markErasedOrders()
@@ -83,7 +83,7 @@ extension Importer {
     /// Marks the orders whose current customer has been erased. An order stays marked even if it is later assigned to
     /// another customer.
     func markErasedOrders() {
-        guard links.hasErasures else { return }
+        if links.erased.isEmpty { return }
         for (orders, counts) in [(finalOrders.orders, true), (finalOrders.cancellations, false)] {
             for order in orders {
                 let customer = ledger.customers[Int(ledger.orders[Int(order.ledgerIndex)].customer)]

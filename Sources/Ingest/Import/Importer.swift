@@ -104,15 +104,9 @@ package final class Importer {
         (self.choices, self.environment) = (choices, environment)
         links = CustomerLinks(environment.identity, environment.prefixes)
         finalOrders = FinalOrders(ledger, [], now: environment.now)
-        if let name = choices.zone {
-            guard let namedZone = environment.zones(ZoneNames.canonical(name)) else {
-                throw Refusal(
-                    "--zone: there is no time zone '\(name)': use a name such as Europe/Berlin",
-                    asking: [.zone])
-            }
-            zone = namedZone
-        } else {
-            zone = environment.zone
+        zone = choices.zone.map { environment.zones(ZoneNames.canonical($0)) } ?? environment.zone
+        if let name = choices.zone, zone == nil {
+            throw Refusal("--zone: there is no time zone '\(name)': use a name such as Europe/Berlin", asking: [.zone])
         }
         if let currency = choices.currency, Currencies.exponent(currency) == nil {
             throw Refusal(
@@ -153,7 +147,7 @@ package final class Importer {
         finalOrders = FinalOrders(ledger, tables, now: environment.now)
         // Emit a cancellation only if the customer has another order. Otherwise the event would create a customer who
         // never bought anything.
-        let buyers = Set(finalOrders.orders.map { ledger.orders[Int($0.ledgerIndex)].customer })
+        let buyers = buyers
         selectCancellations { buyers.contains(self.ledger.orders[Int($0.ledgerIndex)].customer) }
         refusals.attempt(about: .currency, refuseWithoutCurrency)
         refuseUnknownConsents(refusals)
@@ -205,9 +199,8 @@ package final class Importer {
     }
 
     /// The customers who have at least one order that counts.
-    var customers: [String] {
-        Set(finalOrders.orders.map { ledger.orders[Int($0.ledgerIndex)].customer }).map { ledger.customers[Int($0)] }
-    }
+    var buyers: Set<Int32> { Set(finalOrders.orders.map { ledger.orders[Int($0.ledgerIndex)].customer }) }
+    var customers: [String] { buyers.map { ledger.customers[Int($0)] } }
 
     /// An identifier for each table's layout. Tables with the same columns share an identifier. The value -1 means that
     /// a table's dates cannot be compared with those of other tables.
@@ -247,14 +240,8 @@ package final class Importer {
         cancellations = finalOrders.cancellations.filter(isIncluded)
     }
 
-    private struct OpenedTable {
-        var table: Table
-        var columns: Columns
-        var evidence: TableEvidence
-    }
-
     /// Returns the tables that contain orders, with the roles of their columns. Other tables go to `skippedTables`.
-    private func open(_ files: [any ImportFile]) throws(Refusal) -> [OpenedTable] {
+    private func open(_ files: [any ImportFile]) throws(Refusal) -> [TableEvidence] {
         var tables: [(file: Int, table: Table, columns: Columns?, skipped: SkippedTable?)] = []
         var byFile: [[Table]] = []
         for file in files {
@@ -298,7 +285,7 @@ package final class Importer {
                 tables.first { $0.columns != nil && $0.table.hasSameColumns(tables[index].table) }?.columns
         }
         let hasOrders = tables.contains { $0.columns != nil }
-        var all: [OpenedTable] = []
+        var all: [TableEvidence] = []
         for (file, table, found, skipped) in tables {
             var columns = found
             if columns == nil, var skipped {
@@ -320,35 +307,36 @@ package final class Importer {
                 columns = ColumnFinder(table: table, choices: choices, refusals: refusals).assumedColumns()
             }
             guard let columns else { continue }
-            let evidence = refusals.attempt { () throws(Refusal) in
-                try TableEvidence(table, columns, environment.progress)
+            refusals.attempt { () throws(Refusal) in all.append(try TableEvidence(table, columns, environment.progress))
             }
-            if let evidence { all.append(OpenedTable(table: table, columns: columns, evidence: evidence)) }
         }
         for index in all.indices {
             for opened in all where opened.table.hasSameColumns(all[index].table) {
-                all[index].evidence.learn(from: opened.evidence)
+                all[index].learn(from: opened)
             }
         }
         return all
     }
 
-    private func read(_ found: OpenedTable) throws(Refusal) {
-        let (table, columns, evidence) = (found.table, found.columns, found.evidence)
+    private func read(_ evidence: TableEvidence) throws(Refusal) {
+        let (table, columns) = (evidence.table, evidence.columns)
         var dateOrder: DateOrder? = .dayFirst
         refusals.attempt(about: .dates) { () throws(Refusal) in dateOrder = try evidence.dateOrder(choices) }
         let currency = choices.currency ?? currencyInHeader(table, columns) ?? environment.currency
-        let decimalSeparators = refusals.attempt(about: .decimal) { () throws(Refusal) in
+        var decimalSeparators = refusals.attempt(about: .decimal) { () throws(Refusal) in
             try evidence.decimalSeparators(choices, hasCents: hasCents(table, columns, currency))
+        }
+        let separator = decimalSeparators?[columns.amounts[0]]
+        if let total = columns.creditNoteTotal, decimalSeparators?[total] == nil {
+            decimalSeparators?[total] = separator
         }
         let timeParser = TimeParser(table, dateOrder, zone: zone, environment, refusals)
         let moneyParser = MoneyParser(
-            ledger, table, column: columns.currency, fallback: currency,
+            ledger, table, decimalSeparators ?? [:], column: columns.currency, fallback: currency,
             preferred: [currency, environment.currency].compactMap { $0 })
         let reader = OrderReader(
-            table, tableIndex: ledgerTableIndex(of: table), columns, ledger, evidence, timeParser, moneyParser,
-            decimalSeparators: decimalSeparators ?? [:], choices, knownCustomers: knownCustomers, refusals)
-        let separator = columns.amounts.first.flatMap { decimalSeparators?[$0] }
+            evidence, tableIndex: ledgerTableIndex(of: table), ledger, timeParser, moneyParser, choices,
+            knownCustomers: knownCustomers, refusals)
         let standardColumns = StandardColumns(table: table, roles: columns)
         reader.portraits = (portraits, portraitColumns(standardColumns, dateOrder ?? evidence.dates.order, separator))
         if links.identity != nil { reader.links = links }
@@ -360,7 +348,7 @@ package final class Importer {
             ParsedTable(
                 table: table, columns: columns, unreadable: reader.unreadable, rows: reader.rowCount,
                 exportTime: exportTime.time, isExportTimeKnown: exportTime.isKnown,
-                utcOffset: fileZone.offset(at: exportTime.time),
+                utcOffset: fileZone.local(max(0, exportTime.time)) - max(0, exportTime.time),
                 lineTotalRows: reader.lineTotalRows, continuationRows: reader.continuationRows, dateOrder: dateOrder,
                 reportsRefunds: evidence.hasReturns || columns.refunded != nil || columns.refundList != nil))
     }
@@ -416,9 +404,4 @@ package final class Importer {
         }
         return !haveNoMinorUnits(codes) && !haveNoMinorUnits(symbolCodes)
     }
-}
-
-extension ZoneTable {
-    /// Returns the UTC offset in ms at the given time.
-    fileprivate func offset(at timestamp: Int64) -> Int64 { offsets[transitions.count { $0 <= timestamp }] }
 }

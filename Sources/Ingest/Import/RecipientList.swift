@@ -105,7 +105,7 @@ package struct RecipientList {
     }
 
     private func customerColumn(_ columns: [ColumnName]) -> Int? {
-        if let name = choices.customerColumn { return Self.column(named: name, columns) }
+        if let name = choices.customerColumn { return columns.index(named: name) }
         // A cell that contains a digit or an `@`, such as customer-7 or user@shop.example, is a value and not a column
         // name.
         let names = columns.indices.filter { !columns[$0].text.contains { $0.isNumber || $0 == "@" } }
@@ -119,17 +119,13 @@ package struct RecipientList {
             ?? plain.first { columns[$0].has(.phone) }
     }
 
-    private static func column(named name: String, _ columns: [ColumnName]) -> Int? {
-        columns.firstIndex { $0.text == name } ?? columns.firstIndex { $0.normalised == ColumnName.normalised(name) }
-    }
-
     private mutating func read(_ sheet: Int, below headerRow: Int, _ columns: [ColumnName], isOneOfMany: Bool)
         throws(Refusal)
     {
         let (name, title, rows) = sheets[sheet]
         func chosen(_ requested: String?, _ problem: String) throws(Refusal) -> Int? {
             guard let requested else { return nil }
-            if let column = Self.column(named: requested, columns) { return column }
+            if let column = columns.index(named: requested) { return column }
             let known = columns.isEmpty ? "no header" : "the columns " + columns.map(\.text).joined(separator: ", ")
             throw Refusal("\(problem): '\(requested)'. \(name) has \(known)")
         }
@@ -166,7 +162,7 @@ package struct RecipientList {
             ?? bestSentColumns(profiles)
         let sent = sentColumns.first
         let flag = hasGroups ? flagColumn(profiles, group: group) : nil
-        let heldOutAnswer = flag.map { profiles[$0].flag == .heldOut }
+        let heldOutAnswer = flag.map { profiles[$0].flag } == .heldOut
         if let column = group, flag != nil, column == flag || profiles[column].flag == .treated { group = nil }
         // The groups of a segment column would each be compared with the holdout of all segments.
         if flag != nil && group == segment && choices.groupColumn == nil { group = nil }
@@ -206,8 +202,7 @@ package struct RecipientList {
                 throw refusal(entry, "several columns may say when the campaign was sent: add \(options)")
             }
             if let flag {
-                entry.group = try flaggedGroup(
-                    of: entry, row.text(flag), profiles[flag], heldOutIf: heldOutAnswer == true)
+                entry.group = try flaggedGroup(of: entry, row.text(flag), profiles[flag], heldOutIf: heldOutAnswer)
             }
             entries.append(entry)
         }

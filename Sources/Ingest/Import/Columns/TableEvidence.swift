@@ -8,8 +8,8 @@ struct TableEvidence {
     /// True if some row has a negative amount or quantity.
     private(set) var hasReturns = false
     private var inheritedDateOrder: DateOrder?
-    private let table: Table
-    private let columns: Columns
+    let table: Table
+    let columns: Columns
 
     init(_ table: Table, _ columns: Columns, _ progress: (String, Int) -> Void) throws(Refusal) {
         (self.table, self.columns) = (table, columns)

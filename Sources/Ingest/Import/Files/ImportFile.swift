@@ -26,17 +26,11 @@ extension ImportFile {
     var shortName: String { String(name.split(separator: "/").last ?? "") }
 
     func firstBytes(_ count: Int) throws(Refusal) -> [UInt8] {
-        var bytes = [UInt8](repeating: 0, count: min(count, size))
+        let bytes = UnsafeMutableRawBufferPointer.allocate(byteCount: min(count, size), alignment: 1)
+        defer { bytes.deallocate() }
         var filled = 0
         while filled < bytes.count {
-            var result: Result<Int, Refusal> = .success(0)
-            bytes.withUnsafeMutableBytes { buffer in
-                let rest = UnsafeMutableRawBufferPointer(rebasing: buffer[filled...])
-                do throws(Refusal) { result = .success(try read(at: filled, into: rest)) } catch {
-                    result = .failure(error)
-                }
-            }
-            let count = try result.get()
+            let count = try read(at: filled, into: UnsafeMutableRawBufferPointer(rebasing: bytes[filled...]))
             if count == 0 { break }
             filled += count
         }

@@ -4,11 +4,8 @@ import Model
 final class SheetRows: RowSource, XMLHandler {
     private let workbook: Workbook
     private let entryPath: String
-    private var file: ZipEntry?
+    /// This is nil once the sheet has been parsed to its end.
     private var reader: XMLReader?
-    private var offset = 0
-    private var isAtEnd = false
-    private let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: 1 << 16, alignment: 16)
 
     /// The rows parsed from the current chunk. They later move to `spare` for reuse.
     private var ready: [Row] = []
@@ -39,41 +36,23 @@ final class SheetRows: RowSource, XMLHandler {
 
     init(_ workbook: Workbook, _ entryPath: String) { (self.workbook, self.entryPath) = (workbook, entryPath) }
 
-    deinit { buffer.deallocate() }
-
     func rewind() throws(Refusal) {
-        file = try workbook.archive.entry(entryPath)
-        reader = XMLReader(self)
-        (offset, isAtEnd, rowNumber) = (0, file == nil, 0)
-        spare += ready
-        ready.removeAll()
-        consumedCount = 0
+        reader = try workbook.archive.entry(entryPath).map { XMLReader($0, self) }
+        (consumedCount, rowNumber) = (ready.count, 0)
         (isInValue, isInPhoneticRun) = (false, false)
         activeMerges.removeAll()
     }
 
     func next() throws(Refusal) -> Row? {
         while consumedCount == ready.count {
-            if isAtEnd { return nil }
+            guard let reader else { return nil }
             spare += ready
             ready.removeAll(keepingCapacity: true)
             consumedCount = 0
-            try readMore()
+            if try !reader.parseChunk() { self.reader = nil }
         }
         consumedCount += 1
         return ready[consumedCount - 1]
-    }
-
-    private func readMore() throws(Refusal) {
-        guard let file, let reader else { return }
-        let count = try file.read(at: offset, into: buffer)
-        offset += count
-        isAtEnd = count == 0
-        if !reader.parse(UnsafeRawBufferPointer(rebasing: buffer[..<count]), isLast: isAtEnd) {
-            throw Refusal("'\(entryPath)' in the workbook is damaged: open it in a spreadsheet and save it again")
-        }
-        // The parser is no longer needed. `rewind` creates a new one.
-        if isAtEnd { self.reader = nil }
     }
 
     // MARK: Elements
@@ -213,21 +192,10 @@ final class SheetRows: RowSource, XMLHandler {
     }
 
     /// Appends a date and time, given in seconds since the spreadsheet epoch, 1899-12-30. A value of less than one day
-    /// is treated as a time of day.
+    /// is treated as a time of day. `endCell` trims the blank after a date that has no time.
     private func append(time seconds: Int64) {
-        let timeOfDay = seconds % 86_400
-        if seconds >= 86_400 {
-            let date = CivilTime.date(ofDay: seconds / 86_400 - 25_569 + workbook.serialDateOffset)
-            row.append(Array("\(date.year)-\(SheetRows.twoDigits(date.month))-\(SheetRows.twoDigits(date.day))".utf8))
-            if timeOfDay == 0 { return }
-            row.append(0x20)
-        }
-        let (hour, minute) = (timeOfDay / 3_600, timeOfDay / 60 % 60)
-        row.append(
-            Array(
-                "\(SheetRows.twoDigits(hour)):\(SheetRows.twoDigits(minute)):\(SheetRows.twoDigits(timeOfDay % 60))"
-                    .utf8))
+        let text = CivilTime.text((seconds + (workbook.serialDateOffset - 25_569) * 86_400) * 1_000).utf8
+        if seconds >= 86_400 { row.append(Array(text.prefix(10)) + [0x20]) }
+        if seconds == 0 || seconds % 86_400 != 0 { row.append(Array(text.dropFirst(11).prefix(8))) }
     }
-
-    private static func twoDigits(_ number: Int64) -> String { number < 10 ? "0\(number)" : "\(number)" }
 }

@@ -140,11 +140,7 @@ final class Table {
         "angebote", "quotes", "quotations", "devis", "presupuestos", "preventivi", "orcamentos", "offertes", "見積", "报价",
     ]
 
-    /// Returns the column with exactly this name or, failing that, one that differs only in case and punctuation.
-    func column(named requested: String) -> Int? {
-        let normalisedName = ColumnName.normalised(requested)
-        return columns.firstIndex { $0.text == requested } ?? columns.firstIndex { $0.normalised == normalisedName }
-    }
+    func column(named requested: String) -> Int? { columns.index(named: requested) }
 
     /// Returns whether both tables have the same columns, and so come from the same kind of export.
     func hasSameColumns(_ other: Table) -> Bool { columns.map(\.text) == other.columns.map(\.text) }
@@ -183,5 +179,13 @@ final class Table {
         if first.value >= 0x30 && first.value <= 0x39 || "$€£¥-+".unicodeScalars.contains(first) { return -1 }
         if cell.contains("@") { return -1 }
         return ColumnName(cell).concepts.isEmpty ? 0 : 1
+    }
+}
+
+extension [ColumnName] {
+    /// Returns the column with exactly this name or, failing that, one that differs only in case and punctuation.
+    func index(named requested: String) -> Int? {
+        let normalisedName = ColumnName.normalised(requested)
+        return firstIndex { $0.text == requested } ?? firstIndex { $0.normalised == normalisedName }
     }
 }

@@ -4,10 +4,9 @@
 final class TableRows: RowSource {
     private let rows: any RowSource
     private let first: Int
-    /// The first row to exclude, or nil to read to the end.
-    private let end: Int?
+    private let end: Int
 
-    private init(_ rows: any RowSource, from first: Int, until end: Int?) {
+    private init(_ rows: any RowSource, from first: Int, until end: Int) {
         (self.rows, self.first, self.end) = (rows, first, end)
     }
 
@@ -16,7 +15,7 @@ final class TableRows: RowSource {
     func next() throws(Refusal) -> Row? {
         while let row = try rows.next() {
             if row.number < first { continue }
-            if let end, row.number >= end { return nil }
+            if row.number >= end { return nil }
             return row
         }
         return nil
@@ -33,7 +32,7 @@ final class TableRows: RowSource {
     /// `best` is the table as read with the highest-scoring header.
     static func parts(of rows: any RowSource, _ best: Table) throws(Refusal) -> [Part] {
         let known = Set(best.columns.map(\.text).filter { !$0.isEmpty })
-        var headers: [(row: Int, names: [String])] = []
+        var parts: [(row: Int, names: [String])] = []
         var count = 0
         try rows.rewind()
         while count < Table.sampleRows, let row = try rows.next() {
@@ -43,20 +42,17 @@ final class TableRows: RowSource {
             else { continue }
             let names = row.texts
             let filled = names.count { !$0.isEmpty }
-            if filled >= 3, names.count(where: known.contains) * 2 > filled { headers.append((row.number, names)) }
-        }
-        var parts: [(row: Int, names: [String])] = []
-        for header in headers {
+            guard filled >= 3, names.count(where: known.contains) * 2 > filled else { continue }
             // A header does not start a new table if it merely repeats the previous one, as at a page break, or only
             // adds columns at the end.
-            if let last = parts.last, haveSameLayout(last.names, header.names) {
-                if header.names.count > last.names.count { parts[parts.count - 1].names = header.names }
+            if let last = parts.last, haveSameLayout(last.names, names) {
+                if names.count > last.names.count { parts[parts.count - 1].names = names }
             } else {
-                parts.append(header)
+                parts.append((row.number, names))
             }
         }
         return parts.indices.map { index in
-            let next = index + 1 < parts.count ? parts[index + 1].row : nil
+            let next = index + 1 < parts.count ? parts[index + 1].row : .max
             let part = parts.count == 1 ? rows : TableRows(rows, from: index == 0 ? 1 : parts[index].row, until: next)
             return Part(rows: part, header: parts[index].row, names: parts[index].names)
         }

@@ -20,8 +20,6 @@ struct TextEncoding: Equatable {
         "naro il", "kupec",
     ]
 
-    static let utf8 = TextEncoding(iconvName: nil, name: "UTF-8")
-
     private static let byteOrderMarks: [(bytes: [UInt8], encoding: TextEncoding)] = [
         ([0xEF, 0xBB, 0xBF], TextEncoding(iconvName: "UTF-8", name: "UTF-8", bomLength: 3)),
         ([0xFF, 0xFE, 0, 0], TextEncoding(iconvName: "UTF-32LE", name: "UTF-32", bomLength: 4)),

@@ -50,21 +50,19 @@ extension UnsafePointer<CChar> {
     }
 }
 
+/// Parses one entry of a workbook, a chunk at a time.
 final class XMLReader {
-    private let parser: XML_Parser
-    /// Expat holds an unretained pointer to this box, so the reader must keep the box alive.
-    private let handler: Box
+    private let parser = XML_ParserCreate(nil)
+    private let file: any ImportFile
+    /// The reference is unowned because the handler may own this reader.
+    private unowned let handler: any XMLHandler
+    private let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: 1 << 16, alignment: 16)
+    private var offset = 0
 
-    private final class Box {
-        /// The reference is unowned because the handler may own this reader.
-        unowned let handler: any XMLHandler
-        init(_ handler: any XMLHandler) { self.handler = handler }
-    }
-
-    init?(_ handler: any XMLHandler) {
-        guard let parser = XML_ParserCreate(nil) else { return nil }
-        (self.parser, self.handler) = (parser, Box(handler))
-        XML_SetUserData(parser, Unmanaged.passUnretained(self.handler).toOpaque())
+    init(_ file: any ImportFile, _ handler: any XMLHandler) {
+        (self.file, self.handler) = (file, handler)
+        guard let parser else { return }
+        XML_SetUserData(parser, Unmanaged.passUnretained(self).toOpaque())
         XML_SetElementHandler(
             parser,
             { data, name, attributes in
@@ -76,32 +74,28 @@ final class XMLReader {
         }
     }
 
-    deinit { XML_ParserFree(parser) }
+    deinit {
+        XML_ParserFree(parser)
+        buffer.deallocate()
+    }
 
     private static func handler(_ data: UnsafeMutableRawPointer) -> any XMLHandler {
-        Unmanaged<Box>.fromOpaque(data).takeUnretainedValue().handler
+        Unmanaged<XMLReader>.fromOpaque(data).takeUnretainedValue().handler
     }
 
-    /// Parses the next chunk. Returns false if the XML is malformed.
-    func parse(_ bytes: UnsafeRawBufferPointer, isLast: Bool) -> Bool {
-        XML_Parse(parser, bytes.baseAddress?.assumingMemoryBound(to: CChar.self), Int32(bytes.count), isLast ? 1 : 0)
-            == XML_STATUS_OK
-    }
-
-    /// Parses one entry of a workbook from start to end.
-    static func read(_ file: any ImportFile, _ handler: any XMLHandler) throws(Refusal) {
-        let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: 1 << 16, alignment: 16)
-        defer { buffer.deallocate() }
-        let reader = XMLReader(handler)
-        var offset = 0
-        while true {
-            let count = try file.read(at: offset, into: buffer)
-            offset += count
-            let bytes = UnsafeRawBufferPointer(rebasing: buffer[..<count])
-            guard let reader, reader.parse(bytes, isLast: count == 0) else {
-                throw Refusal("'\(file.name)' in the workbook is damaged: open it in a spreadsheet and save it again")
-            }
-            if count == 0 { return }
+    /// Parses the next chunk. Returns false at the end of the entry.
+    func parseChunk() throws(Refusal) -> Bool {
+        let count = try file.read(at: offset, into: buffer)
+        offset += count
+        let bytes = buffer.baseAddress?.assumingMemoryBound(to: CChar.self)
+        guard let parser, XML_Parse(parser, bytes, Int32(count), count == 0 ? 1 : 0) == XML_STATUS_OK else {
+            throw Refusal("'\(file.name)' in the workbook is damaged: open it in a spreadsheet and save it again")
         }
+        return count > 0
+    }
+
+    static func read(_ file: any ImportFile, _ handler: any XMLHandler) throws(Refusal) {
+        let reader = XMLReader(file, handler)
+        while try reader.parseChunk() {}
     }
 }

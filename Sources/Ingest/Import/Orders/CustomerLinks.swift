@@ -28,7 +28,7 @@ final class CustomerLinks {
     var postponesAllLinks = false
     /// The merges that rfmd has already carried out.
     private(set) var liveAliases = AliasTable()
-    private var erased = ErasedList()
+    var erased = ErasedList()
     private var router: CustomerRouter
     private var claims: [Claim] = []
     /// The claims that resulted in a link.
@@ -129,10 +129,6 @@ final class CustomerLinks {
     }
 
     // MARK: Erasure
-
-    var hasErasures: Bool { !erased.isEmpty }
-
-    func use(_ erased: ErasedList) { self.erased = erased }
 
     /// Returns true if an event at `time` is covered by an erasure of this id or of its linked account.
     func isErased(_ id: String, at time: Int64, isOrder: Bool) -> Bool {

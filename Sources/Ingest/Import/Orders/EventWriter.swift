@@ -15,10 +15,7 @@ package struct ImportedEvent {
 
 extension Importer {
     /// The currencies of the orders that count as sales.
-    package var currencies: [String] {
-        let used = Set(finalOrders.orders.map { ledger.orders[Int($0.ledgerIndex)].currency })
-        return ledger.currencies.indices.filter { used.contains(Int16($0)) }.map { ledger.currencies[$0].code }
-    }
+    package var currencies: [String] { ledger.currencies.map(\.code).filter(orderCountsByCurrency.keys.contains) }
 
     /// Calls `body` for each event. The profiles follow the orders, so that a profile's attributes override those of an
     /// order with the same timestamp.

@@ -280,8 +280,11 @@ package final class LiveRecords {
     private func matchedCustomers() -> [Int32: Int32] {
         var matchedIDs = liveIDs
         if isTruncated {
+            let liveKinds = Set(sampledLiveIDs.map(CustomerIDKind.init))
             // Records with the customer's account id may have expired, leaving only their guest orders.
-            matchedIDs = matchedIDs.filter { $0 == $1 || !liveTopicsUse(CustomerIDKind(ledger.customers[Int($0)])) }
+            matchedIDs = matchedIDs.filter {
+                $0 == $1 || !liveKinds.contains(CustomerIDKind(ledger.customers[Int($0)]))
+            }
         }
         // A customer whose orders appear under another live id gets that id. If there are several such ids, the one on
         // the latest order wins. A moved order proves nothing, because its new owner is a different person.
@@ -296,15 +299,8 @@ package final class LiveRecords {
         return matchedIDs
     }
 
-    private lazy var liveKinds = Set(sampledLiveIDs.map(CustomerIDKind.init))
-
-    private func liveTopicsUse(_ kind: CustomerIDKind) -> Bool { liveKinds.contains(kind) }
-
     private func mismatch(_ matchedIDs: [Int32: Int32]) -> String? {
-        let fileCustomers = Set(
-            importer.tables.isEmpty
-                ? importer.portraits.profiles.map(\.customer)
-                : importer.finalOrders.orders.map { ledger.orders[Int($0.ledgerIndex)].customer })
+        let fileCustomers = importer.tables.isEmpty ? Set(importer.portraits.profiles.map(\.customer)) : importer.buyers
         var matched: [String: String] = [:]
         for (fileCustomer, liveID) in matchedIDs where fileCustomers.contains(fileCustomer) {
             matched[ledger.customers[Int(fileCustomer)]] = ledger.customers[Int(liveID)]

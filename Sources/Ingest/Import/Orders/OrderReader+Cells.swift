@@ -225,18 +225,12 @@ extension OrderReader {
     private func meaning(_ text: String, _ column: Int) -> OrderStatus? {
         let found = StatusWords.meaning(text)
         if columns.deliveryStatuses.contains(column) { return cancellationOrReturnStatus(text, found, column) }
-        if !saleStatuses.isEmpty && column != columns.salesOptionColumn {
-            if saleStatuses.contains(ColumnName.normalised(text)) { return .sale }
-            if nonSaleStatuses.contains(ColumnName.normalised(text)) { return .gone }
-            // `--sales` applies to another column. This column can still mark the order as unpaid or refunded.
-            return found == .partlyReturned || found == .closed ? nil : found
-        }
-        if !saleStatuses.isEmpty {
-            if saleStatuses.contains(ColumnName.normalised(text)) { return .sale }
-            // A refund row is not an order, so `--sales` does not exclude it.
-            return found == .refund ? .refund : .gone
-        }
+        if saleStatuses.contains(ColumnName.normalised(text)) { return .sale }
+        // A refund row is not an order, so `--sales` does not exclude it.
+        if !saleStatuses.isEmpty && column == columns.salesOptionColumn { return found == .refund ? .refund : .gone }
         if nonSaleStatuses.contains(ColumnName.normalised(text)) { return .gone }
+        // `--sales` applies to another column. This column can still mark the order as unpaid or refunded.
+        if !saleStatuses.isEmpty { return found == .partlyReturned || found == .closed ? nil : found }
         if found == nil && !nonSaleStatuses.isEmpty { return .sale }
         return found == .closed ? closedStatus : found
     }
@@ -271,22 +265,15 @@ extension OrderReader {
         case .column(let column):
             // A credit note has no paid amount, so use its negative total.
             if let credit = columns.creditNoteTotal, row.hasMinus(credit) {
-                return moneyParser.minorUnits(
-                    row, credit, decimalSeparators[credit] ?? decimalSeparators[column], &currency)
+                return moneyParser.minorUnits(row, credit, &currency)
             }
-            return moneyParser.minorUnits(row, column, decimalSeparators[column], &currency)
+            return moneyParser.minorUnits(row, column, &currency)
         case .product(let price, let quantity):
-            return moneyParser.product(row, price, decimalSeparators[price], quantity, &currency)
+            return moneyParser.product(row, price, quantity, &currency)
         case .parts(let plus, let minus):
-            guard var sum = moneyParser.minorUnits(row, plus[0], decimalSeparators[plus[0]], &currency) else {
-                return nil
-            }
-            for column in plus.dropFirst() {
-                sum += moneyParser.minorUnits(row, column, decimalSeparators[column], &currency) ?? 0
-            }
-            for column in minus {
-                sum -= abs(moneyParser.minorUnits(row, column, decimalSeparators[column], &currency) ?? 0)
-            }
+            guard var sum = moneyParser.minorUnits(row, plus[0], &currency) else { return nil }
+            for column in plus.dropFirst() { sum += moneyParser.minorUnits(row, column, &currency) ?? 0 }
+            for column in minus { sum -= abs(moneyParser.minorUnits(row, column, &currency) ?? 0) }
             return sum
         }
     }
@@ -299,17 +286,17 @@ extension OrderReader {
         if columns.discounts.isEmpty { return amount }
         var price = amount
         if case .parts(let plus, _) = columns.amount {
-            price = moneyParser.minorUnits(row, plus[0], decimalSeparators[plus[0]], &currency) ?? 0
+            price = moneyParser.minorUnits(row, plus[0], &currency) ?? 0
         }
         var rest = abs(price)
         for discount in columns.discounts where !row[discount.column].isEmpty {
-            let separator: UInt8? = row.isNumber(discount.column) ? 0x2E : decimalSeparators[discount.column]
+            let separator: UInt8? = row.isNumber(discount.column) ? 0x2E : moneyParser.separators[discount.column]
             switch discount.form {
             case .share(let denominator):
                 rest = Discount.remainder(of: rest, less: row.text(discount.column), of: denominator, separator) ?? rest
             case .money, .moneyPerOrder:
                 if discount.form == .moneyPerOrder && !isFirst { continue }
-                rest -= abs(moneyParser.minorUnits(row, discount.column, separator, &currency) ?? 0)
+                rest -= abs(moneyParser.minorUnits(row, discount.column, &currency) ?? 0)
             }
         }
         return amount - price + (price < 0 ? -rest : rest)
@@ -321,10 +308,7 @@ extension OrderReader {
         var last: Int64 = 0
         for (position, part) in row.text(column).split(whereSeparator: { $0 == ";" || $0 == "|" }).enumerated() {
             if part.hasPrefix("amount:") {
-                last = abs(
-                    moneyParser.minorUnits(
-                        String(part.dropFirst("amount:".count)), decimalSeparators[column], &currency)
-                        ?? 0)
+                last = abs(moneyParser.minorUnits(String(part.dropFirst("amount:".count)), in: column, &currency) ?? 0)
                 sum += last
             } else if part.hasPrefix("date:") {
                 guard let time = timeParser.parse(String(part.dropFirst("date:".count)), row, column) else {

@@ -8,7 +8,6 @@ final class OrderReader {
     let tableIndex: Int32
     let columns: Columns
     let ledger: OrderLedger
-    let decimalSeparators: [Int: UInt8]
     let timeParser: TimeParser
     let moneyParser: MoneyParser
     private let recordsSoldLines: Bool
@@ -72,15 +71,14 @@ final class OrderReader {
     static let maxUnknownStatuses = 20
 
     init(
-        _ table: Table, tableIndex: Int, _ columns: Columns, _ ledger: OrderLedger, _ evidence: TableEvidence,
-        _ timeParser: TimeParser,
-        _ moneyParser: MoneyParser, decimalSeparators: [Int: UInt8], _ choices: ImportChoices,
-        knownCustomers: KnownCustomers, _ refusals: Refusals
+        _ evidence: TableEvidence, tableIndex: Int, _ ledger: OrderLedger, _ timeParser: TimeParser,
+        _ moneyParser: MoneyParser, _ choices: ImportChoices, knownCustomers: KnownCustomers, _ refusals: Refusals
     ) {
+        let (table, columns) = (evidence.table, evidence.columns)
         (self.knownCustomers, self.refusals, amountColumns) = (knownCustomers, refusals, columns.amounts)
         lastBuyerCells = columns.buyerColumns.map { _ in "" }
         (self.table, self.tableIndex, self.columns, self.ledger) = (table, Int32(tableIndex), columns, ledger)
-        (self.decimalSeparators, self.timeParser, self.moneyParser) = (decimalSeparators, timeParser, moneyParser)
+        (self.timeParser, self.moneyParser) = (timeParser, moneyParser)
         recordsSoldLines =
             evidence.hasReturns && columns.originalOrderNumber == nil && columns.product != nil
             && columns.quantity != nil
@@ -233,7 +231,7 @@ final class OrderReader {
         if let column = columns.returnedQuantity, CellAmount.shape(row[column])?.isNonzero == true { return true }
         var currency = currency
         guard let amount, let column = columns.refunded,
-            let refund = moneyParser.minorUnits(row, column, decimalSeparators[column], &currency)
+            let refund = moneyParser.minorUnits(row, column, &currency)
         else { return false }
         return refund.magnitude > amount.magnitude / 2
     }
@@ -244,9 +242,7 @@ final class OrderReader {
         _ row: Row, into index: Int, _ amount: Int64?, isReturn: Bool, isSold: Bool, _ currency: Int16
     ) {
         var currency = currency
-        if let column = columns.shipping, !isReturn,
-            let minorUnits = moneyParser.minorUnits(row, column, decimalSeparators[column], &currency)
-        {
+        if let column = columns.shipping, !isReturn, let minorUnits = moneyParser.minorUnits(row, column, &currency) {
             ledger.orders[index].shipping.add(abs(minorUnits))
         }
         if let column = columns.returnedQuantity, let amount, let returnedCount = itemCount(row, column),
@@ -261,9 +257,7 @@ final class OrderReader {
         {
             ledger.orders[index].status = .returned
         }
-        if let column = columns.refunded,
-            let minorUnits = moneyParser.minorUnits(row, column, decimalSeparators[column], &currency)
-        {
+        if let column = columns.refunded, let minorUnits = moneyParser.minorUnits(row, column, &currency) {
             ledger.orders[index].returned.add(abs(minorUnits))
             if minorUnits != 0, let timeColumn = columns.refundedAt,
                 let time = timeParser.parse(row, timeColumn, nil)
@@ -273,9 +267,7 @@ final class OrderReader {
             }
         } else if let column = columns.refundList, !row[column].isEmpty {
             readRefundList(row, column, index, &currency)
-        } else if let column = columns.remaining,
-            let minorUnits = moneyParser.minorUnits(row, column, decimalSeparators[column], &currency)
-        {
+        } else if let column = columns.remaining, let minorUnits = moneyParser.minorUnits(row, column, &currency) {
             ledger.orders[index].remaining.add(minorUnits)
         }
     }
@@ -364,9 +356,7 @@ final class OrderReader {
         if ledger.orders[index].amount.rows > 1, let price = columns.price, let quantity = columns.quantity {
             var currency = ledger.orders[index].currency
             continuationRows += 1
-            if moneyParser.product(row, price, decimalSeparators[price], quantity, &currency) == amount {
-                lineTotalRows += 1
-            }
+            if moneyParser.product(row, price, quantity, &currency) == amount { lineTotalRows += 1 }
         }
         guard recordsSoldLines, let product = columns.product, let itemCount = itemCount(row) else { return }
         let buyer = ledger.orders[index].customer

@@ -32,14 +32,17 @@ extension Importer {
         var amount: Int64
     }
 
-    /// The times of the first and last orders of one layout, and the number of its orders.
-    private typealias Span = (first: Int64, last: Int64, count: Int)
+    /// The times of the first and last orders of one layout, the number of its orders, and their customers.
+    private typealias Span = (first: Int64, last: Int64, count: Int, customers: Set<Int32>)
 
     private func spans(_ layouts: [Int]) -> [Int: Span] {
         var spans: [Int: Span] = [:]
         for order in finalOrders.orders {
-            let layout = layouts[Int(ledger.orders[Int(order.ledgerIndex)].table)]
-            spans[layout] = (spans[layout]?.first ?? order.time, order.time, (spans[layout]?.count ?? 0) + 1)
+            let entry = ledger.orders[Int(order.ledgerIndex)]
+            let layout = layouts[Int(entry.table)]
+            spans[layout, default: (order.time, order.time, 0, [])].count += 1
+            spans[layout]?.last = order.time
+            spans[layout]?.customers.insert(entry.customer)
         }
         return spans
     }
@@ -80,16 +83,11 @@ extension Importer {
         }
         guard layouts.contains(where: isPaymentTable) else { return nil }
         let spans = spans(layouts)
-        var customers: [Int: Set<Int32>] = [:]
-        for order in finalOrders.orders {
-            let entry = ledger.orders[Int(order.ledgerIndex)]
-            customers[layouts[Int(entry.table)], default: []].insert(entry.customer)
-        }
         for (payments, paymentSpan) in spans.sorted(by: { $0.key < $1.key }) where isPaymentTable(payments) {
             for (sales, saleSpan) in spans.sorted(by: { $0.key < $1.key })
             where !isPaymentTable(sales) && paymentSpan.first <= saleSpan.last && saleSpan.first <= paymentSpan.last {
-                let payers = customers[payments] ?? []
-                let sharedCount = payers.intersection(customers[sales] ?? []).count
+                let payers = paymentSpan.customers
+                let sharedCount = payers.intersection(saleSpan.customers).count
                 if sharedCount >= 3 && sharedCount * 10 >= payers.count * 8 {
                     return (Pair(one: sales, other: payments), "the second lists payments from the same customers")
                 }

@@ -43,14 +43,9 @@ struct Tally: Equatable {
         sums[currency] = sum == 0 ? nil : sum
     }
 
-    mutating func add(_ other: Tally) {
-        rows += other.rows
-        for (currency, sum) in other.sums { add(sum, in: currency) }
-    }
-
-    mutating func subtract(_ other: Tally) {
-        rows -= other.rows
-        for (currency, sum) in other.sums { add(0 &- sum, in: currency) }
+    mutating func add(_ other: Tally, sign: Int = 1) {
+        rows += sign * other.rows
+        for (currency, sum) in other.sums { add(Int64(sign) &* sum, in: currency) }
     }
 }
 
@@ -85,11 +80,8 @@ final class Reconciliation {
 
     /// The rows and amounts that are neither imported nor left out. It is empty unless the import has a bug.
     var difference: Tally {
-        var rest = total
-        rest.subtract(orders)
-        rest.subtract(refunds)
-        for exclusion in exclusions.values.flatMap(\.values) { rest.subtract(exclusion.tally) }
-        return rest
+        let accounted = [orders, refunds] + exclusions.values.flatMap(\.values).map(\.tally)
+        return accounted.reduce(into: total) { $0.add($1, sign: -1) }
     }
 
     func adjust(_ adjustment: Adjustment, by minorUnits: Int64, in currency: Int16) {

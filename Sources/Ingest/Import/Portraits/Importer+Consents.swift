@@ -37,8 +37,7 @@ extension Importer {
     /// are added.
     func addRefusalsOfOrderRows() {
         if portraits.orderRowRefusals.isEmpty { return }
-        let described = Set(
-            finalOrders.orders.map { ledger.orders[Int($0.ledgerIndex)].customer } + portraits.profiles.map(\.customer))
+        let described = buyers.union(portraits.profiles.map(\.customer))
         for found in exchange(&portraits.orderRowRefusals, with: []) {
             let order = found.order.map { ledger.orders[$0] }
             let parsed = tables[Int(found.table)]

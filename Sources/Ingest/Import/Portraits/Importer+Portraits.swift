@@ -155,19 +155,18 @@ extension Importer {
         let width = names.map(\.count).max() ?? 0
         var text = ""
         for (field, name) in names.enumerated() {
+            let columns = portraits.columns.filter { $0.field == field }
             var seen: Set<String> = []
-            let headers = portraits.columns.filter { $0.field == field }.flatMap { column in
+            let headers = columns.flatMap { column in
                 column.sources.map { $0.columns.map { "'\(column.table.columns[$0].text)'" }.joined(separator: " + ") }
             }.filter { seen.insert($0).inserted }
-            let consents = portraits.columns.filter { $0.field == field }.flatMap(\.consents)
+            let consents = columns.flatMap(\.consents)
             let source =
                 !headers.isEmpty
                 ? headers.joined(separator: consents.isEmpty ? ", falling back to " : " and ")
                 : choices.portraitColumns[name] == nil
                     ? "no column found: choose one with --column \(name)=COLUMN" : "not read"
-            let advice = portraits.columns.filter { $0.field == field }.compactMap(\.formatAdvice).first.map {
-                ": " + $0
-            }
+            let advice = columns.compactMap(\.formatAdvice).first.map { ": " + $0 }
             let dropped =
                 portraits.dropped[field].map { "; \($0.counted("unusable value")) dropped\(advice ?? "")" } ?? ""
             text += "  \(name)\(String(repeating: " ", count: width - name.count))  \(source)\(dropped)\n"
@@ -175,7 +174,7 @@ extension Importer {
         }
         if profileCount > 0 {
             let time = portraits.profileTime.map { ", as of \(CivilTime.text($0))" } ?? ""
-            let buyers = Set(finalOrders.orders.lazy.map { self.ledger.orders[Int($0.ledgerIndex)].customer })
+            let buyers = buyers
             let matchedCount = portraits.profiles.count { buyers.contains($0.customer) }
             let share = buyers.isEmpty ? "" : ", \(matchedCount) of them for customers with orders"
             text += "  \(profileCount.counted("profile"))\(share)\(time)\n"

@@ -17,14 +17,6 @@ struct PortraitColumn {
     /// The day of the import, in days since 1970.
     private let today: Int64
 
-    private init(
-        field: Int, name: String, type: PortraitSchema.AttributeType, sources: [PortraitSource], table: Table,
-        today: Int64
-    ) {
-        (self.field, self.name, self.type) = (field, name, type)
-        (self.sources, self.table, self.today) = (sources, table, today)
-    }
-
     /// Returns the table's columns for the attributes and dimensions in `schema`. A table of customers has no
     /// dimensions. `dateOrder` and `decimalSeparator` apply to a column whose own values do not reveal its format.
     static func all(

@@ -116,9 +116,7 @@ struct StandardColumns {
 
     // MARK: Vocabulary
 
-    private static func list(_ text: String) -> [String] {
-        text.split(separator: ",").map { ColumnName.normalised(String($0)).filter { $0 != " " } }
-    }
+    private static let list = ConsentHeader.list
 
     private static let orderPrefixes = [""] + list("order, lineitem, line item, line, sales, 订单, 訂單, 下单")
     private static let buyerPrefixes =

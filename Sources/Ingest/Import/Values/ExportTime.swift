@@ -6,118 +6,64 @@ enum ExportTime {
     /// Returns all times in the text. Each is rounded up, so a date without a time means the end of that day. `order`
     /// is the date order of the file's rows, if it is known.
     static func times(in text: String, _ zone: ZoneTable, _ order: DateOrder? = nil) -> [Int64] {
-        var reader = Reader(rest: Array(text)[...], order: order)
+        var rest = text[...]
         var times: [Int64] = []
         var previous: Character = " "
-        while let first = reader.rest.first {
+        while let first = rest.first {
             let isTokenStart =
                 first.isWholeNumber
                 ? !previous.isWholeNumber
                 : first.isLetter && (!previous.isLetter || first.isUppercase && previous.isLowercase)
-            if isTokenStart, let day = reader.date() {
-                times.append(time(of: day, &reader, zone))
-                previous = "0"
+            guard isTokenStart, let (day, end) = date(startingAt: rest, order) else {
+                previous = rest.removeFirst()
+                continue
+            }
+            (rest, previous) = (rest[end...], "0")
+            let midnight = day * CivilTime.millisecondsPerDay
+            if date(startingAt: rest, order) == nil, let hour = take(below: 24, &rest),
+                let minute = take(below: 60, &rest)
+            {
+                let seconds = (hour * 60 + minute) * 60 + (take(below: 60, &rest) ?? 59)
+                times.append(zone.timestamp(ofLocal: midnight + seconds * 1_000))
             } else {
-                previous = first
-                reader.rest = reader.rest.dropFirst()
+                times.append(zone.timestamp(ofLocal: midnight + CivilTime.millisecondsPerDay) - 1)
             }
         }
         return times
     }
 
-    /// Combines a date with the time of day that follows it, unless the following text is another date.
-    private static func time(of day: Int64, _ reader: inout Reader, _ zone: ZoneTable) -> Int64 {
-        let date = day * CivilTime.millisecondsPerDay
-        var next = reader
-        next.skipSeparators()
-        guard next.date() == nil, let hour = reader.numberInRange(0...23), let minute = reader.numberInRange(0...59)
-        else {
-            return zone.timestamp(ofLocal: date + CivilTime.millisecondsPerDay) - 1
+    /// Cuts the three fields of a date from the start of the text, and lets `CellTime` interpret them.
+    private static func date(startingAt text: Substring, _ order: DateOrder?) -> (day: Int64, end: String.Index)? {
+        for (widths, yearIndex) in [([4, 2, 2], 0), ([2, 2, 4], 2)] {
+            var rest = text
+            let fields = widths.map { field(maxDigits: $0, &rest) }
+            let words = fields.filter { Int($0) == nil }
+            guard (2_000..<2_100).contains(Int(fields[yearIndex]) ?? 0), Int(fields[2]) != nil,
+                words.allSatisfy({ TimeWords.month(named: String($0)) != nil })
+            else { continue }
+            // Numbers in front of a year are a date only if the same separator follows both, as in 02.11.2025.
+            let (separator, second) = (text[fields[0].endIndex], text[fields[1].endIndex])
+            if yearIndex == 2 && words.isEmpty && (separator != second || separator.isWholeNumber) { continue }
+            let time = Array(fields.joined(separator: "/").utf8).withUnsafeBytes { CellTime($0) }
+            if let day = time?.day(separator == "." ? .dayFirst : order) { return (day, rest.startIndex) }
         }
-        return zone.timestamp(
-            ofLocal: date + ((hour * 60 + minute) * 60 + (reader.numberInRange(0...59) ?? 59)) * 1_000)
+        return nil
     }
 
-    private struct Reader {
-        var rest: ArraySlice<Character>
-        let order: DateOrder?
+    /// Consumes any separators, and then a word or a number. Numbers may run together, as in 20251002.
+    private static func field(maxDigits: Int, _ rest: inout Substring) -> Substring {
+        rest = rest.drop { "-_.,:/ T年月日时分".contains($0) }
+        let digits = rest.prefix(maxDigits).prefix { $0.isASCII && $0.isWholeNumber }
+        let field = digits.isEmpty ? rest.prefix(while: \.isLetter) : digits
+        rest = rest[field.endIndex...]
+        return field
+    }
 
-        /// Parses a date and returns it in days since 1970. Consumes nothing if there is no date.
-        mutating func date() -> Int64? {
-            let start = rest
-            if let day = yearFirst() ?? yearLast(start) { return day }
-            rest = start
-            return nil
-        }
-
-        /// Parses dates such as 20251002, 2025-10-02, 2025年10月2日 and 2025-Nov-02.
-        private mutating func yearFirst() -> Int64? {
-            guard let year = year(), let month = numberInRange(1...12) ?? month(), let day = numberInRange(1...31)
-            else { return nil }
-            return Reader.day(year, month, day)
-        }
-
-        /// Parses dates such as Nov-02-2025, 2 November 2025 and 02.11.2025.
-        private mutating func yearLast(_ start: ArraySlice<Character>) -> Int64? {
-            rest = start
-            if let month = month() {
-                guard let day = numberInRange(1...31) else { return nil }
-                return year().flatMap { Reader.day($0, month, day) }
-            }
-            guard let first = numberInRange(1...31) else { return nil }
-            let separator = rest.first
-            if let month = month() { return year().flatMap { Reader.day($0, month, first) } }
-            guard let separator, !separator.isWholeNumber, let second = numberInRange(1...31), rest.first == separator,
-                let year = year()
-            else {
-                return nil
-            }
-            let (dayFirst, monthFirst) = (Reader.day(year, second, first), Reader.day(year, first, second))
-            guard let dayFirst, let monthFirst, dayFirst != monthFirst else { return dayFirst ?? monthFirst }
-            // Dates with dots have the day first.
-            return separator == "." || order == .dayFirst ? dayFirst : order == .monthFirst ? monthFirst : nil
-        }
-
-        private static func day(_ year: Int64, _ month: Int64, _ day: Int64) -> Int64? {
-            guard (1...12).contains(month), day <= CivilTime.daysInMonth(year: year, month: month) else { return nil }
-            return CivilTime.day(year: year, month: month, day: day)
-        }
-
-        mutating func skipSeparators() { rest = rest.drop { "-_.,:/ T年月日时分".contains($0) } }
-
-        private mutating func year() -> Int64? {
-            let saved = rest
-            skipSeparators()
-            if let value = number(4...4), (2_000..<2_100).contains(value) { return value }
-            rest = saved
-            return nil
-        }
-
-        private mutating func month() -> Int64? {
-            let saved = rest
-            skipSeparators()
-            let word = rest.prefix { $0.isLetter }
-            rest = rest.dropFirst(word.count)
-            if let month = TimeWords.month(named: String(word)) { return month }
-            rest = saved
-            return nil
-        }
-
-        /// Parses a number of one or two digits within `range`, after any separators. Consumes nothing if there is
-        /// none.
-        mutating func numberInRange(_ range: ClosedRange<Int64>) -> Int64? {
-            let saved = rest
-            skipSeparators()
-            if let value = number(1...2), range.contains(value) { return value }
-            rest = saved
-            return nil
-        }
-
-        private mutating func number(_ width: ClosedRange<Int>) -> Int64? {
-            let found = rest.prefix(width.upperBound).prefix { $0.isASCII && $0.isWholeNumber }
-            guard found.count >= width.lowerBound else { return nil }
-            rest = rest.dropFirst(found.count)
-            return Int64(String(found))
-        }
+    /// Consumes the next field only if it is a number below `limit`.
+    private static func take(below limit: Int64, _ text: inout Substring) -> Int64? {
+        var rest = text
+        guard let number = Int64(field(maxDigits: 2, &rest)), number < limit else { return nil }
+        text = rest
+        return number
     }
 }

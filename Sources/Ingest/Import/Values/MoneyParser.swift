@@ -8,16 +8,17 @@ final class MoneyParser {
     private let ledger: OrderLedger
     private let table: Table
     private let column: Int?
+    /// The decimal separator of each amount column. The default is a point.
+    let separators: [Int: UInt8]
     /// The default currency for rows without one, or -1 if there is no default.
     private let fallback: Int16
     private let preferred: [String]
-    /// The columns whose amounts are already in minor units.
-    private let minorUnitColumns: Set<Int>
+    /// Whether each column's amounts are already in minor units.
+    private let isInMinorUnits: [Bool]
     /// The number of zeros to append in each column, such as 3 for amounts in thousands.
-    private let impliedZeros: [Int: Int]
+    private let impliedZeros: [Int?]
     private var lastCode: [UInt8] = []
     private var lastCurrency: Int16 = -1
-    private var currencyBySymbol: [[String]: Int16] = [:]
     /// The candidate currencies if the current row's symbol is ambiguous and could not be resolved.
     private var undecidedCodes: [String] = []
     /// The currencies that the symbol of the current row's amount may stand for.
@@ -28,18 +29,17 @@ final class MoneyParser {
     private(set) var usesFallback = false
 
     /// `preferred` lists the currencies to choose when a symbol could mean several.
-    init(_ ledger: OrderLedger, _ table: Table, column: Int?, fallback: String?, preferred: [String]) {
+    init(
+        _ ledger: OrderLedger, _ table: Table, _ separators: [Int: UInt8], column: Int?, fallback: String?,
+        preferred: [String]
+    ) {
         (self.ledger, self.table, self.column, self.preferred) = (ledger, table, column, preferred)
-        minorUnitColumns = Set(
-            table.columns.indices.filter { column in
-                table.columns[column].normalised.split(separator: " ").contains {
-                    MoneyParser.minorUnitWords.contains(String($0))
-                }
-            })
-        var impliedZeros: [Int: Int] = [:]
-        for (column, name) in table.columns.enumerated() { impliedZeros[column] = MoneyParser.impliedZeros(of: name) }
+        self.separators = separators
+        isInMinorUnits = table.columns.map {
+            $0.normalised.split(separator: " ").contains { MoneyParser.minorUnitWords.contains(String($0)) }
+        }
+        impliedZeros = table.columns.map(MoneyParser.impliedZeros(of:))
         headerCodes = table.columns.map { CellCurrency.code(in: $0).map { [$0] } ?? [] }
-        self.impliedZeros = impliedZeros
         self.fallback = fallback.map(ledger.currency) ?? -1
     }
 
@@ -127,14 +127,12 @@ final class MoneyParser {
         preferred.first(where: codes.contains) ?? (codes.count == 1 || codes.first == "USD" ? codes.first : nil)
     }
 
-    private func applyFallback(_ currency: inout Int16) {
-        if currency < 0 { (currency, usesFallback) = (fallback, true) }
-    }
-
-    private func number(_ row: Row, _ column: Int, _ decimalSeparator: UInt8?, _ currency: inout Int16) -> Decimal? {
+    private func number(_ row: Row, _ column: Int, _ currency: inout Int16) -> Decimal? {
         let bytes = row[column]
         if bytes.isEmpty || row.isMergedCopy(column) { return nil }
-        guard var number = number(bytes, row.isNumber(column) ? 0x2E : decimalSeparator, &currency) else { return nil }
+        guard var number = number(bytes, row.isNumber(column) ? 0x2E : separators[column], &currency) else {
+            return nil
+        }
         number.scale -= impliedZeros[column] ?? 0
         return number
     }
@@ -145,46 +143,34 @@ final class MoneyParser {
         guard let amount = try? AmountText(bytes, decimalSeparator: decimalSeparator ?? 0x2E) else { return nil }
         if symbolCodes.isEmpty { symbolCodes = amount.currencies }
         if !amount.currencies.isEmpty && currency < 0 {
-            if let known = currencyBySymbol[amount.currencies] {
-                currency = known
-            } else {
-                currency = chooseCurrency(amount.currencies).map(ledger.currency) ?? -1
-                currencyBySymbol[amount.currencies] = currency
-            }
+            currency = chooseCurrency(amount.currencies).map(ledger.currency) ?? -1
             if currency < 0 { undecidedCodes = amount.currencies }
         }
+        if currency < 0 { (currency, usesFallback) = (fallback, true) }
         return amount.number
     }
 
     private func rounded(_ number: Decimal, _ currency: Int16, _ column: Int?) -> Int64? {
-        let isMinor = column.map(minorUnitColumns.contains) ?? false
+        let isMinor = column.map { isInMinorUnits[$0] } ?? false
         let exponent = isMinor ? 0 : ledger.exponent(of: currency)
         let minorUnits = try? number.converted(rate: Decimal(coefficient: 1, scale: 0), exponent: exponent)
         return minorUnits.flatMap { $0.magnitude <= Limits.amountMinorUnits ? $0 : nil }
     }
 
-    func minorUnits(_ row: Row, _ column: Int, _ decimalSeparator: UInt8?, _ currency: inout Int16) -> Int64? {
-        guard let number = number(row, column, decimalSeparator, &currency) else { return nil }
-        applyFallback(&currency)
+    func minorUnits(_ row: Row, _ column: Int, _ currency: inout Int16) -> Int64? {
+        guard let number = number(row, column, &currency) else { return nil }
         return rounded(number, currency, column)
     }
 
-    func minorUnits(_ text: String, _ decimalSeparator: UInt8?, _ currency: inout Int16) -> Int64? {
-        var copy = text
-        var found = currency
-        let number: Decimal? = copy.withUTF8 { self.number(UnsafeRawBufferPointer($0), decimalSeparator, &found) }
-        currency = found
-        applyFallback(&currency)
+    func minorUnits(_ text: String, in column: Int, _ currency: inout Int16) -> Int64? {
+        let number = Array(text.utf8).withUnsafeBytes { self.number($0, separators[column], &currency) }
         return number.flatMap { rounded($0, currency, nil) }
     }
 
     /// Returns price times quantity in minor units. Each line is rounded separately, using round-half-to-even.
-    func product(
-        _ row: Row, _ price: Int, _ decimalSeparator: UInt8?, _ quantity: Int, _ currency: inout Int16
-    ) -> Int64? {
-        guard let unitPrice = number(row, price, decimalSeparator, &currency) else { return nil }
-        applyFallback(&currency)
-        guard let itemCount = try? AmountText(row[quantity], decimalSeparator: decimalSeparator ?? 0x2E).number else {
+    func product(_ row: Row, _ price: Int, _ quantity: Int, _ currency: inout Int16) -> Int64? {
+        guard let unitPrice = number(row, price, &currency) else { return nil }
+        guard let itemCount = try? AmountText(row[quantity], decimalSeparator: separators[price] ?? 0x2E).number else {
             return nil
         }
         return unitPrice.multiplied(by: itemCount).flatMap { rounded($0, currency, price) }

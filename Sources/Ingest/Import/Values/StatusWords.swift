@@ -42,8 +42,7 @@ package enum StatusWords {
 
     /// Returns whether the text is a document type, such as `Sale` or `Invoice`, rather than an order state.
     static func isDocumentType(_ text: String) -> Bool {
-        let bytes = Array(ColumnName.normalised(text).utf8)
-        return documentTypes.contains { $0.occurs(in: bytes) } || isInvoice(text)
+        documentTypes.match(ColumnName.normalised(text)) || isInvoice(text)
     }
 
     static func isInvoice(_ text: String) -> Bool {
@@ -76,27 +75,22 @@ package enum StatusWords {
         if let known = exactMatches[normalised] { return known }
         // A status that starts with a word for "paid" is a sale, unless a later word reverses the payment. Examples are
         // `Paid by bank transfer` and `Bezahlt (Anzahlung)`.
-        if let first = words.first, paidWords.contains(String(first)), !words.dropFirst().contains(where: isReversal) {
-            return .sale
-        }
+        if isPaid(text), !words.dropFirst().contains(where: reversalWords.match) { return .sale }
         let rest = words.filter { !negations.contains($0) }
         if !rest.isEmpty && rest.count < words.count, let unnegated = meaning(phrase: rest.joined(separator: " ")) {
             return negated(unnegated, rest.joined(separator: " "))
         }
         let phrase = words.joined(separator: " ")
-        let bytes = Array(phrase.utf8)
-        let hasReturnWord = StatusWords.returnWords.contains { $0.occurs(in: bytes) }
-        if hasReturnWord, reversedRefundWords.contains(where: { $0.occurs(in: bytes) }) { return .refundReversed }
+        let hasReturnWord = StatusWords.returnWords.match(phrase)
+        if hasReturnWord, reversedRefundWords.match(phrase) { return .refundReversed }
         // The order still counts if its return or refund was only requested.
         if isRequestedReturn(phrase) { return .sale }
-        if hasReturnWord, partialWords.contains(where: { $0.occurs(in: bytes) }) { return .partlyReturned }
+        if hasReturnWord, partialWords.match(phrase) { return .partlyReturned }
         // The order still counts if its refund was refused or the shop won the chargeback.
-        if hasReturnWord, refusalWords.contains(where: { $0.occurs(in: bytes) }) { return .sale }
+        if hasReturnWord, refusalWords.match(phrase) { return .sale }
         let meaning = meaning(phrase: phrase)
         // An order that is waiting for shipment has been paid, unless the status also mentions payment.
-        let awaitsShipment =
-            meaning == .open && shippingWords.contains { $0.occurs(in: bytes) }
-            && !paymentWords.contains { $0.occurs(in: bytes) }
+        let awaitsShipment = meaning == .open && shippingWords.match(phrase) && !paymentWords.match(phrase)
         return awaitsShipment ? .sale : meaning
     }
 
@@ -104,16 +98,13 @@ package enum StatusWords {
     /// rejected`. Returns nil for any other text.
     static func statusOfUnfulfilledReturn(_ text: String) -> OrderStatus? {
         let phrase = ColumnName.normalised(text)
-        let bytes = Array(phrase.utf8)
-        if mentionsReturn(text), refusalWords.contains(where: { $0.occurs(in: bytes) }) { return .gone }
+        if mentionsReturn(text), refusalWords.match(phrase) { return .gone }
         return isRequestedReturn(phrase) ? .open : nil
     }
 
     /// Returns whether a normalised status describes a return or a refund that is requested or pending.
     private static func isRequestedReturn(_ phrase: String) -> Bool {
-        let bytes = Array(phrase.utf8)
-        guard requestWords.contains(where: { $0.occurs(in: bytes) }),
-            !grantedWords.contains(where: { $0.occurs(in: bytes) }), let status = meaning(phrase: phrase)
+        guard requestWords.match(phrase), !grantedWords.match(phrase), let status = meaning(phrase: phrase)
         else { return false }
         return status == .refund || status == .returned || status == .partlyReturned
     }
@@ -132,8 +123,7 @@ package enum StatusWords {
         """)
 
     static func mentionsReturn(_ text: String) -> Bool {
-        let bytes = Array(ColumnName.normalised(text).utf8)
-        return returnWords.contains { $0.occurs(in: bytes) }
+        returnWords.match(ColumnName.normalised(text))
     }
 
     private static let returnWords = stems(
@@ -167,8 +157,7 @@ package enum StatusWords {
     /// Returns whether the status describes an unpaid order or a draft, as opposed to an order that is merely waiting
     /// to ship.
     static func isUnpaid(_ text: String) -> Bool {
-        let bytes = Array(ColumnName.normalised(text).utf8)
-        return meaning(text) == .open && (paymentWords + draftWords).contains { $0.occurs(in: bytes) }
+        meaning(text) == .open && (paymentWords + draftWords).match(ColumnName.normalised(text))
     }
 
     private static let draftWords = stems("draft, entwurf, brouillon, borrador, rascunho, bozza, quot")
@@ -181,11 +170,6 @@ package enum StatusWords {
         "inviato",
         "verzonden", "verstuurd", "skickad", "sendt", "wyslana", "odeslana",
     ]
-
-    private static func isReversal(_ word: Substring) -> Bool {
-        let bytes = Array(word.utf8)
-        return reversalWords.contains { $0.occurs(in: bytes) }
-    }
 
     private static let reversalWords = stems(
         """
@@ -219,9 +203,8 @@ package enum StatusWords {
     /// Returns the meaning of a negated status. "Not paid" is open, "not cancelled" counts, and "not shipped" is still
     /// paid.
     private static func negated(_ status: OrderStatus, _ phrase: String) -> OrderStatus {
-        let bytes = Array(phrase.utf8)
         switch status {
-        case .sale, .closed: return shippingWords.contains { $0.occurs(in: bytes) } ? .sale : .open
+        case .sale, .closed: return shippingWords.match(phrase) ? .sale : .open
         case .gone, .refund, .returned, .partlyReturned: return .sale
         case .open: return .open
         case .refundReversed: return .refundReversed
@@ -242,8 +225,7 @@ package enum StatusWords {
 
     /// Returns whether the text contains a word that always means "cancelled", whichever column it is in.
     static func isCancelled(_ text: String) -> Bool {
-        let bytes = Array(ColumnName.normalised(text).utf8)
-        return cancellationWords.contains { $0.occurs(in: bytes) }
+        cancellationWords.match(ColumnName.normalised(text))
     }
 
     private static let cancellationWords = stems(
@@ -365,4 +347,11 @@ package enum StatusWords {
         ),
         (.closed, stems("closed, geschlossen, cerrado, chiuso, ferme, cloture")),
     ]
+}
+
+extension [Vocabulary.Stem] {
+    fileprivate func match(_ normalised: some StringProtocol) -> Bool {
+        let bytes = [UInt8](normalised.utf8)
+        return contains { $0.occurs(in: bytes) }
+    }
 }

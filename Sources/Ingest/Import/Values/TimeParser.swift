@@ -81,12 +81,10 @@ final class TimeParser {
     /// Converts a date without a time to noon, which falls on the same date in nearly every time zone.
     private func dateOnly(of day: Int64, _ zone: ZoneTable) -> ParsedTime {
         let noon = day + CivilTime.millisecondsPerDay / 2
-        // Allow one extra day, because it may already be tomorrow in another time zone.
-        if zone.timestamp(ofLocal: day) > now + CivilTime.millisecondsPerDay {
-            return future(zone.timestamp(ofLocal: noon))
-        }
-        let latest = min(now, zone.timestamp(ofLocal: day + CivilTime.millisecondsPerDay) - 1)
         let noonTimestamp = zone.timestamp(ofLocal: noon)
+        // Allow one extra day, because it may already be tomorrow in another time zone.
+        if zone.timestamp(ofLocal: day) > now + CivilTime.millisecondsPerDay { return future(noonTimestamp) }
+        let latest = min(now, zone.timestamp(ofLocal: day + CivilTime.millisecondsPerDay) - 1)
         return ParsedTime(timestamp: min(latest, noonTimestamp), latest: latest, utcOffset: noon - noonTimestamp)
     }
 
