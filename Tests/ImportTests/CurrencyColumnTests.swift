@@ -21,12 +21,24 @@ import Testing
         #expect(try ImportResults.events(table(header, first, second)).last?["currency"] == currency)
     }
 
-    @Test func aPresentmentCurrencyDoesNotOverrideTheOption() {
+    @Test func aPresentmentCurrencyDoesNotOverrideTheOption() throws {
         var choices = ImportChoices()
         choices.currency = "EUR"
         let file = MemoryFile(table("Presentment Currency,Total", "EUR,8.50", "USD,3.50"))
         let refusal = #expect(throws: Refusal.self) { try Importer.read([file], choices, currency: "EUR") }
         #expect(refusal?.message.contains("contradicts --currency EUR") == true)
+        #expect(refusal?.message.contains("--currency-column 'Presentment Currency'") == true)
+        let question = try #require(refusal?.questions.first)
+        for (answer, total) in [("1", "EUR 8.50 + USD 3.50"), ("none", "EUR 12.00")] {
+            choices.columns[.currency] = try question.options(for: answer) { $0 }["currency-column"]
+            #expect(try Importer.read([file], choices).total == total)
+        }
+    }
+
+    @Test(arguments: [("WST,$3", true), ("SDG,£3", true), ("GNF,3 Fr", true), ("AED,$3", false), ("VND,$3", false)])
+    func onlySomeCurrenciesShareASymbol(cells: String, isShared: Bool) {
+        let message = ImportResults.refusal(table("Currency,Total", "EUR,8.50", cells))
+        #expect(message.contains(isShared ? "not refused" : "contradicts"))
     }
 
     @Test(arguments: [("Total", "€3.50"), ("Total", "$3.50"), ("Total", "3.50 USD"), ("Total (EUR)", "3.50")])

@@ -85,6 +85,30 @@ struct SeveralTablesTests {
         #expect(!importer.report.contains("distinguishes more customers"))
     }
 
+    @Test func anIdOfTwoPeopleIsRefused() {
+        let people = "customer_id,customer_unique_id\nK1,P1\nK2,P2\nK2,P2\nK1,P3\n"
+        let refusal = #expect(throws: Refusal.self) { try read(["orders": orders, "items": items, "people": people]) }
+        #expect(refusal?.message.hasPrefix("people.csv, row 5: an earlier row also has the customer 'K1'") == true)
+    }
+
+    @Test func suppliersBesideAJoinAreLeftOut() throws {
+        let suppliers = "supplierID,companyName,contactName,phone\n1,Tea Ltd,Ann Cooper,(171) 555-2222\n"
+        let importer = try read(["orders": orders, "items": items, "suppliers": suppliers])
+        #expect(totals(importer) == ["K1 84.90", "K2 50.90"] && importer.report.contains("suppliers.csv"))
+    }
+
+    @Test func theWarningNamesALastingIdThatIsThere() throws {
+        let tables = [
+            orders + (3...20).map { "\($0),K\($0),2025-05-16,1.00\n" }.joined(),
+            items + (3...20).map { "\($0),Mug,25.00,1\n" }.joined(),
+            "customer_id,customer_unique_id\n" + (1...20).map { "K\($0),P\($0 / 2)\n" }.joined(),
+        ]
+        var choices = ImportChoices()
+        choices.columns[.buyer] = "customer_id"
+        let files = tables.enumerated().map { MemoryFile("\($0).csv", Array($1.utf8)) }
+        #expect(try Importer.read(files, choices, currency: "EUR").summary.contains("use --buyer customer_unique_id"))
+    }
+
     @Test(arguments: [1, 20]) func aJoinWithoutARepeatBuyerWarns(last: Int) throws {
         let orders = orders + (3...20).map { "\($0),K\($0 == 20 ? last : $0),2025-05-16,1.00\n" }.joined()
         let items = items + (3...20).map { "\($0),Mug,25.00,1\n" }.joined()

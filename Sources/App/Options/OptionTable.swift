@@ -52,6 +52,7 @@ package enum OptionTable {
         Option("time", "COLUMN", help: "the column with the order date and time"),
         Option("amount", "COLUMN", help: "the column with the amount paid"),
         Option("quantity", "COLUMN", help: "the quantity column if the amount is a unit price, or 'none'"),
+        Option("currency-column", "COLUMN", help: "the column with the currency of the amounts, or 'none'"),
         Option("refunded", "COLUMN", help: "the column with the refunded amount, or 'none'"),
         Option(
             "discounts", "money|percent",

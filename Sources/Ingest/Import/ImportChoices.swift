@@ -5,9 +5,10 @@ package struct ImportChoices: Sendable {
     /// The roles that a user can assign to a column. The raw value is the name of the option.
     package enum Role: String, CaseIterable, Sendable {
         case order, buyer, time, amount, quantity, refunded
+        case currency = "currency-column"
 
         /// Whether the option accepts `none`, which means that the table has no such column.
-        var isOptional: Bool { [.order, .quantity, .refunded].contains(self) }
+        var isOptional: Bool { [.order, .quantity, .refunded, .currency].contains(self) }
     }
 
     /// How to interpret the numbers in a discount column.

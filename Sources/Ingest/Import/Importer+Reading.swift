@@ -33,9 +33,11 @@ extension Importer {
     package var doubts: [String] {
         let count = finalOrders.orders.count
         let isSuspect = count >= 20 && tables.contains { !$0.table.orderTables.isEmpty } && customers.count == count
-        let warning =
-            "No customer has a second order. If their id changes with every order, add the table of customers."
-        return tables.flatMap(\.columns.doubts) + (isSuspect ? [warning] : [])
+        let lent = skippedTables.compactMap(\.table.lentColumn).first
+        let advice = lent.map { "use --buyer \($0.commandLineWord)" } ?? "add the table of customers"
+        let warning = "No customer has a second order. If their id changes with every order, \(advice)."
+        return tables.flatMap(\.columns.doubts)
+            + (isSuspect && (lent == nil || lent != choices.columns[.buyer]) ? [warning] : [])
     }
 
     private func money(_ units: Int64, in currency: Int16) -> String {

@@ -293,10 +293,13 @@ package final class Importer {
                 // It is an error if a table may contain orders that cannot be read, unless another table in the same
                 // file has orders.
                 let fileHasOrders = tables.contains { $0.file == file && $0.columns != nil }
-                // A database export may have further tables about the joined orders, such as their payments or reviews.
+                // A database export may have further tables about the joined orders, such as their payments or suppliers.
+                let mayHaveSales = zip(table.columns, table.profiles).contains {
+                    $0.hasAny([.time, .money]) || $1.isTime || $1.isMoney
+                }
                 let isDetail =
                     tables.contains { !$0.table.orderTables.isEmpty } && !table.isReturnsTable
-                    && !table.columns.contains { $0.hasAny([.customer, .email, .returned]) }
+                    && !table.columns.contains { $0.has(.returned) || mayHaveSales && $0.hasAny([.customer, .email]) }
                 if fileHasOrders || isDetail && table.orderTables.isEmpty || hasOrders && skipped.kind != .unclear {
                     skipped.rows = try table.countRows()
                     skippedTables.append(skipped)

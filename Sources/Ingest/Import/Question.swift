@@ -99,6 +99,7 @@ extension Question {
                 return switch role {
                 case .time: profile.times + profile.serialTimes > 0
                 case .amount, .quantity, .refunded: profile.nonzeroRows > 0 && !profile.isTime
+                case .currency: profile.currencyWords > 0
                 case .order, .buyer: profile.filledRows > 0 && !profile.isTime && !table.holdsMoney(column)
                 }
             }
@@ -112,6 +113,7 @@ extension Question {
             case .amount: ("contains the amount", nil)
             case .order: ("contains the order number", "each row is an order")
             case .quantity: ("contains the quantity", "each row is a single item")
+            case .currency: ("gives the currency of the amounts", "none of them does")
             case .refunded: ("contains the refunded amount", "there is no such column")
             }
         if let absence { values.append(("none", absence)) }

@@ -38,7 +38,7 @@ package struct RecipientList {
     private var sheets: [Sheet] = []
     private var entries: [Entry] = []
     private var ambiguousDate: (text: String, entry: Int)?
-    /// The error for the first unread column that seems to mark a control group.
+    /// The error for the first column that seems to mark a control group, but is not read as one.
     private var overlookedControl: Refusal?
 
     static let maxGroups = 20
@@ -170,7 +170,9 @@ package struct RecipientList {
             ![customer, group, flag, sent].contains($0) && !profiles[$0].values.isEmpty
         }
         if choices.groupColumn == nil {
-            overlookedControl = overlookedControl ?? unused.compactMap { controlAdvice(profiles[$0], in: name) }.first
+            // The 1 and 0 of a group column such as `Test group` do not say which is the control group.
+            let suspects = unused + profiles.indices.filter { $0 == group && profiles[$0].flag == .unclear }
+            overlookedControl = overlookedControl ?? suspects.compactMap { controlAdvice(profiles[$0], in: name) }.first
         }
 
         // A column may mark only the control group, and leave the other rows empty.
@@ -280,7 +282,7 @@ package struct RecipientList {
         )
     }
 
-    /// Returns an error if the column, which is not read, seems to mark a control group.
+    /// Returns an error if the column seems to mark a control group.
     private func controlAdvice(_ column: RecipientColumn, in sheet: String) -> Refusal? {
         let value = column.values.first(where: isControl)
         if value == nil && column.flag == nil { return nil }

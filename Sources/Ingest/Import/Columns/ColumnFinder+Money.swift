@@ -263,6 +263,7 @@ extension ColumnFinder {
         findRefunds(&columns)
         let amounts = columns.amounts
         columns.currency = bestColumn { column in
+            if isSpecified(.currency) { return column == userColumn(for: .currency) ? 1 : 0 }
             if names[column].has(.currency) {
                 if names[column].has(.converted) { return scoreOfSecondCurrency(column, for: amounts.first) }
                 // A currency column whose values are not recognised is the last resort. If it is chosen, the import
@@ -308,13 +309,13 @@ extension ColumnFinder {
     func checkCurrency(_ columns: Columns) throws(Refusal) {
         let amount = names[columns.amounts[0]]
         guard let code = choices.currency, let column = columns.currency, names[column].has(.converted),
-            !amount.has(.converted),
+            !amount.has(.converted), !isSpecified(.currency),
             let row = table.sample.first(where: { CellCurrency.codes($0[column])?.contains(code) == false })
         else { return }
         throw Refusal(
             "\(table.name): '\(row[column])' in '\(names[column].text)' contradicts --currency \(code). If that column gives "
-                + "the currency of '\(amount.text)', rename it to 'Currency'. Otherwise rename '\(amount.text)' to '\(amount.text) (\(code))'"
-        )
+                + "the currency of '\(amount.text)', pass --currency-column \(names[column].text.shellQuoted). Otherwise pass --currency-column none",
+            asking: [.column(.currency, in: table)])
     }
 
     /// Returns true for `Currency` and `Currency ID`, but not for `Currency rate`, `Amount in currency`, a flag, or the

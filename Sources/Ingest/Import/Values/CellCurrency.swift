@@ -30,13 +30,14 @@ enum CellCurrency {
     /// Returns whether an amount in the currency `code` may have a symbol that usually stands for `codes`.
     static func allows(_ code: String, symbolOf codes: [String]) -> Bool {
         if codes.contains(code) { return true }
-        if codes.count > 1 && codes[0] == "USD" && code.hasSuffix("D") { return true }
         return codes != ["USD"] && symbolBorrowers[codes[0]]?.contains(code) == true
     }
 
-    /// The currencies that are locally written with the symbol of a better-known one.
+    /// The currencies whose symbol or name contains that of a better-known one. The source is Unicode CLDR 48: the
+    /// narrow symbols, the names in English, Russian (BYN) and Chinese (MOP), and the decimal sign of pt-CV (CVE).
     private static let symbolBorrowers = [
-        "USD": "BRL UYU DOP CUP MOP NIO CVE", "GBP": "EGP GIP FKP SHP LBP SYP SSP", "CHF": "XOF XAF XPF CDF RWF",
+        "USD": "BBD BMD BND BRL BSD BZD CUP CVE DOP FJD GYD JMD KYD LRD MOP NAD NIO SBD SRD TOP TTD UYU WST XCD",
+        "GBP": "EGP FKP GIP LBP SDG SHP SSP SYP", "CHF": "BIF CDF DJF GNF KMF RWF XAF XOF XPF",
         "RON": "MDL", "RUB": "BYN", "CAD": "NIO", "CNY": "MOP",
     ]
 }

@@ -101,7 +101,8 @@ final class MoneyParser {
             guard let codes = CellCurrency.codes(row.text(column)) else {
                 throw Refusal(
                     "\(cell(column)) is not a known currency: replace it with a currency code, such as EUR. If the column "
-                        + "does not contain the currency of the amounts, rename the column")
+                        + "does not contain the currency of the amounts, pass --currency-column none",
+                    asking: [.column(.currency, in: table)])
             }
             if usesFallback { throw ambiguity(column, codes) }
         }
@@ -118,7 +119,7 @@ final class MoneyParser {
         if isColumnFormat { return }
         throw Refusal(
             "\(cell(amountColumn)) contradicts '\(row.text(column))' in '\(table.columns[column].text)': correct one of them. "
-                + "If that currency belongs to another amount, choose it with --amount, or remove the currency column")
+                + "If that currency belongs to another amount, choose it with --amount, or pass --currency-column none")
     }
 
     private func chooseCurrency(_ codes: [String]) -> String? {
