@@ -212,6 +212,11 @@ struct ChangedOrderTests {
         #expect(ImportResults.orders(filled) == ["ann 180.00", "bo 50.00"])
     }
 
+    @Test(arguments: ["200.00", "180.00"]) func onlyAnUndiscountedItemTotalRaisesADoubt(total: String) throws {
+        let text = twoOrders("Item Total,Quantity,Discounted price", "\(total),2,90.00", "50.00,1,")
+        #expect(try importer(text).doubts.isEmpty == (total == "180.00"))
+    }
+
     @Test func aDiscountedPriceRaisesNoDoubtIfItsDiscountIsDeducted() throws {
         let text = twoOrders("Price,Quantity,Discount %,Discounted price", "100.00,2,10,90.00", "50.00,1,0,")
         #expect(try importer(text).doubts.isEmpty)

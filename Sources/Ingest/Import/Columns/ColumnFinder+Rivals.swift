@@ -13,7 +13,7 @@ extension ColumnFinder {
         var (reasons, readings, isStrong) = ([String](), [Columns.Amount](), false)
         let factor = chosen.quantity
         if factor != nil {
-            rivals += others.filter { names[$0].has(.price) && !names[$0].has(.total) }.map(chosen.reading)
+            rivals += others.filter { names[$0].has(.price) && !names[$0].has(.total) }.map { .init($0, times: factor) }
         }
         let rows = rowsWithOwnAmount(amount, columns.orderKey)
         warnOfOfferPrices(in: rows, &columns)
@@ -53,18 +53,22 @@ extension ColumnFinder {
     /// because no option reads the price from two columns.
     private func warnOfOfferPrices(in rows: [Int], _ columns: inout Columns) {
         let (price, used) = (columns.amounts[0], columns.amounts)
-        guard columns.amount.quantity != nil || names[price].has(.price) && !names[price].has(.total) else { return }
-        let full = table.parsed.values(price)
+        let isPrice = columns.amount.quantity != nil || names[price].has(.price) && !names[price].has(.total)
+        guard isPrice || itemTotals.contains(price) && !isFinalItemTotal(price) else { return }
+        let factor = columns.amount.quantity ?? columns.quantity
+        let full = table.parsed.values(price, times: columns.amount.quantity)
+        let deducted = columns.amounts.dropFirst().filter { names[$0].has(.discount) }
         let named = numericColumns(.price, except: [.otherAmount, .tax, .shipping, .returned, .converted, .net])
         for other in named + unknownColumns(given: columns) where profiles[other].isSparse && !used.contains(other) {
-            let offer = table.parsed.values(other)
+            let offer = table.parsed.values(other, times: factor)
             let offers = rows.filter { row in
-                offer[row] > 0 && !columns.discounts.contains { table.sample[row][$0.column].hasNonzeroDigit }
+                offer[row] > 0 && !deducted.contains { table.sample[row][$0].hasNonzeroDigit }
             }
-            guard offers.nearlyAll({ offer[$0] <= full[$0] }), offers.contains(where: { offer[$0] < full[$0] }),
+            let differing = offers.filter { !ParsedSample.areEqual(offer[$0], full[$0]) }
+            guard differing.nearlyAll({ offer[$0] < full[$0] }),
                 isDiscountedPrice(other) || offers.mostly({ offer[$0] * 2 >= full[$0] })
             else { continue }
-            let options = Question.amount(in: table, among: [columns.amount.reading(other)]).advice
+            let options = Question.amount(in: table, among: [Columns.Amount(other, times: factor)]).advice
             columns.doubts.append(
                 "'\(names[other].text)' looks like '\(names[price].text)' after a discount, but is not read because many rows lack it. "
                     + "If customers paid it, copy the full price into those rows and pass \(options).")

@@ -19,8 +19,9 @@ struct Columns {
 
         var quantity: Int? { if case .product(_, let quantity) = self { quantity } else { nil } }
 
-        /// Returns the amount that reads another column, times the same quantity if there is one.
-        func reading(_ other: Int) -> Amount { quantity.map { .product(price: other, quantity: $0) } ?? .column(other) }
+        init(_ column: Int, times quantity: Int?) {
+            self = quantity.map { .product(price: column, quantity: $0) } ?? .column(column)
+        }
     }
 
     /// The column that has the same value on all rows of an order. If there is no such column, each row is an order
