@@ -160,6 +160,11 @@ import Testing
             "Date,Customer,Quantity,Amount\n" + (100..<130).map { "2025-01-14,ann,\($0 % 3 + 1),\($0)\n" }.joined(),
             ["--amount 'Amount'": (100..<130).map { "ann \($0).00" }]),
         AmbiguousTable(
+            "a price that rises with the quantity",
+            "Date,Customer,Quantity,Price\n"
+                + (100..<130).map { "2025-01-14,ann,\($0 % 3 + 1),\($0 * ($0 % 3 + 1))\n" }.joined(),
+            ["--quantity none": (100..<130).map { "ann \($0 * ($0 % 3 + 1)).00" }]),
+        AmbiguousTable(
             "a cost and no other amount", table("Cost,Deposit amount", "50.00,9.50", "30.00,4.50"),
             ["--amount COLUMN: perhaps 'Cost'": orders(50, 30)]),
         AmbiguousTable(

@@ -45,6 +45,33 @@ struct ReadingTests {
         #expect(summary.contains("Full refunds leave 1 order of 1 customer\n") == (refund == "9.00"))
     }
 
+    @Test func aDiscountedOrderIsPreferred() throws {
+        let file = MemoryFile(Self.items.replacing("ann,5.00,1", with: "ann,5.00,3"))
+        #expect(try Importer.read([file], currency: "EUR").workedOrder?.customer == "bob")
+    }
+
+    @Test(arguments: [("Bottles", 1, "--quantity 'Bottles'"), ("Payment", 80, "--amount 'Payment'")])
+    func weakEvidenceRaisesAWarning(name: String, least: Int, option: String) throws {
+        let rows = (100..<130).map { "A\($0),2025-01-14,ann,\($0),\(least + $0 % 3)\n" }.joined()
+        let importer = try Importer.read(
+            [MemoryFile("Order,Date,Customer,Order amount,\(name)\n" + rows)], currency: "EUR")
+        #expect(importer.doubts.first?.contains(option) == true)
+    }
+
+    @Test func freightIsAddedToJoinedPricesWithoutAQuantity() throws {
+        let orders = MemoryFile("order_id,customer_id,order_date\n1,K1,2025-03-14\n")
+        let items = "order_id,product_id,price,freight_value\n1,a,10.00,1.50\n1,b,20.00,1.50\n"
+        #expect(
+            try Importer.read([orders, MemoryFile("items.csv", Array(items.utf8))], currency: "EUR").total
+                == "EUR 33.00")
+    }
+
+    @Test func statusesProductsAndSellersAreNotOfferedAsTheCustomer() {
+        let table = "Date,Total,order_status,product_id,seller_id,Xyzzy\n2025-01-14,5.00,paid,p1,s1,ann\n"
+        let refusal = #expect(throws: Refusal.self) { try ImportResults.events(table) }
+        #expect(refusal?.questions.first?.choices.map(\.name) == ["Xyzzy"])
+    }
+
     @Test func aRepeatedTotalIsShownOnce() throws {
         let table = "Order,Date,Customer,Item,Total\n1,2025-01-14,ann,Tea,9.00\n1,2025-01-14,ann,Cup,9.00\n"
         let summary = try Importer.read([MemoryFile(table)], currency: "EUR").summary

@@ -68,10 +68,10 @@ extension Importer {
         }
     }
 
-    /// The first order whose rows are all in a table's sample. An order of several items is preferred.
+    /// The first order whose rows are all in a table's sample. One with a discount and several items is preferred.
     package var workedOrder: WorkedOrder? {
         let samples = tables.map(\.sampleRowsByOrder)
-        var first: WorkedOrder?
+        var best: (order: WorkedOrder, score: Int)?
         for order in finalOrders.orders {
             let entry = ledger.orders[Int(order.ledgerIndex)]
             guard var rows = samples[Int(entry.table)][Int(entry.row)], rows.count == entry.rows else { continue }
@@ -85,12 +85,15 @@ extension Importer {
                 order: order, customer: ledger.customers[Int(entry.customer)], day: String(entry.day(of: order.time)),
                 rows: rows.map { (table.sampleRowNumbers[$0], parsed.formula(ofSampleRow: $0, in: rows)) },
                 amount: money(order.amount, in: entry.currency))
-            if rows.count > 1 || columns.quantity.flatMap({ table.parsed.numbers($0)[rows[0]] }) ?? 1 > 1 {
-                return worked
+            let hasItems = rows.count > 1 || columns.quantity.flatMap({ table.parsed.numbers($0)[rows[0]] }) ?? 1 > 1
+            let showsDiscounts = columns.discounts.allSatisfy { discount in
+                rows.contains { table.sample[$0][discount.column].hasNonzeroDigit }
             }
-            first = first ?? worked
+            if hasItems && showsDiscounts { return worked }
+            let score = showsDiscounts ? 2 : hasItems ? 1 : 0
+            if score > best?.score ?? -1 { best = (worked, score) }
         }
-        return first
+        return best?.order
     }
 }
 

@@ -28,7 +28,8 @@ extension ColumnFinder {
     func buyerQuestion(preferring preferred: [Int] = []) -> Question {
         let others = names.indices.filter {
             !preferred.contains($0) && profiles[$0].filledRows > 0 && !profiles[$0].isTime && !table.holdsMoney($0)
-                && names[$0].concepts != [.order, .number] && !names[$0].has(.quantity)
+                && names[$0].concepts != [.order, .number] && !names[$0].hasAny([.quantity, .status, .currency])
+                && (!names[$0].hasAny([.item, .otherParty]) || names[$0].has(.customer) || personColumns.contains($0))
         }
         let columns = (preferred + others).filter { !names[$0].text.isEmpty }
         var question = Question.column(.buyer, in: table, among: columns)

@@ -17,6 +17,8 @@ extension ColumnFinder {
             guard names[column].has(.unit), let quantity, quantity != column else { return .column(column) }
             return .product(price: column, quantity: quantity)
         }
+        // The price in a joined table is that of an item, so shipping is added to it.
+        let hasFreight = !table.orderTables.isEmpty && !components(.shipping).isEmpty
         func score(_ column: Int) -> Int {
             let (name, profile) = (names[column], profiles[column])
             let excludedConcepts: ColumnName.Concepts = [
@@ -37,7 +39,7 @@ extension ColumnFinder {
             if name.has(.number) && !name.hasAny([.total, .amount]) { return 0 }
             var score = name.has(.total) ? 50 : hasExplicitAmountWord ? 40 : 30
             if name.has(.paid) { score = name.has(.total) || name.has(.amount) ? 65 : 40 }
-            if name.has(.price) && !name.has(.total) { score = quantity == nil ? 30 : 0 }
+            if name.has(.price) && !name.has(.total) { score = quantity == nil && !hasFreight ? 30 : 0 }
             if name.has(.order) { score += 5 }
             // If a total is given in two currencies, prefer the shop's base currency to the buyer's.
             if name.normalised.hasSuffix("base") { score += 1 }

@@ -18,28 +18,28 @@ extension ColumnFinder {
         let rows = rowsWithOwnAmount(amount, columns.orderKey)
         warnOfOfferPrices(in: rows, &columns)
         guard factor != nil || singleColumn(of: columns) != nil else { return }
+        if let factor { try checkUnitPrice(amount, factor, in: rows, &columns) }
         // A reading that deducts a discount is expected to have a lower column beside it.
         let candidates = columns.discounts.isEmpty ? others : []
         for other in candidates + names.indices.filter({ $0 != amount && mayBeDiscounted($0) }) {
-            if isReduced(other, from: amount, times: nil, in: rows, columns) {
-                readings += factor.map { [.product(price: other, quantity: $0)] } ?? self.readings(of: other)
-            } else if let factor, isReduced(other, from: amount, times: factor, in: rows, columns) {
-                readings.append(.column(other))
-            } else {
-                continue
-            }
+            let direct = reduction(other, from: amount, times: nil, in: rows, columns)
+            let ofLine = factor.flatMap { reduction(other, from: amount, times: $0, in: rows, columns) }
+            guard let evidence = [direct, ofLine].compactMap(\.self).max() else { continue }
+            readings +=
+                factor == nil ? self.readings(of: other) : [.init(other, times: evidence == direct ? factor : nil)]
             reasons.append("'\(names[other].text)' looks like '\(names[amount].text)' after a discount")
-            isStrong = true
+            isStrong = isStrong || evidence == .strong
         }
-        if factor == nil, let quantity = columns.quantity, let evidence = unitPriceEvidence(amount, quantity, in: rows)
+        let mayLackQuantity = factor == nil && quantity == nil && !names[amount].hasAny([.total, .paid])
+        let count = mayLackQuantity ? unknownCount(beside: columns) : nil
+        if factor == nil, !choices.isDeclaredAbsent(.quantity), let quantity = columns.quantity ?? count,
+            let evidence = unitPriceEvidence(amount, quantity, in: rows)
         {
             reasons.append(
                 "'\(names[amount].text)' does not rise with '\(names[quantity].text)', so it may be a unit price")
             readings.append(.product(price: amount, quantity: quantity))
-            isStrong = isStrong || evidence == .strong
-        } else if factor == nil, quantity == nil, !names[amount].hasAny([.total, .paid]),
-            let count = unknownCount(beside: columns)
-        {
+            isStrong = isStrong || evidence == .strong && count == nil
+        } else if let count {
             rivals.append(.product(price: amount, quantity: count))
         }
         if readings.isEmpty { return }
@@ -47,6 +47,24 @@ extension ColumnFinder {
         let reason = reasons.joined(separator: ", and ")
         if isStrong && userColumn(for: .amount) == nil { throw refusal(reason, readings + [chosen]) }
         columns.doubts.append("\(reason). If so, pass \(Question.amount(in: table, among: readings).advice).")
+    }
+
+    /// Doubts a unit price that rises in proportion to the quantity, as the total of a line does.
+    private func checkUnitPrice(_ price: Int, _ quantity: Int, in rows: [Int], _ columns: inout Columns) throws(Refusal)
+    {
+        let (prices, counts) = (table.parsed.values(price), table.parsed.values(quantity))
+        let pairs = rows.filter { counts[$0] > 0 }.map { (counts[$0], prices[$0]) }
+        guard pairs.count >= 8, priceScaling(of: price, with: quantity)?.isTotal != false,
+            let (slope, error) = ParsedSample.elasticity(pairs), slope > max(0.7, 3 * error)
+        else { return }
+        let doubt =
+            "'\(names[price].text)' rises with '\(names[quantity].text)', so it may be the total of its row. If so, pass --quantity none"
+        let dividesEvenly = pairs.filter { $0.0 > 1 }.nearlyAll { ($1 * 100).rounded().remainder(dividingBy: $0) == 0 }
+        guard dividesEvenly, pairs.count >= 30, !names[price].has(.unit), !isSpecified(.quantity), !isSpecified(.amount)
+        else { return columns.doubts.append("\(doubt).") }
+        throw Refusal(
+            "\(table.name): \(doubt). Otherwise, pass --quantity \(quoted(quantity))",
+            asking: [.column(.quantity, in: table, among: [quantity])])
     }
 
     /// Warns of an unread column that undercuts the price in some rows and is empty in others. This is no refusal,
@@ -103,10 +121,10 @@ extension ColumnFinder {
             && (name.has(.price) || ["discounted", "after", "nach", "后"].contains(where: name.normalised.contains))
     }
 
-    /// Returns true if `other` is the amount less a discount column. Also returns true if it equals the amount in some
-    /// rows and is below it in the rest, unless taxes, fees, refunds or currencies explain the gap.
-    private func isReduced(_ other: Int, from amount: Int, times factor: Int?, in rows: [Int], _ columns: Columns)
-        -> Bool
+    /// Returns how clearly `other` is the amount after a discount. It is clear if a discount column gives the gap, or
+    /// if some rows have no gap. Returns nil if taxes, fees, refunds or currencies explain the gap.
+    private func reduction(_ other: Int, from amount: Int, times factor: Int?, in rows: [Int], _ columns: Columns)
+        -> Evidence?
     {
         let (name, parsed) = (names[other], table.parsed)
         let isPlainPrice = name.has(.price) && name.concepts.isSubset(of: [.price, .amount]) && !name.hasUnknownWord
@@ -114,50 +132,52 @@ extension ColumnFinder {
             && !names[amount].has(.item)
             || name.hasAny([.otherAmount, .converted, .original])
         {
-            return false
+            return nil
         }
         let (full, reduced) = (parsed.values(amount, times: factor), parsed.values(other))
         let filled = rows.filter { reduced[$0] > 0 }
         let equal = filled.filter { ParsedSample.areEqual(full[$0], reduced[$0]) }
         let lower = filled.filter { reduced[$0] < full[$0] && !ParsedSample.areEqual(full[$0], reduced[$0]) }
-        guard filled.count * 2 > rows.count else { return false }
+        guard filled.count * 2 > rows.count else { return nil }
         if factor == nil, derivedTotal(from: [amount], among: [other])?.formula.hasDiscount == true {
-            return columns.discounts.isEmpty
+            return columns.discounts.isEmpty ? .strong : nil
         }
-        guard lower.count >= 2, (equal.count + lower.count) * 20 >= filled.count * 19 else { return false }
+        guard lower.count >= 2, (equal.count + lower.count) * 20 >= filled.count * 19 else { return nil }
         let discounts = components(.discount).filter { column in
             lower.nearlyAll { parsed.numbers(column)[$0] ?? 0 != 0 }
         }
         if columns.discounts.isEmpty && discounts.contains(where: { equals(other, amount, less: $0) }) {
-            return true
+            return .strong
         }
+        let isClear = equal.count * 50 >= filled.count || name.has(.discount)
         // A column that is seldom more than half of the amount is a part of it, such as a deposit or a unit price.
-        guard equal.count * 50 >= filled.count || name.has(.discount), !names[amount].has(.paid),
+        guard isClear || name.has(.paid) || name.concepts.isEmpty && profiles[other].isMoney, !names[amount].has(.paid),
             lower.count(where: { reduced[$0] * 2 > full[$0] + 0.02 }) * 3 >= lower.count
-        else { return false }
+        else { return nil }
         // A total that exceeds the value of the goods by a flat fee, on the smallest orders only, includes shipping.
         let gaps = Set(lower.map { ((full[$0] - reduced[$0]) * 100).rounded() })
         if names[amount].has(.total), !name.hasAny([.paid, .discount]), gaps.count == 1,
             let threshold = equal.map({ reduced[$0] }).min(), lower.allSatisfy({ reduced[$0] < threshold })
         {
-            return false
+            return nil
         }
         let charges = names.indices.filter {
             !names[$0].has(.discount) && (names[$0].hasAny([.tax, .shipping, .returned, .otherAmount]) || isOwed($0))
-        }.map { parsed.values($0) }.filter { charge in equal.nearlyAll { charge[$0] == 0 } }
+        }.map { parsed.values($0) }.filter { charge in !isClear || equal.nearlyAll { charge[$0] == 0 } }
         func currency(_ row: Int) -> String {
             columns.currency.map { table.sample[row][$0] } ?? table.sample[row][other].filter(\.isCurrencySymbol)
         }
         let currencies = Set(equal.map(currency))
-        return !lower.nearlyAll { row in
+        let isExplained = lower.nearlyAll { row in
             // An unlisted tax adds a whole percentage to a net amount. 25% is more often a discount of 20%.
             let percent = (full[row] / reduced[row] * 100).rounded()
             return charges.contains { $0[row] != 0 } || !equal.isEmpty && !currencies.contains(currency(row))
                 || name.has(.net) && percent < 125 && abs(reduced[row] * percent / 100 - full[row]) < 0.007
         }
+        return isExplained ? nil : isClear ? .strong : .weak
     }
 
-    private enum Evidence { case weak, strong }
+    private enum Evidence: Comparable { case weak, strong }
 
     /// Returns how clearly the amount fails to rise with the quantity, or nil if it may well be a total.
     private func unitPriceEvidence(_ amount: Int, _ quantity: Int, in rows: [Int]) -> Evidence? {
