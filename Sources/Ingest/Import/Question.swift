@@ -112,7 +112,7 @@ extension Question {
             case .time: ("contains the order date", nil)
             case .amount: ("contains the amount", nil)
             case .order: ("contains the order number", "each row is an order")
-            case .quantity: ("contains the quantity", "each row is a single item")
+            case .quantity: ("contains the quantity", "the amount is for the whole row")
             case .currency: ("gives the currency of the amounts", "none of them does")
             case .refunded: ("contains the refunded amount", "there is no such column")
             }
