@@ -17,6 +17,8 @@ package enum IDSpelling {
     /// Returns the normalised customer id. Email addresses are lowercased.
     package static func customer(_ text: String, isPhone: Bool) -> String {
         let id = number(normalised(text, isPhone))
+        // `.0` and `ann@x.org <>` would otherwise become the same, empty id.
+        if id.isEmpty { return text }
         return text.utf8.contains(0x40) ? id.lowercased() : id
     }
 
