@@ -63,7 +63,7 @@ let package = Package(
         library("Core/Model", ["CXXHash"], optimised),
         library("Core/Rules", ["Model"], optimised),
         library("Core/Engine", ["Model", "Rules", "CXXHash", "CMemory"], optimised),
-        library("Core/Codec", ["Model", "Rules", "CSimdJSON"], optimised),
+        library("Core/Codec", ["Model", "Rules", "CSimdJSON", "CSodium"], optimised),
 
         // Ingest: turns records and files of any shape into native events.
         library("Ingest/Intake", ["Model", "Codec", "CSimdJSON", "CSodium"], optimised),

@@ -6,7 +6,7 @@ import Testing
 @testable import Cockpit
 
 @Suite struct DestinationsReportTests {
-    private func report(_ status: Result<String, Cockpit.Options.Failure>) -> String {
+    private func report(_ status: Result<String, TextFailure>) -> String {
         let json = JSONWriter()
         DestinationsReport(status: status).write(to: json)
         return String(decoding: json.out.array, as: UTF8.self)

@@ -2,6 +2,7 @@
 // accepts, and whether openapi.json describes the same API.
 import Foundation
 import HTTPServer
+import Model
 import TestSupport
 import Testing
 
@@ -72,7 +73,7 @@ import Testing
     init() throws {
         let folder = try TemporaryFolder()
         let authenticator = Authenticator(hostNames: [])
-        let failure = Cockpit.Options.Failure(text: "not available in this test")
+        let failure = TextFailure(text: "not available in this test")
         let options = Cockpit.Options(
             version: "test", startedAt: 0, compileRules: { _ in .failure(failure) },
             fetchEndOffsets: { _ in .failure(failure) })

@@ -1,5 +1,6 @@
 // Tests the store of the web dashboard's users: signing in, persistence and lockouts.
 import Foundation
+import Model
 import TestSupport
 import Testing
 
@@ -50,7 +51,7 @@ import Testing
 
     @Test(arguments: [("", "12345678"), ("a\tb", "12345678"), (" a", "12345678"), ("a", "1234567")])
     func invalidNamesAndPasswordsAreRejected(name: String, password: String) throws {
-        #expect(throws: UserStore.Failure.self) { try users().set(name, password: password, canEdit: true) }
+        #expect(throws: TextFailure.self) { try users().set(name, password: password, canEdit: true) }
         #expect(try users().isEmpty)
     }
 }

@@ -4,6 +4,7 @@ import Foundation
 import HTTPClient
 import History
 import Intake
+import Model
 import Testing
 
 @testable import Delivery
@@ -33,10 +34,10 @@ private final class SimulatedCockpit {
         return simulation
     }
 
-    private func respond(_ body: [UInt8]) throws(ContactLookup.Failure) -> (status: Int, body: [UInt8]) {
+    private func respond(_ body: [UInt8]) throws(TextFailure) -> (status: Int, body: [UInt8]) {
         let ids = (try? JSONDecoder().decode([String: [String]].self, from: Data(body)))?["ids"] ?? []
         batchSizes.append(ids.count)
-        if isDown { throw ContactLookup.Failure(text: "no cockpit answers") }
+        if isDown { throw TextFailure(text: "no cockpit answers") }
         let found = ids.filter { !(unknown + pending).contains($0) }.map { id in
             let contact = contacts[id] ?? #""Ann\#(id.dropFirst())@shop.example""#
             return """

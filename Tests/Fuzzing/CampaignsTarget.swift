@@ -68,7 +68,7 @@ private enum CampaignCheck {
     static func contacts(_ json: [UInt8]) throws(Finding) -> Bool {
         let lookup = ContactLookup(attribute: "email") { _ in (200, json) }
         let answer: ContactLookup.Answer
-        do throws(ContactLookup.Failure) { answer = try lookup.answer(for: ["c7"]) } catch {
+        do throws(TextFailure) { answer = try lookup.answer(for: ["c7"]) } catch {
             try Finding.require(!error.text.contains("@"), "the error reveals a contact")
             return false
         }

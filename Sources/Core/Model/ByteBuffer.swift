@@ -170,6 +170,13 @@ public final class ByteBuffer {
         copy.withUTF8 { appendLengthPrefixed(UnsafeRawBufferPointer($0)) }
     }
 
+    /// Returns what `write` appends to an empty buffer, as a string.
+    public static func text(_ write: (ByteBuffer) -> Void) -> String {
+        let buffer = ByteBuffer(capacity: 128)
+        write(buffer)
+        return withExtendedLifetime(buffer) { String(decoding: buffer.bytes, as: UTF8.self) }
+    }
+
     /// Lets `fill` write up to `limit` bytes at the end. `fill` returns the number of bytes written, and so does this
     /// function. A negative number signals an error, and nothing is appended.
     public func appendBytes(atMost limit: Int, fill: (UnsafeMutableRawPointer) -> Int) -> Int {

@@ -15,10 +15,6 @@ package final class SchemaRegistry: SchemaSource {
     private static let maxCachedSchemas = 1_000
     private static let maxReferences = 100
 
-    private struct RequestFailure: Error {
-        var message: String
-    }
-
     private struct CacheKey: Hashable {
         var id: SchemaID
         var subject: String
@@ -50,8 +46,8 @@ package final class SchemaRegistry: SchemaSource {
         let key = CacheKey(id: id, subject: subject)
         if let cached = cache[key], clock() < cached.expiresAt { return cached.lookup }
         let schema: RegisteredSchema?
-        do throws(RequestFailure) { schema = try fetch(id, subject) } catch {
-            return .unreachable("schema registry \(options.url): \(error.message)")
+        do throws(TextFailure) { schema = try fetch(id, subject) } catch {
+            return .unreachable("schema registry \(options.url): \(error.text)")
         }
         responses.removeAll()
         let lookup = schema.map(SchemaLookup.schema) ?? .unknown
@@ -62,7 +58,7 @@ package final class SchemaRegistry: SchemaSource {
     }
 
     /// Fetches a schema with its references. Returns nil if the registry does not have it.
-    private func fetch(_ id: SchemaID, _ subject: String) throws(RequestFailure) -> RegisteredSchema? {
+    private func fetch(_ id: SchemaID, _ subject: String) throws(TextFailure) -> RegisteredSchema? {
         guard let found = try lookup(try path(id, subject)) else { return nil }
         var schema = found.schema
         var seen: Set<RegistryResponse.Reference> = []
@@ -72,10 +68,10 @@ package final class SchemaRegistry: SchemaSource {
     }
 
     /// Returns the path at which to look up a schema.
-    private func path(_ id: SchemaID, _ subject: String) throws(RequestFailure) -> String {
+    private func path(_ id: SchemaID, _ subject: String) throws(TextFailure) -> String {
         guard case .number = id else { return "/schemas/guids/\(id)" }
         // With a subject, the registry searches all contexts. Without one, it searches only the default context.
-        let withSubject = "/schemas/ids/\(id)?subject=\(SchemaRegistry.escaped(subject))"
+        let withSubject = "/schemas/ids/\(id)?subject=\(subject.percentEncoded)"
         // The producer may have registered the schema under a different subject. The registry may then report `subject`
         // as unknown or forbidden, so fall back to a request without it.
         return [400, 403, 404, 422].contains(try response(withSubject).status) ? "/schemas/ids/\(id)" : withSubject
@@ -85,12 +81,12 @@ package final class SchemaRegistry: SchemaSource {
     private func fetchReferences(
         _ references: [RegistryResponse.Reference], _ seen: inout Set<RegistryResponse.Reference>,
         into schema: inout RegisteredSchema
-    ) throws(RequestFailure) {
+    ) throws(TextFailure) {
         for reference in references
         where seen.count < SchemaRegistry.maxReferences && seen.insert(reference).inserted {
             // Old records may refer to a version that has since been soft-deleted.
             let path =
-                "/subjects/\(SchemaRegistry.escaped(reference.subject))/versions/\(reference.version)?deleted=true"
+                "/subjects/\(reference.subject.percentEncoded)/versions/\(reference.version)?deleted=true"
             guard let lookup = try lookup(path) else {
                 schema.missingReferences.append(reference)
                 continue
@@ -100,19 +96,8 @@ package final class SchemaRegistry: SchemaSource {
         }
     }
 
-    /// Percent-encodes a subject, which may contain any character, including a slash.
-    private static func escaped(_ subject: String) -> String {
-        let digits = Array("0123456789ABCDEF")
-        return subject.utf8.map { byte in
-            switch byte {
-            case 0x30...0x39, 0x41...0x5A, 0x61...0x7A, 0x2D, 0x2E, 0x5F: String(Unicode.Scalar(byte))
-            default: "%\(digits[Int(byte >> 4)])\(digits[Int(byte & 15)])"
-            }
-        }.joined()
-    }
-
     /// Fetches and parses a schema. Returns nil if the registry does not have it.
-    private func lookup(_ path: String) throws(RequestFailure) -> RegistryResponse? {
+    private func lookup(_ path: String) throws(TextFailure) -> RegistryResponse? {
         let response = try response(path)
         switch response.status {
         case 200:
@@ -138,23 +123,23 @@ package final class SchemaRegistry: SchemaSource {
     /// kinds of server pass the check. One is a file server that stands in for a registry, and so has a `/schemas/ids/`
     /// directory. The other is a real registry without the GUID route, which still returns a proper error body for an
     /// unknown numeric id.
-    private func isRegistry() throws(RequestFailure) -> Bool {
+    private func isRegistry() throws(TextFailure) -> Bool {
         if try response("/schemas/ids/").status != 404 { return true }
         let unknown = try response("/schemas/ids/\(Int32.max)")
         return withExtendedLifetime(unknown.body) { RegistryResponse.isNotFoundError(unknown.body.bytes) }
     }
 
-    private func response(_ path: String) throws(RequestFailure) -> (status: Int, body: ByteBuffer) {
+    private func response(_ path: String) throws(TextFailure) -> (status: Int, body: ByteBuffer) {
         while true {
             if let response = responses[path] { return response }
-            if let failure, clock() < failure.until { throw RequestFailure(message: failure.message) }
+            if let failure, clock() < failure.until { throw TextFailure(text: failure.message) }
             // A request for another schema may still be in flight.
             if !client.isRequestInFlight {
                 requestedPath = path
                 client.start(options.url + path)
             }
             switch client.wait(SchemaRegistry.maxWait, clock: clock) {
-            case .pending: throw RequestFailure(message: "no response yet")
+            case .pending: throw TextFailure(text: "no response yet")
             case .failure(let message): throw recordFailure(message)
             case .response(let status, let body): responses[requestedPath] = (status, body)
             }
@@ -162,9 +147,9 @@ package final class SchemaRegistry: SchemaSource {
     }
 
     /// Records a failure and discards the responses so far. All requests are repeated after `retryDelay`.
-    private func recordFailure(_ message: String) -> RequestFailure {
+    private func recordFailure(_ message: String) -> TextFailure {
         responses.removeAll()
         failure = (message, clock() + SchemaRegistry.retryDelay)
-        return RequestFailure(message: message)
+        return TextFailure(text: message)
     }
 }

@@ -84,9 +84,5 @@ extension [Int64] {
 
 extension Decimal {
     /// The value of a statistic as text, with all of its decimal places.
-    package var text: String {
-        let buffer = ByteBuffer(capacity: 32)
-        buffer.appendDecimal(coefficient, places: scale)
-        return String(decoding: buffer.bytes, as: UTF8.self)
-    }
+    package var text: String { ByteBuffer.text { $0.appendDecimal(coefficient, places: scale) } }
 }

@@ -32,18 +32,13 @@ package final class Cockpit: Sendable {
         /// Returns the wall-clock time in milliseconds.
         package var now: @Sendable () -> Int64 = { TrustedClock.systemClocks().real }
         /// Compiles the rules of a configuration, or returns all of its errors.
-        package var compileRules: @Sendable ([UInt8]) -> Result<VersionCompatibility.CompiledVersion, Failure>
+        package var compileRules: @Sendable ([UInt8]) -> Result<VersionCompatibility.CompiledVersion, TextFailure>
         /// Asks the brokers for the end offsets of the warnings topic, the journal topic, and the topics of the given
         /// ladders (segmentations).
         package var fetchEndOffsets: EndOffsetFetcher
 
-        package typealias EndOffsetFetcher = @Sendable (_ ladders: [LadderSource]) -> Result<TopicEndOffsets, Failure>
-
-        package struct Failure: Error {
-            package var text: String
-
-            package init(text: String) { self.text = text }
-        }
+        package typealias EndOffsetFetcher =
+            @Sendable (_ ladders: [LadderSource]) -> Result<TopicEndOffsets, TextFailure>
 
         /// Returns the status of the daemon on this machine. The closure is nil if there is no way to get that status.
         package var daemonReport: (@Sendable () -> DaemonReport)?
@@ -51,7 +46,7 @@ package final class Cockpit: Sendable {
         /// is configured.
         package var senderStatus: SenderStatusFetcher?
 
-        package typealias SenderStatusFetcher = @Sendable () -> Result<String, Failure>
+        package typealias SenderStatusFetcher = @Sendable () -> Result<String, TextFailure>
 
         /// If an automatic refit of the model is being held back, returns the share of customers whose segment it would
         /// change. Otherwise returns nil.
@@ -61,7 +56,7 @@ package final class Cockpit: Sendable {
 
         package init(
             customerLink: String? = nil, followUpRule: String? = nil, version: String, startedAt: Int64,
-            compileRules: @escaping @Sendable ([UInt8]) -> Result<VersionCompatibility.CompiledVersion, Failure>,
+            compileRules: @escaping @Sendable ([UInt8]) -> Result<VersionCompatibility.CompiledVersion, TextFailure>,
             fetchEndOffsets: @escaping EndOffsetFetcher
         ) {
             (self.customerLink, self.followUpRule) = (customerLink, followUpRule)

@@ -1,4 +1,5 @@
 // Describes one receiver of events: an entry in the configuration's `destinations` list, with its secrets loaded.
+import Codec
 import Rules
 
 package struct Destination: Sendable, Equatable {
@@ -99,7 +100,7 @@ extension Destination {
         let parts = whole.flatMap { $0.split { "/?&=:@ ".contains($0) } }.filter { $0.count >= 6 }.map(String.init)
         // Basic authentication sends the key in base64.
         let basic = key.map {
-            [Signing.base64(Array("\(siteID?.revealed() ?? $0.revealed()):\(siteID == nil ? "" : $0.revealed())".utf8))]
+            [Base64.encode(Array("\(siteID?.revealed() ?? $0.revealed()):\(siteID == nil ? "" : $0.revealed())".utf8))]
         }
         var safe = text
         for secret in (whole + parts + (basic ?? [])).sorted(by: { $0.count > $1.count }) where !secret.isEmpty {

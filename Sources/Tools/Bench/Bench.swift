@@ -1,5 +1,6 @@
 // Lists the benchmarks of `rfmd bench` and runs the selected ones in order.
 import Codec
+import Model
 
 package struct Bench {
     package enum Part: String, CaseIterable, Sendable {
@@ -31,18 +32,14 @@ package struct Bench {
     }
 
     /// Runs the benchmarks in order and passes each one's measurements to `report`. Throws if a benchmark fails.
-    package func measure(_ parts: [Part], report: ([BenchMeasurement]) -> Void) throws(Problem) {
+    package func measure(_ parts: [Part], report: ([BenchMeasurement]) -> Void) throws(TextFailure) {
         for part in parts {
             // The snapshot benchmark also runs the restore and reports both results.
             if part == .restore && parts.contains(.snapshot) { continue }
             do throws(BenchFailure) { report(try run(part, parts)) } catch {
-                throw Problem(text: "\(part.rawValue): \(error.message)")
+                throw TextFailure(text: "\(part.rawValue): \(error.message)")
             }
         }
-    }
-
-    package struct Problem: Error {
-        package var text: String
     }
 
     private func run(_ part: Part, _ parts: [Part]) throws(BenchFailure) -> [BenchMeasurement] {

@@ -2,6 +2,7 @@
 // the daemon's customer state.
 import Glibc
 import HTTPServer
+import Model
 import Options
 import Settings
 import Telemetry

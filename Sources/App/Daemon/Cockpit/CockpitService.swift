@@ -7,6 +7,7 @@ import Glibc
 import HTTPServer
 import History
 import KafkaTransport
+import Model
 import Rules
 import Settings
 import Telemetry
@@ -47,10 +48,7 @@ final class CockpitService {
     ) throws(CockpitFailure) {
         let settings = configuration.settings.cockpit
         (self.logger, self.monitor) = (logger, monitor)
-        do throws(CockpitStores.Failure) { stores = try CockpitStores(settings, configuration.campaigns, logger) } catch
-        {
-            throw CockpitFailure(text: error.text)
-        }
+        stores = try CockpitStores(settings, configuration.campaigns, logger)
         var options = Cockpit.Options(configuration)
         options.source = source
         options.daemonReport = { monitor.report }

@@ -5,6 +5,7 @@ import Analysis
 import Cockpit
 import Glibc
 import History
+import Model
 import Settings
 import Telemetry
 
@@ -17,13 +18,9 @@ struct CockpitStores {
     /// A lock on the folder, held until the process exits, so that no other cockpit writes there.
     private let lock: Int32
 
-    struct Failure: Error {
-        var text: String
-    }
-
     /// Opens the stores. If the folder is not writable, the cockpit still serves queries, but has no history and
     /// accepts no follow-up marks or campaigns.
-    init(_ settings: CockpitSettings, _ campaignSettings: CampaignSettings, _ logger: Logger) throws(Failure) {
+    init(_ settings: CockpitSettings, _ campaignSettings: CampaignSettings, _ logger: Logger) throws(TextFailure) {
         self.logger = logger
         let folder = settings.folder.value
         mkdir(folder, 0o750)
@@ -35,7 +32,7 @@ struct CockpitStores {
             (followUps, history, campaigns) = (nil, nil, nil)
         } else {
             guard flock(lock, LOCK_EX | LOCK_NB) == 0 else {
-                throw Failure(
+                throw TextFailure(
                     text: "another cockpit is writing to \(folder): each cockpit needs its own cockpit.folder")
             }
             do throws(DatabaseFailure) {
@@ -44,17 +41,15 @@ struct CockpitStores {
                 let store = try HistoryStore("\(folder)/history.db", limits)
                 if let damage = store.damageAtOpening { CockpitStores.logHistoryDamage(damage, store.path, logger) }
                 history = store
-            } catch { throw Failure(text: "\(folder)/history.db: \(error.text)") }
+            } catch { throw TextFailure(text: "\(folder)/history.db: \(error.text)") }
             followUps =
                 settings.acceptsFollowUpMarks ? try CockpitStores.openFollowUps("\(folder)/ticks.db", logger) : nil
             campaigns = try CockpitStores.openCampaigns("\(folder)/campaigns.db", campaignSettings, logger)
         }
-        do throws(UserStore.Failure) { users = try UserStore("\(folder)/people") } catch {
-            throw Failure(text: error.text)
-        }
+        users = try UserStore("\(folder)/people")
     }
 
-    private static func openFollowUps(_ path: String, _ logger: Logger) throws(Failure) -> FollowUpStore {
+    private static func openFollowUps(_ path: String, _ logger: Logger) throws(TextFailure) -> FollowUpStore {
         do throws(DatabaseFailure) {
             return try FollowUpStore(path) { reason in
                 logger.warning(
@@ -65,11 +60,12 @@ struct CockpitStores {
             let advice =
                 ". It holds the users' follow-up marks, which rfmd cannot rebuild: restore it from a backup, "
                 + "or move it aside to start without them (docs/tasks/run-the-cockpit.md)"
-            throw Failure(text: "\(path): \(error.text)\(error.isCorrupt ? advice : "")")
+            throw TextFailure(text: "\(path): \(error.text)\(error.isCorrupt ? advice : "")")
         }
     }
 
-    private static func openCampaigns(_ path: String, _ settings: CampaignSettings, _ logger: Logger) throws(Failure)
+    private static func openCampaigns(_ path: String, _ settings: CampaignSettings, _ logger: Logger)
+        throws(TextFailure)
         -> CampaignRecorder
     {
         do throws(DatabaseFailure) {
@@ -82,7 +78,7 @@ struct CockpitStores {
             let advice =
                 ". It holds the campaign results: restore it from a backup, or move it aside to keep only "
                 + "what Kafka still has (docs/tasks/back-up.md)"
-            throw Failure(text: "\(path): \(error.text)\(error.isCorrupt ? advice : "")")
+            throw TextFailure(text: "\(path): \(error.text)\(error.isCorrupt ? advice : "")")
         }
     }
 

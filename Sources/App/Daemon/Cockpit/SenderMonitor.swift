@@ -3,6 +3,7 @@
 import Cockpit
 import HTTPClient
 import HTTPServer
+import Model
 import Settings
 import Worker
 

@@ -1,6 +1,7 @@
 // `rfmd bench` runs the selected benchmarks and prints their results.
 import Bench
 import Glibc
+import Model
 import Options
 
 enum BenchCommand {
@@ -29,7 +30,7 @@ enum BenchCommand {
             adaptive: Configuration.adaptive.version)
         var measurements: [BenchMeasurement] = []
         let isJSON = invocation.flags.contains("json")
-        do throws(Bench.Problem) {
+        do throws(TextFailure) {
             try bench.measure(parts) { measured in
                 measurements += measured
                 // Each benchmark takes a while, so print its results as soon as they are available.

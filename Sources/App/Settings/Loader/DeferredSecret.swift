@@ -2,6 +2,7 @@
 // configuration neither reads the secret nor expands its environment variables. Only the process that sends events,
 // `rfmd deliver`, therefore needs access to them.
 import Glibc
+import Model
 
 package struct DeferredSecret: Sendable {
     package struct Failure: Error {
@@ -46,10 +47,10 @@ package struct DeferredSecret: Sendable {
         var text = try expanded()
         if source != .string {
             let path = source == .file ? text : SecretFile.credentialsDirectory.map { "\($0)/\(text)" }
-            do throws(SecretFile.Failure) {
+            do throws(TextFailure) {
                 text = source == .file ? try SecretFile.read(text) : try SecretFile.credential(text)
             } catch {
-                throw Failure(message: error.message, isUnavailable: path.map { access($0, R_OK) != 0 } ?? true)
+                throw Failure(message: error.text, isUnavailable: path.map { access($0, R_OK) != 0 } ?? true)
             }
         }
         func isPadding(_ scalar: Unicode.Scalar) -> Bool { scalar.properties.isWhitespace || scalar == "\u{FEFF}" }
@@ -65,13 +66,13 @@ package struct DeferredSecret: Sendable {
 
     private func expanded() throws(Failure) -> String {
         let text = written
-        do throws(Environment.Failure) { return try Environment.expand(text) } catch {
+        do throws(TextFailure) { return try Environment.expand(text) } catch {
             // The original message quotes the text after a dollar sign, which may be part of the secret. So show that
             // message only for a path, a credential name or a value that is a single variable.
             let isSafe = source != .string || text.wholeMatch(of: /\$[A-Z_]+|\$\{\w+(:?\?[^}]*)?\}/) != nil
             throw Failure(
                 message: isSafe
-                    ? error.message
+                    ? error.text
                     : "refers to an environment variable that is not set; write '$$' for a literal dollar sign",
                 isUnavailable: true)
         }

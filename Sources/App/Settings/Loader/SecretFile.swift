@@ -13,38 +13,34 @@ package enum SecretReading: Sendable {
 }
 
 enum SecretFile {
-    struct Failure: Error {
-        var message: String
-    }
-
     /// Returns the contents of a secret file without the trailing newline. `forbiddenBits` are the permission bits that
     /// must not be set.
-    static func read(_ path: String, forbiddenBits: mode_t = 0o077) throws(Failure) -> String {
+    static func read(_ path: String, forbiddenBits: mode_t = 0o077) throws(TextFailure) -> String {
         // Without O_NONBLOCK, opening a named pipe would block until it has a writer.
         let descriptor = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
         guard descriptor >= 0 else {
-            throw Failure(message: "cannot open '\(path)': \(String(cString: strerror(errno)))")
+            throw TextFailure(text: "cannot open '\(path)': \(String(cString: strerror(errno)))")
         }
         defer { close(descriptor) }
         var status = stat()
         guard fstat(descriptor, &status) == 0, status.st_mode & S_IFMT == S_IFREG, status.st_size <= Limits.secretBytes
         else {
-            throw Failure(message: "'\(path)' is not a regular file of at most \(Limits.secretBytes) bytes")
+            throw TextFailure(text: "'\(path)' is not a regular file of at most \(Limits.secretBytes) bytes")
         }
         guard status.st_mode & forbiddenBits == 0 else {
-            throw Failure(message: "'\(path)' is accessible to other users: restrict it with chmod 600")
+            throw TextFailure(text: "'\(path)' is accessible to other users: restrict it with chmod 600")
         }
         var bytes = try content(descriptor, path)
         if bytes.last == 0x0A { bytes.removeLast() }
         if bytes.last == 0x0D { bytes.removeLast() }
-        if bytes.isEmpty { throw Failure(message: "'\(path)' is empty") }
+        if bytes.isEmpty { throw TextFailure(text: "'\(path)' is empty") }
         guard let text = String(validating: bytes, as: UTF8.self), !bytes.contains(0) else {
-            throw Failure(message: "'\(path)' is not UTF-8 text")
+            throw TextFailure(text: "'\(path)' is not UTF-8 text")
         }
         return text
     }
 
-    private static func content(_ descriptor: Int32, _ path: String) throws(Failure) -> [UInt8] {
+    private static func content(_ descriptor: Int32, _ path: String) throws(TextFailure) -> [UInt8] {
         var bytes = [UInt8](repeating: 0, count: Limits.secretBytes + 1)
         var count = 0
         while count < bytes.count {
@@ -53,11 +49,11 @@ enum SecretFile {
             if bytesRead > 0 {
                 count += bytesRead
             } else if errno != EINTR {
-                throw Failure(message: "cannot read '\(path)': \(String(cString: strerror(errno)))")
+                throw TextFailure(text: "cannot read '\(path)': \(String(cString: strerror(errno)))")
             }
         }
         if count > Limits.secretBytes {
-            throw Failure(message: "'\(path)' is not a regular file of at most \(Limits.secretBytes) bytes")
+            throw TextFailure(text: "'\(path)' is not a regular file of at most \(Limits.secretBytes) bytes")
         }
         return Array(bytes[..<count])
     }
@@ -66,10 +62,10 @@ enum SecretFile {
 
     static var hasCredentials: Bool { credentialsDirectory != nil }
 
-    static func credential(_ name: String) throws(Failure) -> String {
+    static func credential(_ name: String) throws(TextFailure) -> String {
         guard !name.contains("/"), let folder = credentialsDirectory else {
-            throw Failure(
-                message:
+            throw TextFailure(
+                text:
                     "there is no credential '\(name)': run rfmd under systemd with LoadCredential=\(name):…, or set CREDENTIALS_DIRECTORY "
                     + "to a folder that contains the file '\(name)'")
         }

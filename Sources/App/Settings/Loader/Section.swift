@@ -141,7 +141,7 @@ struct Section {
             let text = try Environment.expand(raw, keepsUnsetVariables: keepsUnsetVariables)
             return Located(text, location: node.location, locations: text == raw ? node.locations : [], key: key)
         } catch {
-            problems.add(node.location, key, error.message)
+            problems.add(node.location, key, error.text)
             return nil
         }
     }

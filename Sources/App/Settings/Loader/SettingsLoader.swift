@@ -182,12 +182,12 @@ package enum SettingsLoader {
             unreadCredentials.append(Located(credential.value, location: node.location, key: section.path))
             return nil
         }
-        do throws(SecretFile.Failure) {
+        do throws(TextFailure) {
             if let file { return try SecretFile.read(file.value) }
             if let credential { return try SecretFile.credential(credential.value) }
             parent.problems.add(node.location, section.path, "expected a string, {file: path} or {credential: name}")
         } catch {
-            parent.problems.add(node.location, section.path, error.message)
+            parent.problems.add(node.location, section.path, error.text)
         }
         return nil
     }

@@ -1,14 +1,11 @@
 // Expands `$V` and `${V}` in configuration strings. This happens after YAML parsing, so a variable cannot inject keys.
 import Glibc
+import Model
 
 enum Environment {
-    struct Failure: Error {
-        var message: String
-    }
-
     /// Expands `$V`, `${V}`, `${V:-default}`, `${V-default}`, `${V:?error}`, `${V?error}` and `$$`. An unset variable
     /// is an error. With `keepsUnsetVariables`, an unset `$V` is left as it is.
-    static func expand(_ text: String, keepsUnsetVariables: Bool = false) throws(Failure) -> String {
+    static func expand(_ text: String, keepsUnsetVariables: Bool = false) throws(TextFailure) -> String {
         guard text.contains("$") else { return text }
         var result = ""
         var rest = Substring(text)
@@ -20,7 +17,7 @@ enum Environment {
                 rest = rest.dropFirst()
             } else if rest.first == "{" {
                 guard let end = rest.firstIndex(of: "}") else {
-                    throw Failure(message: "'${' has no closing '}'; write '$$' for a literal dollar sign")
+                    throw TextFailure(text: "'${' has no closing '}'; write '$$' for a literal dollar sign")
                 }
                 result += try expandBraced(rest[rest.index(after: rest.startIndex)..<end])
                 rest = rest[rest.index(after: end)...]
@@ -31,11 +28,11 @@ enum Environment {
                     continue
                 }
                 guard !name.isEmpty else {
-                    throw Failure(
-                        message: "'$' is not followed by a variable name; write '$$' for a literal dollar sign")
+                    throw TextFailure(
+                        text: "'$' is not followed by a variable name; write '$$' for a literal dollar sign")
                 }
                 guard let value = variable(name) else {
-                    throw Failure(message: "the environment variable '\(name)' is not set")
+                    throw TextFailure(text: "the environment variable '\(name)' is not set")
                 }
                 result += value
                 rest = rest.dropFirst(name.count)
@@ -50,9 +47,9 @@ enum Environment {
 
     private static func variable(_ name: Substring) -> String? { getenv(String(name)).map { String(cString: $0) } }
 
-    private static func expandBraced(_ inner: Substring) throws(Failure) -> String {
+    private static func expandBraced(_ inner: Substring) throws(TextFailure) -> String {
         let name = inner.prefix(while: isNameCharacter)
-        guard !name.isEmpty else { throw Failure(message: "'${\(inner)}' has no variable name") }
+        guard !name.isEmpty else { throw TextFailure(text: "'${\(inner)}' has no variable name") }
         var rest = inner.dropFirst(name.count)
         let value = variable(name)
         let requiresNonEmpty = rest.first == ":"
@@ -60,15 +57,15 @@ enum Environment {
         let usable = requiresNonEmpty ? value.flatMap { $0.isEmpty ? nil : $0 } : value
         switch rest.first {
         case nil where !requiresNonEmpty:
-            guard let value else { throw Failure(message: "the environment variable '\(name)' is not set") }
+            guard let value else { throw TextFailure(text: "the environment variable '\(name)' is not set") }
             return value
         case "-": return usable ?? String(rest.dropFirst())
         case "?":
             guard let usable else {
-                throw Failure(message: "the environment variable '\(name)' is not set: \(rest.dropFirst())")
+                throw TextFailure(text: "the environment variable '\(name)' is not set: \(rest.dropFirst())")
             }
             return usable
-        default: throw Failure(message: "'${\(inner)}' is not of the form ${V}, ${V:-default} or ${V:?error}")
+        default: throw TextFailure(text: "'${\(inner)}' is not of the form ${V}, ${V:-default} or ${V:?error}")
         }
     }
 }

@@ -15,18 +15,10 @@ enum AttributeText {
     private static func escaped(_ id: UnsafeRawBufferPointer) -> [UInt8]? {
         let text = String(decoding: id, as: UTF8.self)
         if text.unicodeScalars.allSatisfy({ isAllowed($0.value) }) { return nil }
-        return text.unicodeScalars.flatMap { scalar in
-            let bytes = Array(String(scalar).utf8)
-            return isAllowed(scalar.value) ? bytes : bytes.flatMap { Array(PercentEncoding.text(of: $0).utf8) }
-        }
+        return text.unicodeScalars.flatMap { (isAllowed($0.value) ? String($0) : String($0).percentEncoded).utf8 }
     }
 
     private static func isAllowed(_ scalar: UInt32) -> Bool {
         scalar >= 0x20 && !(0x7F...0x9F ~= scalar) && !(0xFDD0...0xFDEF ~= scalar) && scalar & 0xFFFE != 0xFFFE
     }
-}
-
-enum PercentEncoding {
-    /// Returns the RFC 3986 encoding of a byte, such as `%0A`.
-    static func text(of byte: UInt8) -> String { (byte < 0x10 ? "%0" : "%") + String(byte, radix: 16, uppercase: true) }
 }

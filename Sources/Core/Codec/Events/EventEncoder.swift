@@ -30,17 +30,7 @@ package final class EventEncoder: Sendable {
     /// Returns the `source` attribute. CloudEvents requires a URI reference, and a group may have any name, so the
     /// cluster and group names are escaped.
     package static func source(cluster: String, group: String) -> String {
-        "/rfmd/\(escaped(cluster))/\(escaped(group))"
-    }
-
-    /// Escapes a URI path segment by percent-encoding everything except the unreserved characters of RFC 3986.
-    private static func escaped(_ segment: String) -> String {
-        segment.utf8.map { byte in
-            switch byte {
-            case 0x30...0x39, 0x41...0x5A, 0x61...0x7A, 0x2D, 0x2E, 0x5F, 0x7E: String(Unicode.Scalar(byte))
-            default: PercentEncoding.text(of: byte)
-            }
-        }.joined()
+        "/rfmd/\(cluster.percentEncoded)/\(group.percentEncoded)"
     }
 
     /// Returns the index of the effect's template, which is less than `templateCount`. There is one index for each

@@ -3,7 +3,7 @@
 import CSimdJSON
 import Model
 
-package final class Base64Data {
+final class Base64Data {
     private let parser: OpaquePointer = csj_parser_new(UInt32(Limits.jsonDepth))
     /// An extraction plan without JSON pointers. Parsing with it only checks that the input is a JSON object.
     private let emptyPlan: OpaquePointer = csj_plan_new()
@@ -20,7 +20,7 @@ package final class Base64Data {
         _ text: UnsafeRawBufferPointer, of record: UnsafeRawBufferPointer, _ plan: OpaquePointer,
         into values: UnsafeMutablePointer<csj_value>
     ) {
-        guard let data = Base64Data.decode(text), read(data, emptyPlan, values),
+        guard let data = Base64.decodeValue(text), read(data, emptyPlan, values),
             let end = record.lastIndex(of: UInt8(ascii: "}"))
         else { return }
         // If a key occurs twice the last one wins, so this overrides any existing `data`.
@@ -34,30 +34,5 @@ package final class Base64Data {
             csj_add(parser, $0.baseAddress, $0.count)
             return csj_next(parser, plan, $0.baseAddress, values)
         }
-    }
-
-    /// Decodes Base64 with the standard alphabet of RFC 4648. Returns nil if the input is invalid or empty.
-    package static func decode(_ text: some Sequence<UInt8>) -> [UInt8]? {
-        var bytes: [UInt8] = []
-        var (bits, count, padding) = (0 as UInt32, 0, 0)
-        for character in text {
-            let value: UInt8
-            switch character {
-            case UInt8(ascii: "="):
-                padding += 1
-                continue
-            case UInt8(ascii: "A")...UInt8(ascii: "Z"): value = character - UInt8(ascii: "A")
-            case UInt8(ascii: "a")...UInt8(ascii: "z"): value = character - UInt8(ascii: "a") + 26
-            case UInt8(ascii: "0")...UInt8(ascii: "9"): value = character - UInt8(ascii: "0") + 52
-            case UInt8(ascii: "+"): value = 62
-            case UInt8(ascii: "/"): value = 63
-            default: return nil
-            }
-            if padding > 0 { return nil }
-            (bits, count) = (bits << 6 | UInt32(value), count + 1)
-            if count % 4 != 1 { bytes.append(UInt8(truncatingIfNeeded: bits >> UInt32([0, 0, 4, 2][count % 4]))) }
-        }
-        let isComplete = count % 4 != 1 && padding <= 2 && (padding == 0 || (count + padding) % 4 == 0)
-        return isComplete && !bytes.isEmpty ? bytes : nil
     }
 }

@@ -233,10 +233,6 @@ struct AvroSchema {
 }
 
 extension Node {
-    var text: String? { isString ? String(decoding: bytes, as: UTF8.self) : nil }
-
-    var integer: Int? { isNumber ? Int(String(decoding: bytes, as: UTF8.self)) : nil }
-
     func elements(_ name: StaticString) -> [Node] {
         guard let list = member(name), list.isArray else { return [] }
         return Array(list.children)

@@ -40,6 +40,12 @@ package struct Node: BitwiseCopyable {
         UnsafeRawBufferPointer(start: raw.pointee.key, count: Int(raw.pointee.key_length))
     }
 
+    package var asText: String { String(decoding: bytes, as: UTF8.self) }
+    package var memberName: String { String(decoding: key, as: UTF8.self) }
+    /// The value of a string, or nil for any other type.
+    package var text: String? { isString ? asText : nil }
+    package var integer: Int? { isNumber ? Int(asText) : nil }
+
     /// The direct children of a container.
     package var children: Children { Children(rest: raw + 1, end: raw + Int(raw.pointee.span)) }
 

@@ -36,7 +36,7 @@ enum EmbeddedDocument {
 
     /// Decodes base64 in either the standard or the URL-safe alphabet.
     static func bytes(ofBase64 text: UnsafeRawBufferPointer) -> [UInt8]? {
-        Base64Data.decode(
+        Base64.decodeValue(
             text.lazy.map {
                 $0 == UInt8(ascii: "-") ? UInt8(ascii: "+") : $0 == UInt8(ascii: "_") ? UInt8(ascii: "/") : $0
             })

@@ -4,11 +4,6 @@ import Model
 import Rules
 
 package struct TimeSplit: Sendable, Equatable {
-    /// The error for a cut that cannot be tested. Its message suggests a valid cut.
-    package struct Refusal: Error, Equatable {
-        package var message: String
-    }
-
     /// The last day of the training period.
     package let cut: Int64
     /// The length of the test period after the cut, in days.
@@ -20,14 +15,14 @@ package struct TimeSplit: Sendable, Equatable {
     /// Creates a split, using defaults for nil arguments. The default horizon is the one that would be derived from the
     /// gaps between orders if the churn model were fitted at the cut. The default cut is the latest day that leaves a
     /// full horizon. If the history is too short, that day falls before `firstDay`.
-    package init(_ history: ShopHistory, cut givenCut: Int64?, horizon: Int64?) throws(Refusal) {
-        guard let lastDay = history.lastDay else { throw Refusal(message: "there are no orders to train on") }
+    package init(_ history: ShopHistory, cut givenCut: Int64?, horizon: Int64?) throws(TextFailure) {
+        guard let lastDay = history.lastDay else { throw TextFailure(text: "there are no orders to train on") }
         let all = history.population(on: lastDay)
         // The sample drops events that are long after the cut. If that leaves no customers, the date of the first order
         // is unknown, so the message cannot include it.
         if let givenCut, all.customerCount == 0, givenCut < lastDay {
-            throw Refusal(
-                message:
+            throw TextFailure(
+                text:
                     "the cut \(CivilTime.text(day: givenCut)) is long before the first order: choose a later cut, or omit --cut. The order history ends on \(CivilTime.text(day: lastDay))"
             )
         }
@@ -50,13 +45,13 @@ package struct TimeSplit: Sendable, Equatable {
                 ? "the orders cover only \(max(0, lastDay - firstDay).counted("day")), so choose a shorter horizon"
                 : "choose a cut from \(CivilTime.text(day: firstDay)) to \(CivilTime.text(day: lastCut))\(condition)"
                     + (cut < firstDay || cut >= lastDay ? "" : ", or a horizon of at most \(lastDay - cut)d")
-            throw Refusal(message: "the cut \(CivilTime.text(day: cut)) \(problem): \(advice)")
+            throw TextFailure(text: "the cut \(CivilTime.text(day: cut)) \(problem): \(advice)")
         }
         if !history.isKnown(on: cut) {
             let firstKnownDay = (cut...lastDay - days).first(where: history.isKnown)
             let advice = firstKnownDay.map { "a cut from \(CivilTime.text(day: $0)) onwards" } ?? "a shorter horizon"
-            throw Refusal(
-                message:
+            throw TextFailure(
+                text:
                     "the state has rolled up the orders around \(CivilTime.text(day: cut)): use event files, or choose \(advice)"
             )
         }

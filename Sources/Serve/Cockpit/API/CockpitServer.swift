@@ -2,6 +2,7 @@
 // a session to read data. Any local user who can open the Unix socket has full access.
 import HTTPServer
 import Intake
+import Model
 
 package struct CockpitServer: Sendable {
     private let cockpit: Cockpit
@@ -65,7 +66,7 @@ package struct CockpitServer: Sendable {
         guard let (name, password) = CockpitServer.credentials(request) else {
             return HTTPResponse(400, "a user name is required\n")
         }
-        do throws(UserStore.Failure) {
+        do throws(TextFailure) {
             if let password {
                 try users.set(name, password: password, canEdit: request.parameters["may"] != "look")
             } else {

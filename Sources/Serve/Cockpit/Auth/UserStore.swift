@@ -2,14 +2,12 @@
 // verifies.
 import CSodium
 import Glibc
+import History
+import Model
 import Synchronization
 import Worker
 
 package final class UserStore: Sendable {
-    package struct Failure: Error {
-        package var text: String
-    }
-
     private struct User {
         var hash: String
         var canEdit: Bool
@@ -41,12 +39,12 @@ package final class UserStore: Sendable {
     /// Loads the users from the file at `path`, which may not exist yet. The file is readable only by its owner. It has
     /// one line per user, with the name, the role and the hash. The role is `work` for an editor and `look` for a
     /// read-only user.
-    package init(_ path: String) throws(Failure) {
-        guard sodium_init() >= 0 else { throw Failure(text: "cannot initialise libsodium") }
+    package init(_ path: String) throws(TextFailure) {
+        guard sodium_init() >= 0 else { throw TextFailure(text: "cannot initialise libsodium") }
         self.path = path
         guard let file = fopen(path, "re") else {
             if errno == ENOENT { return }
-            throw Failure(text: "\(path): \(String(cString: strerror(errno)))")
+            throw TextFailure(text: "\(path): \(String(cString: strerror(errno)))")
         }
         defer { fclose(file) }
         var line: UnsafeMutablePointer<CChar>?
@@ -55,7 +53,7 @@ package final class UserStore: Sendable {
         while getline(&line, &capacity, file) > 0, let line {
             let parts = String(cString: line).split(separator: "\t").map { $0.filter { !$0.isNewline } }
             guard parts.count == 3 else {
-                throw Failure(text: "\(path) is damaged: move it aside and recreate the users")
+                throw TextFailure(text: "\(path) is damaged: move it aside and recreate the users")
             }
             state.withLock { $0.users[parts[0]] = User(hash: parts[2], canEdit: parts[1] == "work") }
         }
@@ -73,56 +71,47 @@ package final class UserStore: Sendable {
     // MARK: Managing users
 
     /// Creates a user, or replaces the password and role of an existing user.
-    package func set(_ name: String, password: String, canEdit: Bool) throws(Failure) {
+    package func set(_ name: String, password: String, canEdit: Bool) throws(TextFailure) {
         guard !name.isEmpty, name.utf8.count <= UserStore.maxNameBytes, !name.utf8.contains(where: { $0 < 0x20 }),
             name.first != " ", name.last != " "
         else {
-            throw Failure(
+            throw TextFailure(
                 text:
                     "a user name must be 1 to \(UserStore.maxNameBytes) bytes long, must not contain control characters, and must not start or end with a space"
             )
         }
         guard password.count >= UserStore.minPasswordLength else {
-            throw Failure(text: "a password must have at least \(UserStore.minPasswordLength) characters")
+            throw TextFailure(text: "a password must have at least \(UserStore.minPasswordLength) characters")
         }
-        guard let hash = hash(password) else { throw Failure(text: "not enough memory to hash the password (64 MiB)") }
+        guard let hash = hash(password) else {
+            throw TextFailure(text: "not enough memory to hash the password (64 MiB)")
+        }
         try update { state in
             state.users[name] = User(hash: hash, canEdit: canEdit)
             state.failedAttempts[name] = nil
         }
     }
 
-    package func remove(_ name: String) throws(Failure) {
+    package func remove(_ name: String) throws(TextFailure) {
         guard state.withLock({ $0.users[name] != nil }) else {
-            throw Failure(text: "there is no user called '\(name)'")
+            throw TextFailure(text: "there is no user called '\(name)'")
         }
         try update { $0.users[name] = nil }
     }
 
     /// Applies a change. The change takes effect only after it has been written to disk.
-    private func update(_ body: (inout State) -> Void) throws(Failure) {
-        try state.withLock { state throws(Failure) in
+    private func update(_ body: (inout State) -> Void) throws(TextFailure) {
+        try state.withLock { state throws(TextFailure) in
             var next = state
             body(&next)
             let lines = next.users.sorted { $0.key < $1.key }.map { name, user in
                 "\(name)\t\(user.canEdit ? "work" : "look")\t\(user.hash)\n"
             }
-            try write(lines.joined())
+            let bytes = Array(lines.joined().utf8)
+            if let reason = FileReplacement.write(bytes, to: path, via: "\(path).new", mode: 0o600) {
+                throw TextFailure(text: "\(path) cannot be written: \(reason)")
+            }
             state = next
-        }
-    }
-
-    private func write(_ text: String) throws(Failure) {
-        let temporaryPath = "\(path).new"
-        let descriptor = open(temporaryPath, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o600)
-        let isWritten =
-            descriptor >= 0 && Glibc.write(descriptor, text, text.utf8.count) == text.utf8.count
-            && fsync(descriptor) == 0
-        let savedErrno = errno
-        if descriptor >= 0 { close(descriptor) }
-        guard isWritten, rename(temporaryPath, path) == 0 else {
-            throw Failure(
-                text: "\(path) cannot be written: \(String(cString: strerror(isWritten ? errno : savedErrno)))")
         }
     }
 

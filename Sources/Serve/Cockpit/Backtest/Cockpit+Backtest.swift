@@ -41,7 +41,7 @@ extension Cockpit {
         func compute() throws(Problem) -> [UInt8] {
             let history = try ShopHistory(fitter.shards, version: version, now: options.now())
             do { return try report.render(history, cut: cut, horizon: horizon, asJSON: format == "json") } catch {
-                throw Problem(422, "cannot run the backtest", error.message)
+                throw Problem(422, "cannot run the backtest", error.text)
             }
         }
         let body = try backtester.running.withLock { _ throws(Problem) in

@@ -10,7 +10,7 @@ package enum HistoricalReport: String, Sendable {
     /// Computes the report. In the text format, each line is a paragraph, and table cells are separated by tabs.
     package func render(
         _ history: ShopHistory, cut: Int64?, horizon: Int64?, asJSON: Bool
-    ) throws(TimeSplit.Refusal) -> [UInt8] {
+    ) throws(TextFailure) -> [UInt8] {
         let split = try TimeSplit(history, cut: cut, horizon: horizon)
         let content: any HistoricalReportContent =
             self == .backtest ? Backtest(history, split) : Suggestions(history, split)

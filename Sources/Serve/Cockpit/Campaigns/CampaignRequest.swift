@@ -83,7 +83,7 @@ struct CampaignRequest {
     func recipients() throws(Problem) -> [CampaignMember] {
         if request.body.isEmpty { return [] }
         let document = Document()
-        let rows: [Result<CampaignMember, RecipientError>]? = request.body.withUnsafeBytes { bytes in
+        let rows: [Result<CampaignMember, TextFailure>]? = request.body.withUnsafeBytes { bytes in
             guard let list = document.read(bytes)?.member("recipients"), list.isArray else { return nil }
             return list.children.map(CampaignRequest.member)
         }
@@ -94,20 +94,16 @@ struct CampaignRequest {
         }
         var members: [CampaignMember] = []
         for (index, row) in rows.enumerated() {
-            do throws(RecipientError) { members.append(try row.get()) } catch {
+            do throws(TextFailure) { members.append(try row.get()) } catch {
                 throw Problem(400, "invalid recipient", "recipient \(index + 1): \(error.text)")
             }
         }
         return members
     }
 
-    private struct RecipientError: Error {
-        var text: String
-    }
-
     /// Parses one recipient, given as `[customer id, arm, send time]`. The arm is the variant of the campaign that the
     /// customer received. The arms `control` and `holdout` both mean the control group.
-    private static func member(_ row: Intake.Node) -> Result<CampaignMember, RecipientError> {
+    private static func member(_ row: Intake.Node) -> Result<CampaignMember, TextFailure> {
         let cells = row.isArray ? Array(row.children) : []
         guard cells.count == 3 else {
             return .failure(.init(text: "expected a customer id, a variant and a send time"))

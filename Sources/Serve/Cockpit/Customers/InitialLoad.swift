@@ -39,7 +39,7 @@ struct InitialLoad {
         shards.query { shard in ladders.add(shard.engine.rules.ladders.map(\.source)) }
         guard let all = ladders.all else { throw .noShardsAvailable(shards) }
         let endOffsets: TopicEndOffsets
-        do throws(Cockpit.Options.Failure) { endOffsets = try self.endOffsets(all).get() } catch {
+        do throws(TextFailure) { endOffsets = try self.endOffsets(all).get() } catch {
             throw Problem(503, "cannot fetch the end offsets of the event topics", error.text)
         }
         try wait(for: endOffsets.journal)

@@ -17,7 +17,7 @@ extension Cockpit {
 
     /// Compiles the configuration in a request's body.
     func candidate(_ request: HTTPRequest) throws(Problem) -> VersionCompatibility.CompiledVersion {
-        do throws(Options.Failure) { return try options.compileRules(request.body).get() } catch {
+        do throws(TextFailure) { return try options.compileRules(request.body).get() } catch {
             throw Problem(422, "invalid configuration", error.text)
         }
     }

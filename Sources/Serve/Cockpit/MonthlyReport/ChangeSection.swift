@@ -1,4 +1,5 @@
 // The monthly report's opening sentence and its section on the change in revenue, in the words of the overview.
+import Model
 
 struct ChangeSection {
     private let change: RevenueChange

@@ -1,9 +1,10 @@
 // The destination status shown in the operations view. The sender (`rfmd deliver`) reports it at /status.
 import Intake
+import Model
 
 struct DestinationsReport {
     /// The body of the sender's response, or the reason why the request failed.
-    let status: Result<String, Cockpit.Options.Failure>
+    let status: Result<String, TextFailure>
 
     private static let counts: [StaticString] = [
         "read", "skipped", "waiting", "sending", "done", "refused", "in_doubt", "discarded", "lost",

@@ -2,12 +2,10 @@
 // its Unix socket (`POST /v1/contacts` in docs/api.md).
 import HTTPClient
 import Intake
+import Model
 import Worker
 
 package struct ContactLookup {
-    /// Why the lookup failed. The text never contains a contact.
-    package struct Failure: Error { package var text: String }
-
     package struct Answer {
         /// The cockpit's lag, in ms. The response reflects everything that the daemon had committed up to this long
         /// ago.
@@ -22,34 +20,34 @@ package struct ContactLookup {
     /// The name of the contact attribute to look up, such as `email`.
     let attribute: String
     /// Posts a request body to the cockpit. Tests replace this closure.
-    var post: ([UInt8]) throws(Failure) -> (status: Int, body: [UInt8])
+    var post: ([UInt8]) throws(TextFailure) -> (status: Int, body: [UInt8])
 
     /// The request timeout, in ms.
     private static let timeout: Int = 5_000
     /// A response is rejected if the cockpit lags by more than this, in ms.
     private static let maxLag: Int64 = 10_000
 
-    package init(attribute: String, post: @escaping ([UInt8]) throws(Failure) -> (status: Int, body: [UInt8])) {
+    package init(attribute: String, post: @escaping ([UInt8]) throws(TextFailure) -> (status: Int, body: [UInt8])) {
         (self.attribute, self.post) = (attribute, post)
     }
 
-    /// Looks up the customers' contacts. The cockpit accepts at most 1,000 ids per call.
-    package func answer(for customers: [String]) throws(Failure) -> Answer {
+    /// Looks up the customers' contacts. The cockpit accepts at most 1,000 ids per call. No error contains a contact.
+    package func answer(for customers: [String]) throws(TextFailure) -> Answer {
         let (status, body) = try post(Array(#"{"ids":[\#(customers.map(\.quotedJSON).joined(separator: ","))]}"#.utf8))
-        let loading = Failure(text: "the cockpit is loading")
+        let loading = TextFailure(text: "the cockpit is loading")
         if status == 503 { throw loading }
-        guard status == 200 else { throw Failure(text: "the cockpit responded with HTTP \(status)") }
+        guard status == 200 else { throw TextFailure(text: "the cockpit responded with HTTP \(status)") }
         let document = Document()
         defer { withExtendedLifetime(document) {} }
-        return try body.withUnsafeBytes { json -> Result<Answer, Failure> in
+        return try body.withUnsafeBytes { json -> Result<Answer, TextFailure> in
             guard !json.isEmpty, let root = document.read(json), let found = root.member("customers"),
                 let unknown = root.member("unknown"), let shards = root.member("shards")
-            else { return .failure(Failure(text: "the cockpit's response cannot be parsed")) }
+            else { return .failure(TextFailure(text: "the cockpit's response cannot be parsed")) }
             guard let behind = root.integer("behind_ms"), shards.integer("answering") == shards.integer("all") else {
                 return .failure(loading)
             }
             guard behind <= ContactLookup.maxLag else {
-                return .failure(Failure(text: "the cockpit is \(behind / 1_000) s behind the daemon"))
+                return .failure(TextFailure(text: "the cockpit is \(behind / 1_000) s behind the daemon"))
             }
             var answer = Answer(behind: max(0, behind))
             answer.unknown = Set(unknown.children.map { Array($0.bytes) })
@@ -61,7 +59,7 @@ package struct ContactLookup {
                     })
                 else {
                     return .failure(
-                        Failure(text: "the cockpit has no contact '\(attribute)' defined; reload the daemon"))
+                        TextFailure(text: "the cockpit has no contact '\(attribute)' defined; reload the daemon"))
                 }
                 let value = contact.isString ? Secret(String(decoding: contact.bytes, as: UTF8.self)) : nil
                 answer.customers[Array(id.bytes)] = (value, customer.consents)
@@ -77,13 +75,13 @@ extension ContactLookup {
         guard let contact = destination.contact else { return nil }
         var options = WebClient.Options(maxResponseBytes: 1 << 26)
         (options.socket, options.timeoutMilliseconds) = (contact.socket, ContactLookup.timeout)
-        self.init(attribute: contact.attribute) { [options] body throws(Failure) in
+        self.init(attribute: contact.attribute) { [options] body throws(TextFailure) in
             do throws(WebClient.Failure) {
                 let response = try WebClient.response(
                     to: "http://localhost/v1/contacts", post: body, header: nil, options, clock: TrustedClock.monotonic)
                 return (response.status, response.body)
             } catch {
-                throw Failure(text: "cannot reach the cockpit at \(contact.socket) (\(error.text))")
+                throw TextFailure(text: "cannot reach the cockpit at \(contact.socket) (\(error.text))")
             }
         }
     }

@@ -1,6 +1,7 @@
 // Looks up customers' contacts (personal data such as an email address) for messages and chat digests, just before they
 // are sent. The contacts come from the cockpit, rfmd's query server, and are never written to disk.
 import Intake
+import Model
 
 struct ContactResolver {
     struct Resolution {
@@ -40,7 +41,7 @@ struct ContactResolver {
         // A merged or erased id no longer has a contact.
         let customers: [String?] = events.map { $0?.kind == .merged || $0?.kind == .erased ? nil : $0?.customer }
         var answer = ContactLookup.Answer(behind: 0)
-        do throws(ContactLookup.Failure) {
+        do throws(TextFailure) {
             let ids = customers.compactMap(\.self)
             if !ids.isEmpty { answer = try lookup.answer(for: ids) }
         } catch {
@@ -93,7 +94,7 @@ struct ContactResolver {
     /// wait for names.
     func names(of customers: [[UInt8]]) -> [[UInt8]: Secret] {
         if customers.isEmpty { return [:] }
-        do throws(ContactLookup.Failure) {
+        do throws(TextFailure) {
             let answer = try lookup.answer(for: customers.map { String(decoding: $0, as: UTF8.self) })
             return answer.customers.compactMapValues(\.contact)
         } catch {

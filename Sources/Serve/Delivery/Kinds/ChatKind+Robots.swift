@@ -12,11 +12,7 @@ extension ChatKind {
     }
 
     /// Returns the text as a JSON string.
-    static func quoted(_ text: String) -> String {
-        let buffer = ByteBuffer()
-        buffer.appendJSON(text)
-        return withExtendedLifetime(buffer) { String(decoding: buffer.bytes, as: UTF8.self) }
-    }
+    static func quoted(_ text: String) -> String { ByteBuffer.text { $0.appendJSON(text) } }
 
     /// Returns the digest as a JSON string for a receiver whose body limit is 20,000 bytes. It leaves 200 bytes for the
     /// body's other members.

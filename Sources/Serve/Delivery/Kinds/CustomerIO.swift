@@ -1,4 +1,5 @@
 // The `customerio` destination kind: batches of identify and event operations for Customer.io's Track API, version 2.
+import Codec
 import HTTPClient
 import Model
 
@@ -22,7 +23,7 @@ package enum CustomerIO: EventKind {
         }
         let credentials = "\(destination.siteID?.revealed() ?? ""):\(destination.key?.revealed() ?? "")"
         let headers = [
-            ("Content-Type", "application/json"), ("Authorization", "Basic \(Signing.base64(Array(credentials.utf8)))"),
+            ("Content-Type", "application/json"), ("Authorization", "Basic \(Base64.encode(Array(credentials.utf8)))"),
         ]
         let url = destination.baseURL(default: "https://track.customer.io") + "/api/v2/batch"
         return (WebPool.Request(url: url, headers: headers, body: batch.body), batch.included)

@@ -1,5 +1,7 @@
 // The `dingtalk` destination kind: digests (summaries of events) for a DingTalk group's custom robot.
+import Codec
 import HTTPClient
+import Model
 
 enum DingTalk: ChatKind {
     static let traits = KindTraits(rate: 20.0 / 60, deduplicatesEvents: false)
@@ -8,8 +10,7 @@ enum DingTalk: ChatKind {
         var url = String((destination.url?.revealed() ?? "").prefix { $0 != "#" })
         if let secret = destination.secrets.first?.revealed() {
             let hash = Signing.hmacSHA256(key: Array(secret.utf8), Array("\(now)\n\(secret)".utf8))
-            let sign = Signing.base64(hash).replacing("+", with: "%2B").replacing("/", with: "%2F")
-                .replacing("=", with: "%3D")
+            let sign = Base64.encode(hash).percentEncoded
             if url.last != "?" && url.last != "&" { url += url.contains("?") ? "&" : "?" }
             url += "timestamp=\(now)&sign=\(sign)"
         }

@@ -1,4 +1,5 @@
 // The `feishu` destination kind: digests (summaries of events) for a custom bot in a Feishu or Lark group.
+import Codec
 import HTTPClient
 
 enum Feishu: ChatKind {
@@ -8,7 +9,7 @@ enum Feishu: ChatKind {
         var signature = ""
         if let secret = destination.secrets.first?.revealed() {
             // The HMAC key is the timestamp plus the secret, and the signed message is empty.
-            let sign = Signing.base64(Signing.hmacSHA256(key: Array("\(now / 1_000)\n\(secret)".utf8)))
+            let sign = Base64.encode(Signing.hmacSHA256(key: Array("\(now / 1_000)\n\(secret)".utf8)))
             signature = #""timestamp":"\#(now / 1_000)","sign":"\#(sign)","#
         }
         return post(

@@ -138,9 +138,5 @@ struct MarketingEvent {
 
 extension String {
     /// The text as a quoted JSON string.
-    var quotedJSON: String {
-        let buffer = ByteBuffer(capacity: utf8.count + 2)
-        buffer.appendJSON(self)
-        return String(decoding: buffer.bytes, as: UTF8.self)
-    }
+    var quotedJSON: String { ByteBuffer.text { $0.appendJSON(self) } }
 }

@@ -1,5 +1,6 @@
 // The `segment` destination kind: batches of identify and track calls for Segment's HTTP API, which RudderStack and
 // Dittofeed also implement.
+import Codec
 import HTTPClient
 import Model
 
@@ -31,7 +32,7 @@ package enum Segment: EventKind {
         }
         // Dittofeed's write key is a complete header value, and its batch path differs from Segment's.
         let (key, base) = (destination.key?.revealed() ?? "", destination.baseURL(default: "https://api.segment.io"))
-        let authorization = key.hasPrefix("Basic ") ? key : "Basic \(Signing.base64(Array("\(key):".utf8)))"
+        let authorization = key.hasPrefix("Basic ") ? key : "Basic \(Base64.encode(Array("\(key):".utf8)))"
         let url = base.hasSuffix("/batch") ? base : base + (base.hasSuffix("/v1") ? "/batch" : "/v1/batch")
         let headers = [("Content-Type", "application/json"), ("Authorization", authorization)]
         return (WebPool.Request(url: url, headers: headers, body: batch.body), batch.included)

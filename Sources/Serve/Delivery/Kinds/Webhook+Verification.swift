@@ -1,5 +1,6 @@
 // Verifies Standard Webhooks signatures on the receiving side. The demo receiver uses this.
 import CSodium
+import Codec
 
 extension Webhook {
     /// Returns whether a request was signed with `secret` within five minutes of `now`, which is in ms. Header names
@@ -10,7 +11,7 @@ extension Webhook {
         else { return false }
         let expected = Signing.hmacSHA256(key: key, Array("\(id).\(timestamp).".utf8), body)
         return headers["webhook-signature", default: ""].split(separator: " ").contains { entry in
-            guard entry.hasPrefix("v1,"), let given = Signing.bytes(base64: entry.utf8.dropFirst(3)) else {
+            guard entry.hasPrefix("v1,"), let given = Base64.decodeKey(entry.utf8.dropFirst(3)) else {
                 return false
             }
             return given.count == expected.count && sodium_memcmp(given, expected, expected.count) == 0
@@ -19,6 +20,6 @@ extension Webhook {
 
     /// Returns a new random secret.
     package static func newSecret() -> Secret {
-        Secret("whsec_" + Signing.base64((0..<24).map { _ in UInt8.random(in: 0...255) }))
+        Secret("whsec_" + Base64.encode((0..<24).map { _ in UInt8.random(in: 0...255) }))
     }
 }

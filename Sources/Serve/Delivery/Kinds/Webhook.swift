@@ -1,4 +1,5 @@
 // The `webhook` destination kind: one CloudEvent per request, signed according to Standard Webhooks 1.0.0.
+import Codec
 import HTTPClient
 
 package enum Webhook: EventKind {
@@ -8,7 +9,7 @@ package enum Webhook: EventKind {
     /// malformed or the key is shorter than 16 bytes.
     package static func key(of secret: Secret) -> [UInt8]? {
         let (text, prefix) = (Array(secret.revealed().utf8), "whsec_".utf8)
-        return Signing.bytes(base64: text.dropFirst(text.starts(with: prefix) ? prefix.count : 0)).flatMap {
+        return Base64.decodeKey(text.dropFirst(text.starts(with: prefix) ? prefix.count : 0)).flatMap {
             $0.count >= 16 ? $0 : nil
         }
     }
@@ -20,7 +21,7 @@ package enum Webhook: EventKind {
         let body = body(of: message, to: destination)
         let prefix = Array("\(message.id).\(seconds).".utf8)
         let signatures = destination.secrets.compactMap(key).map {
-            "v1,\(Signing.base64(Signing.hmacSHA256(key: $0, prefix, body)))"
+            "v1,\(Base64.encode(Signing.hmacSHA256(key: $0, prefix, body)))"
         }
         var headers = [
             ("Content-Type", "application/json"), ("webhook-id", message.id), ("webhook-timestamp", seconds),

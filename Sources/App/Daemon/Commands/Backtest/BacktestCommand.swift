@@ -74,10 +74,8 @@ struct BacktestCommand {
             let history = ShopHistory(sample, version: configuration.version, now: TrustedClock().now())
             // The history has its own copy of the events.
             sample = EventSample()
-            do throws(TimeSplit.Refusal) {
-                return try report.render(
-                    history, cut: cutoffDay, horizon: horizonDays ?? configuration.fitHorizon, asJSON: isJSON)
-            } catch { throw CommandFailure(message: error.message) }
+            return try report.render(
+                history, cut: cutoffDay, horizon: horizonDays ?? configuration.fitHorizon, asJSON: isJSON)
         }
     }
 
@@ -90,10 +88,7 @@ struct BacktestCommand {
         parameters["horizon"] = (horizonDays ?? configuration?.fitHorizon).map { "\($0)d" }
         let request = HTTPRequest("/v1/\(report.rawValue)", parameters, post: configuration?.version.encoded ?? [])
         return try CommandExit.reporting(invocation) { () throws(CommandFailure) in
-            let response: CockpitClient.Response
-            do throws(CockpitFailure) { response = try runner.send(request) } catch {
-                throw CommandFailure(message: error.text)
-            }
+            let response = try runner.send(request)
             if response.status == 200 { return response.body }
             throw CommandFailure(
                 message: response.status == 404

@@ -75,10 +75,7 @@ struct CampaignsCommand {
 
     private func send(_ request: HTTPRequest, _ configuration: Configuration) throws(CommandExit) -> [UInt8] {
         try CommandExit.reporting(invocation) { () throws(CommandFailure) in
-            let response: CockpitClient.Response
-            do throws(CockpitFailure) { response = try CockpitClient(configuration).send(request) } catch {
-                throw CommandFailure(message: error.text)
-            }
+            let response = try CockpitClient(configuration).send(request)
             for caveat in response.caveats { printError("rfmd campaigns: \(caveat)\n") }
             if (200..<300).contains(response.status) { return response.body }
             let problem = Document.reading(response.body) { root in

@@ -38,10 +38,7 @@ struct DemoCockpit {
             return String(decoding: bytes, as: UTF8.self)
         }
         let logger = Logger(minimum: .error)
-        let sender: DeliveryService
-        do throws(CommandFailure) { sender = try DeliveryService(configuration, logger) } catch {
-            throw CockpitFailure(text: error.message)
-        }
+        let sender = try DeliveryService(configuration, logger)
         do throws(CockpitFailure) {
             service = try CockpitService(
                 configuration, monitor, logger, source: .demo, page: page,

@@ -33,10 +33,6 @@ final class DemoCommand {
     /// The time limit for stopping, in milliseconds.
     private static let stopMilliseconds: Int64 = 30_000
 
-    private struct Failure: Error {
-        var text: String
-    }
-
     static func run(_ invocation: Invocation) -> Int32 {
         guard let duration = CommandLineParser.duration(invocation.value("duration") ?? "20s"), duration >= 1_000,
             duration <= 3_600_000
@@ -59,7 +55,7 @@ final class DemoCommand {
         var page: PageServer?
         do throws(CommandExit) { if staysOpen { page = try PageServer(invocation) } } catch { return error.code }
         let demo = DemoCommand(isJSON: isJSON, signals, page)
-        do throws(Failure) { try demo.run(duration) } catch { return fail(error.text) }
+        do throws(TextFailure) { try demo.run(duration) } catch { return fail(error.text) }
         return ExitCode.success
     }
 
@@ -86,8 +82,8 @@ final class DemoCommand {
     }
 
     /// Shows the shop's output until `isDone` returns true. Returns false on timeout.
-    private func watch(_ shop: DemoShop, for milliseconds: Int64, until isDone: () throws(Failure) -> Bool)
-        throws(Failure) -> Bool
+    private func watch(_ shop: DemoShop, for milliseconds: Int64, until isDone: () throws(TextFailure) -> Bool)
+        throws(TextFailure) -> Bool
     {
         let limit = TrustedClock.monotonic() + milliseconds
         while !(try isDone()) {
@@ -97,11 +93,11 @@ final class DemoCommand {
         return true
     }
 
-    private func run(_ duration: Int64) throws(Failure) {
+    private func run(_ duration: Int64) throws(TextFailure) {
         if let page { show("Open the demo shop in the cockpit: \(page.link)\n") }
         // The demo's snapshots are not worth keeping.
         let folder: ScratchFolder
-        do throws(SnapshotFailure) { folder = try ScratchFolder() } catch { throw Failure(text: error.text) }
+        do throws(SnapshotFailure) { folder = try ScratchFolder() } catch { throw TextFailure(text: error.text) }
         let ladders = Configuration.adaptive.version.ladders
         let outputs = OutputTopics([:], ladders: ladders.map(\.name))
         let shop: DemoShop
@@ -111,7 +107,7 @@ final class DemoCommand {
                 eventTopics: outputs.eventTopics(ladders: ladders, using: []),
                 otherTopics: [outputs.deadLetters, outputs.journal, outputs.actions, outputs.trials].map { ($0, 4) }
                     + [(outputs.versions, 1)])
-        } catch { throw Failure(text: error.description) }
+        } catch { throw TextFailure(text: error.description) }
         show(
             """
             The demo simulates one day every \(DemoShop.dayMilliseconds) ms for \(duration / 1_000) s, once rfmd has joined its group (about 4 s).
@@ -122,7 +118,7 @@ final class DemoCommand {
         let client = ClientOptions(bootstrap: shop.bootstrap, group: DemoCommand.group, instance: "demo")
         let receiver: DemoReceiver?
         do throws(HTTPFailure) { receiver = page == nil ? nil : try DemoReceiver() } catch {
-            throw Failure(text: "the webhook receiver cannot listen on a port on 127.0.0.1: \(error.text)")
+            throw TextFailure(text: "the webhook receiver cannot listen on a port on 127.0.0.1: \(error.text)")
         }
         let configuration = try configuration(client, folder.path, receiver)
         let service = try makeService(configuration, client, outputs, shop, folder.path)
@@ -134,7 +130,7 @@ final class DemoCommand {
         let (lag, isSummarized) = try simulate(shop, service, configuration, client, receiver)
         service.requestStop()
         guard try watch(shop, for: DemoCommand.stopMilliseconds, until: { service.endings != nil }) else {
-            throw Failure(
+            throw TextFailure(
                 text: "rfmd did not stop within \(DemoCommand.stopMilliseconds / 1_000) s: \(phases(service))")
         }
         if isSummarized { return }
@@ -147,14 +143,11 @@ final class DemoCommand {
     private func simulate(
         _ shop: DemoShop, _ service: Service, _ configuration: Configuration, _ client: ClientOptions,
         _ receiver: DemoReceiver?
-    ) throws(Failure) -> (lag: Int64, isSummarized: Bool) {
+    ) throws(TextFailure) -> (lag: Int64, isSummarized: Bool) {
         guard let page, let receiver else {
             return (try feed(shop, service, configuration, client, cockpit: nil), false)
         }
-        let cockpit: DemoCockpit
-        do throws(CockpitFailure) { cockpit = try DemoCockpit(configuration, service, page, receiver) } catch {
-            throw Failure(text: error.text)
-        }
+        let cockpit = try DemoCockpit(configuration, service, page, receiver)
         defer { cockpit.stop() }
         let lag = try feed(shop, service, configuration, client, cockpit: cockpit)
         if stopRequested { return (lag, false) }
@@ -169,11 +162,11 @@ final class DemoCommand {
                     show("Press Ctrl-C to stop.")
                     NextStep.print(DemoCommand.nextStep)
                 })
-        } catch { throw Failure(text: error.description) }
+        } catch { throw TextFailure(text: error.description) }
         return (lag, true)
     }
 
-    private func configuration(_ client: ClientOptions, _ folder: String, _ receiver: DemoReceiver?) throws(Failure)
+    private func configuration(_ client: ClientOptions, _ folder: String, _ receiver: DemoReceiver?) throws(TextFailure)
         -> Configuration
     {
         // In a single-quoted YAML scalar, only the quote itself needs an escape.
@@ -209,21 +202,21 @@ final class DemoCommand {
             \(delivery ?? "")
             """
         do throws(SettingsProblems) { return try Configuration.load(text: text, file: "demo") } catch {
-            throw Failure(text: error.problems.map(\.description).joined(separator: "\n"))
+            throw TextFailure(text: error.problems.map(\.description).joined(separator: "\n"))
         }
     }
 
     private func makeService(
         _ configuration: Configuration, _ client: ClientOptions, _ outputs: OutputTopics, _ shop: DemoShop,
         _ folder: String
-    ) throws(Failure) -> Service {
+    ) throws(TextFailure) -> Service {
         let environment = Service.Environment(
             client: client, outputs: outputs, cluster: "demo", partitions: shop.partitions, messageBytes: 1 << 20,
             allowsRebuild: false)
         do throws(SnapshotFailure) {
             let storage = try FileSnapshotStorage(folder: folder, instance: client.instance)
             return Service(configuration, environment, storage: storage, logger: Logger(minimum: .error))
-        } catch { throw Failure(text: error.text) }
+        } catch { throw TextFailure(text: error.text) }
     }
 
     private func phases(_ service: Service) -> String {
@@ -236,13 +229,13 @@ final class DemoCommand {
         _ shop: DemoShop, _ service: Service, _ configuration: Configuration, _ client: ClientOptions,
         cockpit: DemoCockpit?
     )
-        throws(Failure) -> Int64
+        throws(TextFailure) -> Int64
     {
         let isStarted = try watch(shop, for: DemoCommand.startMilliseconds) {
             service.isReady || service.hasFailed || isCancelled()
         }
         guard isStarted else {
-            throw Failure(
+            throw TextFailure(
                 text: "rfmd did not become ready within \(DemoCommand.startMilliseconds / 1_000) s: \(phases(service))")
         }
         // The fitter keeps its own copy of the customers' state, and periodically fits the churn model to it.
@@ -263,18 +256,18 @@ final class DemoCommand {
                         shop.mail(action.customer, from: action.playbook)
                     }
                 })
-        } catch { throw Failure(text: error.description) }
-        if let fitFailure { throw Failure(text: fitFailure.message) }
+        } catch { throw TextFailure(text: error.description) }
+        if let fitFailure { throw fitFailure }
         if shop.sent.events == 0 { return 0 }
         let reader: PartitionReader
         do throws(TransportFailure) { reader = try PartitionReader(client, name: "demo-lag") } catch {
-            throw Failure(text: error.text)
+            throw TextFailure(text: error.text)
         }
         defer { reader.close() }
         var lag: Int64 = 0
-        _ = try watch(shop, for: stopRequested ? 1_000 : DemoCommand.catchUpMilliseconds) { () throws(Failure) in
+        _ = try watch(shop, for: stopRequested ? 1_000 : DemoCommand.catchUpMilliseconds) { () throws(TextFailure) in
             do throws(TransportFailure) { lag = try DemoCommand.lag(reader, shop, configuration.outputs) } catch {
-                throw Failure(text: error.text)
+                throw TextFailure(text: error.text)
             }
             return lag == 0 || service.hasFailed || (!stopRequested && isCancelled())
         }
@@ -301,7 +294,7 @@ final class DemoCommand {
         return lag
     }
 
-    private func summarize(_ shop: DemoShop, _ service: Service, _ lag: Int64) throws(Failure) {
+    private func summarize(_ shop: DemoShop, _ service: Service, _ lag: Int64) throws(TextFailure) {
         // Let the subscriber read everything that was written.
         var previous = shop.changes
         repeat {
@@ -316,7 +309,7 @@ final class DemoCommand {
             case .stopped: break
             case .stoppedUncommitted(let text), .fenced(let text), .refused(let text), .misconfigured(let text),
                 .defect(let text):
-                throw Failure(text: text)
+                throw TextFailure(text: text)
             }
         }
         if isJSON {
@@ -338,7 +331,8 @@ final class DemoCommand {
                 """)
         }
         if lag > 0 && !stopRequested {
-            throw Failure(text: "\(lag) events were not processed within \(DemoCommand.catchUpMilliseconds / 1_000) s")
+            throw TextFailure(
+                text: "\(lag) events were not processed within \(DemoCommand.catchUpMilliseconds / 1_000) s")
         }
     }
 

@@ -113,10 +113,7 @@ extension CustomerQueryRunner {
     ) throws(CommandFailure) -> FitReport {
         var parameters = ["as": "binary", "rules": keepsRunningRules ? "running" : "given"]
         parameters["horizon"] = (horizon ?? configuration?.fitHorizon).map { "\($0)d" }
-        let response: CockpitClient.Response
-        do throws(CockpitFailure) {
-            response = try send(HTTPRequest("/v1/fit", parameters, post: configuration?.version.encoded ?? []))
-        } catch { throw CommandFailure(message: error.text) }
+        let response = try send(HTTPRequest("/v1/fit", parameters, post: configuration?.version.encoded ?? []))
         if response.status == 200, let report = response.body.withUnsafeBytes(FitReport.init(encoded:)) {
             return report
         }

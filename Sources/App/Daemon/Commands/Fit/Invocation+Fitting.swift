@@ -21,7 +21,7 @@ extension Invocation {
     /// Returns the files to replay, after checking that they are readable.
     func replayPlan(_ configuration: Configuration) throws(CommandExit) -> ReplayPlan {
         let plan: ReplayPlan
-        do throws(ReplayPlan.UsageError) { plan = try ReplayPlan(self, configuration) } catch {
+        do throws(TextFailure) { plan = try ReplayPlan(self, configuration) } catch {
             throw .usage(self, error.message)
         }
         try CommandExit.reporting(self, plan.checkFiles)

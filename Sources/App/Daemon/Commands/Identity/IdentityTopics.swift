@@ -165,9 +165,5 @@ final class IdentityTopics {
 
 extension String {
     /// This text as a JSON string, with its quotes.
-    var asJSON: String {
-        let buffer = ByteBuffer()
-        buffer.appendJSON(self)
-        return String(decoding: buffer.bytes, as: UTF8.self)
-    }
+    var asJSON: String { ByteBuffer.text { $0.appendJSON(self) } }
 }

@@ -54,8 +54,3 @@ struct LiveCustomer: Equatable {
         }
     }
 }
-
-extension Node {
-    var asText: String { String(decoding: bytes, as: UTF8.self) }
-    var memberName: String { String(decoding: key, as: UTF8.self) }
-}

@@ -207,9 +207,5 @@ struct ConfigurationDraft {
 
 enum YAMLText {
     /// Returns a quoted YAML string that the configuration loader reads as `text`, without expanding variables.
-    static func quoted(_ text: String) -> String {
-        let buffer = ByteBuffer()
-        buffer.appendJSON(text.replacing("$", with: "$$"))
-        return String(decoding: buffer.bytes, as: UTF8.self)
-    }
+    static func quoted(_ text: String) -> String { ByteBuffer.text { $0.appendJSON(text.replacing("$", with: "$$")) } }
 }

@@ -7,9 +7,7 @@ import Settings
 import Telemetry
 import Worker
 
-struct CockpitFailure: Error {
-    var text: String
-}
+typealias CockpitFailure = TextFailure
 
 struct CockpitClient {
     struct Response {

@@ -43,7 +43,7 @@ struct NamedList {
         } catch { return fail(error.text) }
         guard table.status == 200 else { return fail(table.text) }
         let customers = max(0, NamedList.rows(of: table.body) - 1)
-        do throws(ListDelivery.Failure) {
+        do throws(TextFailure) {
             let destinations = try ListDelivery(list: list, table: table.body, customers: customers).run()
             printOut("\(customers.counted("customer")): \(destinations.joined(separator: ", "))\n")
             return ExitCode.success

@@ -1,6 +1,7 @@
 // Writes an output file, such as the `--state` file. A regular file is replaced atomically, so it is either written
 // completely or left unchanged. Anything else, such as a pipe or a symbolic link, is written in place.
 import Glibc
+import History
 import Model
 
 struct AtomicFile {
@@ -87,12 +88,7 @@ struct AtomicFile {
     /// Writes the whole file and closes it. Call this method only once.
     func write(_ body: (Output) -> Void) throws(CommandFailure) {
         switch target {
-        case .temporary(let temporary):
-            let descriptor = try AtomicFile.create(temporary, for: path)
-            // The file is left over only if it could not be written or renamed.
-            defer { unlink(temporary) }
-            try fill(descriptor, body)
-            if rename(temporary, path) != 0 { throw AtomicFile.failure(path) }
+        case .temporary(let temporary): try fill(AtomicFile.create(temporary, for: path), body)
         case .inPlace(let descriptor):
             var status = stat()
             // A regular file that is written through a symbolic link must be truncated first. Pipes and devices cannot
@@ -107,9 +103,12 @@ struct AtomicFile {
         let output = Output(descriptor: descriptor, name: "'\(path)'")
         body(output)
         output.flush()
-        var isSynced = true
-        if case .temporary = target { isSynced = fsync(descriptor) == 0 }
-        if close(descriptor) != 0 || !isSynced { throw AtomicFile.failure(path) }
+        if case .temporary(let temporary) = target {
+            let reason = FileReplacement.commit(descriptor, of: temporary, to: path, isComplete: output.failure == nil)
+            if let reason { throw CommandFailure(message: output.failure ?? "cannot write '\(path)': \(reason)") }
+        } else if close(descriptor) != 0 {
+            throw AtomicFile.failure(path)
+        }
         if let message = output.failure { throw CommandFailure(message: message) }
     }
 }

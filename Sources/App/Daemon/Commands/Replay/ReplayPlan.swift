@@ -1,13 +1,10 @@
 // Determines which files and topics a replay reads, and which input's mapping applies to each.
 import Glibc
+import Model
 import Options
 import Settings
 
 struct ReplayPlan {
-    struct UsageError: Error {
-        var message: String
-    }
-
     /// The files grouped by input, in command-line order.
     private(set) var files: [(input: OfflineInput, files: [String])] = []
     private(set) var topics: [(input: OfflineInput, topic: String)] = []
@@ -25,23 +22,23 @@ struct ReplayPlan {
 
     var inputs: [OfflineInput] { files.map(\.input) + topics.map(\.input) }
 
-    init(_ invocation: Invocation, _ configuration: Configuration) throws(UsageError) {
+    init(_ invocation: Invocation, _ configuration: Configuration) throws(TextFailure) {
         let names = configuration.inputTopics
         defaultInput = names[0]
         config = invocation.value("config")
         command =
             "rfmd \(invocation.command)" + (invocation.value("config").map { " --config \(ShellText.word($0))" } ?? "")
         currencyCheck = DefaultCurrencyCheck(configuration, path: invocation.value("config"))
-        func input(_ topic: String, _ option: String) throws(UsageError) -> OfflineInput {
+        func input(_ topic: String, _ option: String) throws(TextFailure) -> OfflineInput {
             if let input = configuration.input(topic) { return input }
-            throw UsageError(
-                message:
+            throw TextFailure(
+                text:
                     "\(option): '\(topic)' is not a configured input; the inputs are \(names.sorted().joined(separator: ", "))"
             )
         }
         // Splitting at '=' is safe, because a topic name cannot contain one.
         let options = invocation.all("input").map { $0.split(separator: "=", maxSplits: 1).map(String.init) }
-        let selectedInput = try options.last { $0.count == 1 }.map { (parts) throws(UsageError) in
+        let selectedInput = try options.last { $0.count == 1 }.map { (parts) throws(TextFailure) in
             try input(parts[0], "--input")
         }
         for parts in options where parts.count == 2 { add([parts[1]], try input(parts[0], "--input")) }
@@ -58,7 +55,7 @@ struct ReplayPlan {
         if files.isEmpty && topics.isEmpty {
             let sources =
                 invocation.command == "replay" ? ", --input TOPIC=FILE or --topic TOPIC" : " or --input TOPIC=FILE"
-            throw UsageError(message: "expected FILE...|-\(sources)\nTry 'rfmd \(invocation.command) --help'.")
+            throw TextFailure(text: "expected FILE...|-\(sources)\nTry 'rfmd \(invocation.command) --help'.")
         }
     }
 

@@ -88,9 +88,7 @@ struct ReportCommand {
         let configuration = try Configuration.required(invocation.configPath, isForKafka: false)
         let request = try request(configuration)
         let response = try CommandExit.reporting(invocation) { () throws(CommandFailure) in
-            do throws(CockpitFailure) { return try CockpitClient(configuration).send(request) } catch {
-                throw CommandFailure(message: error.text)
-            }
+            return try CockpitClient(configuration).send(request)
         }
         return (response, configuration.settings.cockpit.report)
     }

@@ -1,5 +1,6 @@
 // The HTML page of a monthly report, and the email that carries it.
 import Cockpit
+import Codec
 
 struct ReportFile {
     let html: [UInt8]
@@ -15,14 +16,13 @@ struct ReportFile {
     /// Builds the MIME message. The page is sent both as the body and as an attachment, because some mail clients strip
     /// the charts from the body.
     func mail(to addresses: [String]) -> [UInt8] {
-        let encodedTitle = String(decoding: Base64.lines(Array(title.utf8)).dropLast(), as: UTF8.self)
-        let subject = title.allSatisfy(\.isASCII) ? title : "=?utf-8?B?\(encodedTitle)?="
+        let subject = title.allSatisfy(\.isASCII) ? title : "=?utf-8?B?\(Base64.encode(title.utf8))?="
         // Base64 never contains a hyphen, so no part can contain the boundary.
         let boundary = "rfmd-report"
         let parts = ["inline", "attachment; filename=\"\(name)\""].flatMap { disposition in
             [
                 "--\(boundary)", "Content-Type: text/html; charset=utf-8", "Content-Transfer-Encoding: base64",
-                "Content-Disposition: \(disposition)", "", String(decoding: Base64.lines(html), as: UTF8.self),
+                "Content-Disposition: \(disposition)", "", Base64.lines(html),
             ]
         }
         let head = [

@@ -4,8 +4,12 @@ import Model
 import Synchronization
 
 /// An I/O error or other failure of a command, with a message for the user.
-struct CommandFailure: Error {
-    var message: String
+typealias CommandFailure = TextFailure
+
+extension CommandFailure {
+    var message: String { text }
+
+    init(message: String) { self.init(text: message) }
 }
 
 final class Output {

@@ -51,9 +51,7 @@ struct PortraitReport {
         case .number:
             let number = Decimal(coefficient: value.integer, scale: 6).withoutTrailingZeros
             let places = max(number.scale, 0)
-            let buffer = ByteBuffer()
-            buffer.appendDecimal((try? number.minorUnits(exponent: places)) ?? 0, places: places)
-            return String(decoding: buffer.bytes, as: UTF8.self)
+            return ByteBuffer.text { $0.appendDecimal((try? number.minorUnits(exponent: places)) ?? 0, places: places) }
         }
     }
 }

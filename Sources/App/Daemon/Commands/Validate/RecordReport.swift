@@ -405,8 +405,6 @@ final class RecordInspector {
     }
 
     private static func decimal(_ units: Int64, _ decimals: Int) -> String {
-        let buffer = ByteBuffer()
-        buffer.appendDecimal(units, places: decimals)
-        return String(decoding: buffer.bytes, as: UTF8.self)
+        ByteBuffer.text { $0.appendDecimal(units, places: decimals) }
     }
 }
