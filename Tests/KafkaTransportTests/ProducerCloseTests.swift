@@ -33,7 +33,7 @@ import Worker
         let options = ClientOptions(
             bootstrap: String(cString: try #require(rd_kafka_mock_cluster_bootstraps(cluster))), group: "shop",
             instance: "a", properties: [("plugin.library.paths", try plugin.path())])
-        let producer = try TransactionalProducer(options, worker: 0, messageBytes: 1 << 20)
+        let producer = try TransactionalProducer(options, name: "a-0", messageBytes: 1 << 20)
         defer { producer.close() }
         try producer.initialize { false }
         // The first transaction opens the connections.

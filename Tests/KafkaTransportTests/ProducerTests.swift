@@ -38,7 +38,7 @@ import Worker
         let options = ClientOptions(
             bootstrap: broker.bootstrap, group: "shop", instance: "a",
             properties: [("transaction.timeout.ms", "1800000")])
-        let producer = try TransactionalProducer(options, worker: 0, messageBytes: 1 << 20)
+        let producer = try TransactionalProducer(options, name: "a-0", messageBytes: 1 << 20)
         defer { producer.close() }
         do throws(TransportFailure) {
             try producer.initialize { false }
@@ -57,7 +57,7 @@ import Worker
     @Test func cancelledProducerDoesNotReinitialise() throws {
         let broker = try Broker(nil)
         let producer = try TransactionalProducer(
-            ClientOptions(bootstrap: broker.bootstrap, group: "shop", instance: "a"), worker: 0, messageBytes: 1_000)
+            ClientOptions(bootstrap: broker.bootstrap, group: "shop", instance: "a"), name: "a-0", messageBytes: 1_000)
         defer { producer.close() }
         var isCancelled = false
         try producer.initialize { isCancelled }

@@ -34,12 +34,12 @@ final class KafkaHarness: BrokerHarness {
 
     func source(_ instance: String) throws -> any RecordSource {
         try GroupConsumer(
-            options(instance), worker: 0, topics: [input], prefetch: PrefetchLimits(partitions: 64),
+            options(instance), name: "\(instance)-0", topics: [input], prefetch: PrefetchLimits(partitions: 64),
             now: { [trustedClock] in trustedClock.now() })
     }
 
     func sink(_ instance: String) throws -> any TransactionSink {
-        try TransactionalProducer(options(instance), worker: 0, messageBytes: 1 << 20)
+        try TransactionalProducer(options(instance), name: "\(instance)-0", messageBytes: 1 << 20)
     }
 
     func reader() throws -> any LogReader { try cluster.reader() }

@@ -48,13 +48,13 @@ final class OlderEngineWorker {
             WorkerPorts(
                 source: { () throws(TransportFailure) in
                     let consumer = try GroupConsumer(
-                        options, worker: 0, topics: topics, prefetch: PrefetchLimits(partitions: 2),
+                        options, name: "\(options.instance)-0", topics: topics, prefetch: PrefetchLimits(partitions: 2),
                         now: { clock.now() })
                     if decidesDifferently { return BackfillSource(consumer) as any RecordSource }
                     return consumer as any RecordSource
                 },
                 sink: { () throws(TransportFailure) in
-                    try TransactionalProducer(options, worker: 0, messageBytes: 2 << 20)
+                    try TransactionalProducer(options, name: "\(options.instance)-0", messageBytes: 2 << 20)
                 }, reader: { () throws(TransportFailure) in try PartitionReader(options, name: "other-reader") },
                 executors: ThreadExecutorFactory(),
                 storage: try FileSnapshotStorage(folder: fixture.folder.url.path, instance: instance),

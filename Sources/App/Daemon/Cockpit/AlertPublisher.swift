@@ -110,13 +110,11 @@ final class AlertPublisher: Sendable {
     }
 
     private func fetchSource() throws(TransportFailure) -> String {
-        let admin = try KafkaAdmin(client)
-        defer { admin.close() }
-        return EventEncoder.source(cluster: try admin.clusterID(), group: client.group)
+        EventEncoder.source(cluster: try client.admin().clusterID(), group: client.group)
     }
 
     private func createTopicIfMissing() throws(TransportFailure) {
-        let admin = try KafkaAdmin(client)
+        let admin = try client.admin()
         defer { admin.close() }
         guard try admin.topics()[topic] == nil else { return }
         let specification = TopicSpecification(
@@ -127,14 +125,8 @@ final class AlertPublisher: Sendable {
     /// Publishes one record at a time, so that a crash can duplicate only the last record.
     private func publish(_ store: AlertStore) throws {
         while shouldRun, let record = try store.oldestUnconfirmed() {
-            let producer = try PlainProducer(client, name: client.instance)
-            defer { producer.close() }
-            try record.value.withUnsafeBytes {
-                try producer.send(
-                    to: TopicPartition(topic: topic, partition: 0), key: Array(record.key.utf8), value: $0,
-                    header: ("content-type", "application/cloudevents+json; charset=UTF-8"), timestamp: nil)
-            }
-            try producer.flush()
+            let header = ("content-type", "application/cloudevents+json; charset=UTF-8")
+            try client.write([(Array(record.key.utf8), record.value)], to: topic, header: header)
             try store.confirmOldest()
         }
     }

@@ -23,7 +23,7 @@ extension StoreEraser {
         client.onLog = FollowerLog(logger: logger).librdkafkaHandler
         let erased = ErasedIDs(
             topic: configuration.outputs.erased, zone: configuration.version.zone,
-            reader: { [client] () throws(TransportFailure) in try PartitionReader(client, name: client.instance) })
+            reader: { [client] () throws(TransportFailure) in try client.reader() })
         // Turning off `cockpit.ticks` leaves existing follow-up marks and notes on disk. Open the file anyway, so that
         // erased customers are removed from it.
         var followUps = stores.followUps

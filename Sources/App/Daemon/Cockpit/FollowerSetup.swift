@@ -39,10 +39,9 @@ struct FollowerSetup {
                 options,
                 FollowerPorts(
                     source: { () throws(TransportFailure) in
-                        try GroupConsumer(
-                            client, name: name, topics: nil, prefetch: prefetch, intake: intake, now: { clock.now() })
+                        try client.consumer(name: name, prefetch: prefetch, intake: intake, clock: clock)
                     },
-                    reader: { () throws(TransportFailure) in try PartitionReader(client, name: "\(name)-reader") },
+                    reader: { () throws(TransportFailure) in try client.reader("\(number)-reader") },
                     executors: ThreadExecutorFactory(), storage: storage, clock: clock, observe: observe))
         }
     }

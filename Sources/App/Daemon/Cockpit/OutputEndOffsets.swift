@@ -5,20 +5,13 @@ import KafkaTransport
 import Rules
 import Worker
 
-struct OutputEndOffsets {
-    let client: ClientOptions
-    let topics: OutputTopics
-
+extension Brokers {
     /// Fetches the event topics' end offsets before the journal's. The journal is the topic that records each committed
     /// batch. This order guarantees that every event below the returned offsets belongs to a batch within the returned
     /// journal range. Each of `ladders` is a customer segmentation with an event topic of its own.
-    func fetch(_ ladders: [LadderSource]) throws(TransportFailure) -> TopicEndOffsets {
-        let counts = try TopicPartitionCounter(client).fetch()
-        let reader = try PartitionReader(client, name: "\(client.instance)-ends")
-        defer { reader.close() }
-        func partitions(_ topic: String) -> [TopicPartition] {
-            (0..<(counts[topic] ?? 0)).map { TopicPartition(topic: topic, partition: $0) }
-        }
+    func endOffsets(of topics: OutputTopics, _ ladders: [LadderSource]) throws(TransportFailure) -> TopicEndOffsets {
+        let counts = try self.topics()
+        let (reader, partitions) = (try reader("ends"), counts.partitions)
         // Include every optional topic that exists, even if the current rules do not need it. Removing the last rule
         // that uses such a topic still emits events to it.
         let names = topics.eventTopics(ladders: ladders, using: .all).filter { counts[$0] != nil }

@@ -13,7 +13,7 @@ import Worker
 struct RecountCommand {
     private let configuration: Configuration
     private let acceptsLoss: Bool
-    private let client: ClientOptions
+    private let client: any Brokers
     private let outputs: OutputTopics
 
     static func run(_ invocation: Invocation) -> Int32 {
@@ -44,24 +44,17 @@ struct RecountCommand {
         let losses = try RecountLosses(configuration)
         try losses.check(acceptsLoss: acceptsLoss)
         try checkInputs()
-        do throws(TransportFailure) {
-            let admin = try KafkaAdmin(client)
-            defer { admin.close() }
-            // Delete the groups first: Kafka refuses to delete a group that has members, which protects a running
-            // daemon. If a later step fails, the command can safely be run again.
-            try deleteConsumerGroups(admin)
-        } catch { throw LiveTopics.failure(error, client.bootstrap) }
-        if !losses.aliases.isEmpty { try VersionsTopic(configuration)?.copyHistories(to: losses.aliases) }
-        if configuration.version.keepsContacts { try VersionsTopic(configuration)?.pauseIfLedgerIsBehind(outputs) }
+        // Delete the groups first: Kafka refuses to delete a group that has members, which protects a running
+        // daemon. If a later step fails, the command can safely be run again.
+        try client.ask(deleteConsumerGroups(client.admin()))
+        if !losses.aliases.isEmpty || configuration.version.keepsContacts {
+            try VersionsTopic(configuration)?.prepareRecount(configuration, aliases: losses.aliases)
+        }
         printOut(losses.commands(invocation))
-        do throws(TransportFailure) {
-            let admin = try KafkaAdmin(client)
-            defer { admin.close() }
-            try deleteTopics(admin, includingRequests: losses.ownsTopics)
-        } catch { throw LiveTopics.failure(error, client.bootstrap) }
+        try client.ask(deleteTopics(client.admin(), includingRequests: losses.ownsTopics))
         try deleteSnapshots()
         do throws(TransportFailure) { try supersedeDeadLetters() } catch {
-            guard case .denied(let text) = error else { throw LiveTopics.failure(error, client.bootstrap) }
+            guard case .denied(let text) = error else { throw client.failure(error) }
             printError(
                 "rfmd recount: cannot mark the existing dead letters as superseded, so do not replay them: \(text)\n")
         }
@@ -155,21 +148,16 @@ struct RecountCommand {
     /// Marks the existing dead letters as superseded, because the daemon rereads their source records on its next
     /// start. This step comes last, because the daemon may resume from the old state if the recount is interrupted.
     private func supersedeDeadLetters() throws(TransportFailure) {
-        let admin = try KafkaAdmin(client)
-        defer { admin.close() }
-        let topics = try admin.topics()
-        func partitions(_ topic: String) -> [TopicPartition] {
-            (0..<topics[topic, default: 0]).map { TopicPartition(topic: topic, partition: $0) }
-        }
-        let reader = try PartitionReader(client, name: client.instance)
+        let topics = try client.topics()
+        let reader = try client.reader()
         defer { reader.close() }
         var used: [TopicPartition] = []
-        for partition in partitions(outputs.deadLetters) {
+        for partition in topics.partitions(of: outputs.deadLetters) {
             if try reader.range(of: partition).end > 0 { used.append(partition) }
         }
         if used.isEmpty { return }
         var marker = RecountMarker()
-        for partition in configuration.inputTopics.flatMap(partitions) {
+        for partition in configuration.inputTopics.flatMap(topics.partitions) {
             let first = try reader.range(of: partition).first
             if first > 0 { marker.firstOffsets[partition] = first }
         }

@@ -7,41 +7,20 @@ import Rules
 import Worker
 
 struct VersionsTopic {
-    private let client: ClientOptions
+    private let client: any Brokers
     private let name: String
 
     /// Returns nil if the topic does not exist. Only the daemon creates it, because it must be compacted.
     init?(_ configuration: Configuration) throws(CommandFailure) {
         let (client, name) = (ClientOptions(configuration, instance: "fit"), configuration.outputs.versions)
-        do throws(TransportFailure) {
-            if try TopicPartitionCounter(client).fetch()[name] == nil { return nil }
-        } catch { throw LiveTopics.failure(error, client.bootstrap) }
+        if try client.ask(client.topics())[name] == nil { return nil }
         (self.client, self.name) = (client, name)
     }
 
     func read() throws(CommandFailure) -> PublishedFits {
         var fits = PublishedFits(group: client.group)
-        try withReader { reader throws(TransportFailure) in _ = try fits.read(name, reader) }
+        _ = try client.ask(fits.read(name, client.reader()))
         return fits
-    }
-
-    private func withReader<Result>(_ body: (PartitionReader) throws(TransportFailure) -> Result) throws(CommandFailure)
-        -> Result
-    {
-        do throws(TransportFailure) {
-            let reader = try PartitionReader(client, name: client.instance)
-            defer { reader.close() }
-            return try body(reader)
-        } catch { throw LiveTopics.failure(error, client.bootstrap) }
-    }
-
-    /// Pauses actions if the state that a recount is about to delete may know more than the ledger.
-    func pauseIfLedgerIsBehind(_ topics: OutputTopics) throws(CommandFailure) {
-        let record = try withReader { reader throws(TransportFailure) in
-            let shards = try TopicPartitionCounter(client).fetch()[topics.journal] ?? 0
-            return try ActionPause.beforeRecount(group: client.group, topics, shards: shards, reader)
-        }
-        if let record { try write([record]) }
     }
 
     /// Publishes a fit, and returns once the brokers have stored it.
@@ -51,34 +30,25 @@ struct VersionsTopic {
     }
 
     /// Copies each survivor's contact history to their aliases. After a recount, an alias may be a customer again.
-    func copyHistories(to list: [AliasTable.Alias]) throws(CommandFailure) {
-        let ledger = try withReader { reader throws(TransportFailure) in
-            try ContactLedger.read(name, group: client.group, reader, now: TrustedClock.systemClocks().real)
-        }
+    /// If the rules keep contacts, also pauses actions if the state that is about to be deleted may know more than the ledger.
+    func prepareRecount(_ configuration: Configuration, aliases list: [AliasTable.Alias]) throws(CommandFailure) {
+        let topics = configuration.outputs
+        let shards = configuration.version.keepsContacts ? try client.ask(client.topics())[topics.journal] ?? 0 : 0
+        let ledger = list.isEmpty ? nil : ContactLedger(group: client.group, now: TrustedClock.systemClocks().real)
+        let pause = try client.ask(
+            ActionPause.beforeRecount(group: client.group, topics, shards: shards, client.reader(), loading: ledger))
         let aliases = AliasTable(list)
-        let records = list.compactMap { alias in
-            ledger[aliases.survivor(of: alias.id)].flatMap { history in
-                alias.id.withUnsafeBytes { ledger.add(history, for: $0, writer: ContactLedger.intakeWriter) }
+        var records = list.compactMap { alias in
+            ledger?[aliases.survivor(of: alias.id)].flatMap { history in
+                alias.id.withUnsafeBytes { ledger?.add(history, for: $0, writer: ContactLedger.intakeWriter) }
             }
         }
+        if let pause { records.append(pause) }
         if !records.isEmpty { try write(records) }
     }
 
     /// Returns once the brokers have stored the records.
     func write(_ records: [(key: [UInt8], value: [UInt8])]) throws(CommandFailure) {
-        let buffer = ByteBuffer()
-        defer { withExtendedLifetime(buffer) {} }
-        do throws(TransportFailure) {
-            let producer = try PlainProducer(client, name: client.instance)
-            defer { producer.close() }
-            for (key, value) in records {
-                buffer.removeAll()
-                buffer.append(contentsOf: value)
-                try producer.send(
-                    to: TopicPartition(topic: name, partition: 0), key: key, value: buffer.bytes, header: nil,
-                    timestamp: nil)
-            }
-            try producer.flush()
-        } catch { throw LiveTopics.failure(error, client.bootstrap) }
+        try client.ask(client.write(records, to: name))
     }
 }

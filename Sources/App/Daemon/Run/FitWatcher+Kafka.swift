@@ -4,9 +4,9 @@ import KafkaTransport
 import Worker
 
 extension FitWatcher {
-    static func started(_ catalog: FitCatalog, _ client: ClientOptions, _ outputs: OutputTopics) -> FitWatcher {
+    static func started(_ catalog: FitCatalog, _ client: any Brokers, _ outputs: OutputTopics) -> FitWatcher {
         let watcher = FitWatcher(catalog, group: client.group, topic: outputs.versions, clock: TrustedClock()) {
-            () throws(TransportFailure) in try PartitionReader(client, name: "\(client.instance)-fits")
+            () throws(TransportFailure) in try client.reader("fits")
         }
         watcher.start()
         return watcher

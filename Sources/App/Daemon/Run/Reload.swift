@@ -129,7 +129,7 @@ final class Reload {
         let known = running.outputs.eventTopics(of: running.version)
         if next.outputs.eventTopics(of: next.version).allSatisfy(known.contains) { return apply(next) }
         do throws(TransportFailure) {
-            let admin = try KafkaAdmin(client)
+            let admin = try client.admin()
             attempt = Attempt(next: next, step: .preparingTopics(admin, TopicLookup(TopicPreparation(next, admin))))
         } catch { reject([error.text]) }
     }

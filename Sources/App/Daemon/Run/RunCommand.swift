@@ -148,7 +148,7 @@ struct RunCommand {
         let waitReporter = BrokerWaitReporter(client.bootstrap, logger, notifier)
         let admin: KafkaAdmin
         do throws(TransportFailure) {
-            admin = try KafkaAdmin(client) { waitReporter.report($0) }
+            admin = try client.admin { waitReporter.report($0) }
         } catch { throw .failed(error.text) }
         var preparation = TopicPreparation(configuration, admin)
         if !allowsRebuild {

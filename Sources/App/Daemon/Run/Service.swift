@@ -82,17 +82,17 @@ final class Service: Sendable {
                 options,
                 WorkerPorts(
                     source: { () throws(TransportFailure) in
-                        try GroupConsumer(
-                            client, worker: number, topics: topics, prefetch: prefetch,
+                        try client.consumer(
+                            name: "\(client.instance)-\(number)", joining: topics, prefetch: prefetch,
                             intake: intakeProgressReader.map { IntakeInput(topic: events, progressReader: $0) },
-                            now: { clock.now() })
+                            clock: clock)
                     },
                     sink: { () throws(TransportFailure) in
-                        try TransactionalProducer(client, worker: number, messageBytes: messageBytes)
+                        try client.transactionalProducer(
+                            name: "\(client.instance)-\(number)", messageBytes: messageBytes)
                     },
-                    reader: { () throws(TransportFailure) in
-                        try PartitionReader(client, name: "\(client.instance)-\(number)-reader")
-                    }, executors: ThreadExecutorFactory(), storage: storage, housekeeper: trimmer, clock: clock,
+                    reader: { () throws(TransportFailure) in try client.reader("\(number)-reader") },
+                    executors: ThreadExecutorFactory(), storage: storage, housekeeper: trimmer, clock: clock,
                     randomID: Service.randomID, observer: log, fits: fits))
         }
     }
@@ -106,9 +106,6 @@ final class Service: Sendable {
         let client = environment.client
         let options = intakeOptions(configuration, environment)
         let topics = options.topics
-        var member = client
-        member.group = intakeGroup(client.group)
-        let memberOptions = member
         let partitionCounter = SourcePartitionCounter(client, topics: configuration.sources.map(\.topic))
         var schemas: (@Sendable () -> any SchemaSource)?
         if let registry = configuration.registry {
@@ -118,20 +115,17 @@ final class Service: Sendable {
             options,
             IntakePorts(
                 source: { () throws(TransportFailure) in
-                    try GroupConsumer(
-                        memberOptions, name: "\(client.instance)-intake", topics: [topics.intake],
-                        prefetch: PrefetchLimits(partitions: environment.sourcePartitions), now: { clock.now() })
+                    try client.ofIntake.consumer(
+                        name: "\(client.instance)-intake", joining: [topics.intake],
+                        prefetch: PrefetchLimits(partitions: environment.sourcePartitions), clock: clock)
                 },
                 sink: { () throws(TransportFailure) in
-                    try TransactionalProducer(client, name: "intake", messageBytes: environment.messageBytes)
+                    try client.transactionalProducer(name: "intake", messageBytes: environment.messageBytes)
                 },
-                reader: { () throws(TransportFailure) in
-                    try PartitionReader(client, name: "\(client.instance)-intake-reader")
-                }, partitionCounts: { () throws(TransportFailure) in try partitionCounter.fetch() },
+                reader: { () throws(TransportFailure) in try client.reader("intake-reader") },
+                partitionCounts: { () throws(TransportFailure) in try partitionCounter.fetch() },
                 committedWorkerOffsets: { partitions throws(TransportFailure) in
-                    let reader = try PartitionReader(client, name: "\(client.instance)-intake-positions")
-                    defer { reader.close() }
-                    return try reader.committed(partitions)
+                    try client.reader("intake-positions").committed(partitions)
                 },
                 schemas: schemas, executors: ThreadExecutorFactory(), clock: clock, observer: log))
     }

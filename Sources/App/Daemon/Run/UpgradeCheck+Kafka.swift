@@ -17,7 +17,7 @@ extension UpgradeCheck {
         let name = "\(client.instance)-upgrade"
         let reader: PartitionReader
         do throws(TransportFailure) {
-            reader = try PartitionReader(client, name: "\(name)-reader", endsAtLastStableOffset: true)
+            reader = try client.reader("upgrade-reader", endsAtLastStableOffset: true)
         } catch { return .transport(error) }
         defer { reader.close() }
         let clock = TrustedClock()
@@ -26,7 +26,7 @@ extension UpgradeCheck {
             group: client.group, topics: outputs, configured: version, storage: storage,
             reader: reader,
             makeSource: { () throws(TransportFailure) in
-                try GroupConsumer(client, name: name, topics: nil, prefetch: prefetch, now: { clock.now() })
+                try client.consumer(name: name, prefetch: prefetch, clock: clock)
             }, observe: { log.observe($0, worker: 0) })
         do throws(WorkerFailure) { try check.run(shards: shards) } catch { return TopicPreparation.Problem(error) }
         return nil
@@ -39,8 +39,7 @@ extension IdentityCheck {
         guard isNeeded(existing: existing) else { return nil }
         let reader: PartitionReader
         do throws(TransportFailure) {
-            reader = try PartitionReader(
-                client, name: "\(client.instance)-identity-reader", endsAtLastStableOffset: true)
+            reader = try client.reader("identity-reader", endsAtLastStableOffset: true)
         } catch { return .transport(error) }
         defer { reader.close() }
         do throws(WorkerFailure) { try run(existing: existing, reader) } catch {

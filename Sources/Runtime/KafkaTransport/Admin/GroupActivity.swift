@@ -2,21 +2,22 @@
 import CRDKafka
 import Worker
 
-package enum GroupActivity {
+extension ClientOptions {
     private static let timeout: Int32 = 15_000
 
-    /// Returns true if `options.group` has any members. A stopped daemon remains a member until its session times out.
-    package static func hasMembers(_ options: ClientOptions) throws(TransportFailure) -> Bool {
-        let description = "describe group \(options.group)"
-        let client = try Client(options, .admin, clientID: "rfmd-\(options.instance)-admin")
+    package func groupHasMembers() throws(TransportFailure) -> Bool {
+        let description = "describe group \(group)"
+        let client = try Client(self, .admin, clientID: "rfmd-\(instance)-admin")
         defer { client.destroy() }
         let queue = rd_kafka_queue_new(client.pointer)
         defer { rd_kafka_queue_destroy(queue) }
-        options.group.withCString { name in
+        group.withCString { name in
             var names: [UnsafePointer<CChar>?] = [name]
             rd_kafka_DescribeConsumerGroups(client.pointer, &names, 1, nil, queue)
         }
-        guard let event = rd_kafka_queue_poll(queue, timeout) else { throw .retriable("\(description): no response") }
+        guard let event = rd_kafka_queue_poll(queue, Self.timeout) else {
+            throw .retriable("\(description): no response")
+        }
         defer { rd_kafka_event_destroy(event) }
         let failure = rd_kafka_event_error(event)
         if failure != RD_KAFKA_RESP_ERR_NO_ERROR { throw TransportFailure(failure, description) }

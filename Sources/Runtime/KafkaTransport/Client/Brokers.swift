@@ -15,6 +15,8 @@ package protocol Brokers: Sendable {
     ) throws(TransportFailure) -> GroupConsumer
     func producer(name: String) throws(TransportFailure) -> PlainProducer
     func transactionalProducer(name: String, messageBytes: Int) throws(TransportFailure) -> TransactionalProducer
+    /// A stopped daemon remains a member until its session times out.
+    func groupHasMembers() throws(TransportFailure) -> Bool
 }
 
 extension Brokers {

@@ -43,17 +43,7 @@ package final class GroupConsumer: RecordSource {
         var next: Int64
     }
 
-    /// `worker` is the zero-based worker index. `now` returns the wall-clock time of a `TrustedClock`, in ms.
-    /// `prefetch` limits how much librdkafka queues for each partition.
-    package convenience init(
-        _ options: ClientOptions, worker: Int, topics: [String], prefetch: PrefetchLimits, intake: IntakeInput? = nil,
-        now: @escaping @Sendable () -> Int64
-    ) throws(TransportFailure) {
-        try self.init(
-            options, name: "\(options.instance)-\(worker)", topics: topics, prefetch: prefetch, intake: intake, now: now
-        )
-    }
-
+    /// `now` returns the time of a `TrustedClock`, in ms. `prefetch` limits how much librdkafka queues per partition.
     /// `name` identifies the group member. If `topics` is nil, the consumer joins no group and reads only the
     /// partitions that are passed to `assign`.
     package init(

@@ -38,6 +38,35 @@ package final class PartitionReader: LogReader {
         try client.committed(partitions)
     }
 
+    /// Waits up to `timeout` ms for the group to read what the partitions hold now. Returns the offsets still unread.
+    package func lag(in partitions: [TopicPartition], timeout: Int64) throws(TransportFailure) -> [TopicPartition:
+        Range<Int64>]
+    {
+        if partitions.isEmpty { return [:] }
+        var offsets: [TopicPartition: Range<Int64>] = [:]
+        for (partition, end) in try lastStableOffsets(of: partitions) {
+            let first = try queryOffset(.first, partition)
+            if first < end { offsets[partition] = first..<end }
+        }
+        return try unread(of: offsets, timeout: timeout)
+    }
+
+    /// Waits up to `timeout` ms for the group to commit past the offsets, and returns those that remain.
+    package func unread(of offsets: [TopicPartition: Range<Int64>], timeout: Int64) throws(TransportFailure)
+        -> [TopicPartition: Range<Int64>]
+    {
+        let deadline = TrustedClock.monotonic() + timeout
+        var unread = offsets
+        while true {
+            for (partition, next) in try committed(Array(unread.keys)) {
+                unread[partition] = unread[partition]?.clamped(to: next..<Int64.max)
+            }
+            unread = unread.filter { !$0.value.isEmpty }
+            if unread.isEmpty || TrustedClock.monotonic() > deadline { return unread }
+            usleep(200_000)
+        }
+    }
+
     package func range(of partition: TopicPartition) throws(TransportFailure) -> (first: Int64, end: Int64) {
         (try queryOffset(.first, partition), try queryOffset(.end, partition))
     }

@@ -38,11 +38,7 @@ package final class TransactionalProducer: TransactionSink {
         var produceFailure: TransportFailure?
     }
 
-    /// `worker` is the zero-based worker index. `messageBytes` is the largest expected message size, including headers.
-    package convenience init(_ options: ClientOptions, worker: Int, messageBytes: Int) throws(TransportFailure) {
-        try self.init(options, name: "\(options.instance)-\(worker)", messageBytes: messageBytes)
-    }
-
+    /// `messageBytes` is the largest expected message size, including headers.
     /// The `transactional.id` is `GROUP/NAME`, so a later producer with the same group and name fences this one.
     package init(_ options: ClientOptions, name: String, messageBytes: Int) throws(TransportFailure) {
         adviceByErrorCode = TransactionalProducer.adviceByErrorCode(options)

@@ -45,11 +45,13 @@ extension ActionPause {
     /// Returns the record that pauses actions if a shard last ran under rules that kept its contacts out of the ledger.
     /// A recount asks this before it deletes the journal. The shard's mark of completeness may be from before a return
     /// to such rules.
-    package static func beforeRecount(group: String, _ topics: OutputTopics, shards: Int32, _ reader: any LogReader)
+    package static func beforeRecount(
+        group: String, _ topics: OutputTopics, shards: Int32, _ reader: any LogReader, loading ledger: ContactLedger?
+    )
         throws(TransportFailure) -> ContactLedger.Record?
     {
         let versions = VersionCache(source: "")
-        var pause = try versions.readStored(topics.versions, group: group, reader, progress: {}).pause
+        var pause = try versions.readStored(topics.versions, group: group, reader, ledger: ledger, progress: {}).pause
         let older = versions.firstEditions.filter(\.value.keepsContacts)
         for shard in 0..<shards where !older.isEmpty {
             let partition = TopicPartition(topic: topics.journal, partition: shard)

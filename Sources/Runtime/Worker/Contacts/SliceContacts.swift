@@ -39,16 +39,6 @@ package final class SliceContacts: ContactMemory {
 }
 
 extension ContactLedger {
-    /// Reads a group's ledger from `topic`, which is `OutputTopics.versions`. `now` seeds a new salt.
-    package static func read(
-        _ topic: String, group: String, _ reader: any LogReader, now: Int64,
-        progress: () throws(TransportFailure) -> Void = {}
-    ) throws(TransportFailure) -> ContactLedger {
-        let ledger = ContactLedger(group: group, now: now)
-        _ = try ledger.load(topic, from: 0, reader, progress: progress)
-        return ledger
-    }
-
     /// Loads the records from `offset` on, and returns the offset after them.
     func load(
         _ topic: String, from offset: Int64, _ reader: any LogReader, progress: () throws(TransportFailure) -> Void

@@ -13,7 +13,7 @@ struct DLQCommand {
     private let configuration: Configuration
     private let invocation: Invocation
     private let ids: [DeadLetterID]
-    private let client: ClientOptions
+    private let client: any Brokers
     private let output = Output.standard()
 
     private struct Failure: Error {
@@ -118,9 +118,7 @@ struct DLQCommand {
     {
         let topic = configuration.outputs.deadLetters
         do throws(TransportFailure) {
-            let admin = try KafkaAdmin(client)
-            defer { admin.close() }
-            let topics = try admin.topics()
+            let topics = try client.topics()
             guard topics[topic] != nil else {
                 throw .fatal("there is no topic '\(topic)': 'rfmd run' creates it (outputs.topics.dead_letters)")
             }
@@ -134,16 +132,15 @@ struct DLQCommand {
 
     private func failure(_ failure: TransportFailure) -> Failure {
         switch failure {
-        case .retriable(let text): Failure(message: "no response from the brokers at \(client.bootstrap): \(text)")
         case .fenced: Failure(message: "another replay for the group '\(client.group)' started and fenced this one")
-        case .abort(let text), .missing(let text), .fatal(let text), .denied(let text): Failure(message: text)
+        default: Failure(message: client.failure(failure).message)
         }
     }
 
     private func erasedDeadLetters() throws(Failure) -> ErasedDeadLetters {
         if configuration.erasure == nil { return ErasedDeadLetters(ErasedList(), configuration.outputs) }
         do throws(CommandFailure) {
-            let topics = try IdentityTopics(configuration)
+            let topics = try LiveTopics(configuration, forIdentity: true)
             defer { topics.close() }
             return ErasedDeadLetters(try topics.erased(), configuration.outputs, sources: configuration.sources)
         } catch { throw Failure(message: error.message) }

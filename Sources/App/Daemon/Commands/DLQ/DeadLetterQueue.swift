@@ -113,18 +113,16 @@ final class DeadLetterQueue {
 
     /// Opens the topic and loads its markers. `topics` has the partition count of every visible topic. `onWait` is
     /// called with a message when a read is slow.
-    init(_ client: ClientOptions, _ outputs: OutputTopics, topics: [String: Int32], onWait: @escaping (String) -> Void)
+    init(_ client: any Brokers, _ outputs: OutputTopics, topics: [String: Int32], onWait: @escaping (String) -> Void)
         throws(TransportFailure)
     {
         topic = outputs.deadLetters
         self.onWait = onWait
-        reader = try PartitionReader(client, name: client.instance)
-        lookupReader = try PartitionReader(client, name: client.instance)
+        reader = try client.reader()
+        lookupReader = try client.reader()
         supersession = Supersession(intakeOutput: outputs.events, requests: outputs.requests)
         let partitions = topics[outputs.deadLetters] ?? 0
-        for partition in 0..<partitions {
-            endOffsets.append(try reader.range(of: TopicPartition(topic: topic, partition: partition)).end)
-        }
+        endOffsets = try topics.partitions(of: topic).map(reader.range).map(\.end)
         for partition in 0..<partitions {
             try read(partition) { (offset, record) throws(TransportFailure) in
                 self.supersession.add(record, at: DeadLetterID(partition: partition, offset: offset))
@@ -135,28 +133,17 @@ final class DeadLetterQueue {
             }
         }
         do throws(TransportFailure) {
-            for shard in 0..<(topics[outputs.journal] ?? 0) {
-                try loadRebuiltOffsets(TopicPartition(topic: outputs.journal, partition: shard))
-            }
+            for journal in topics.partitions(of: outputs.journal) { try loadRebuiltOffsets(journal) }
         } catch {
             guard case .denied(let text) = error else { throw error }
             onWait("cannot tell whether the state was rebuilt, because the journal cannot be read: \(text)")
         }
     }
 
-    /// The search for a journal's last record starts this many offsets before the end.
-    private static let journalLookback: Int64 = 100
-
     /// Loads the input offsets that `rfmd run --rebuild` has read again. They are stored in the journal partition's
     /// last record. The journal is the topic that records each committed batch.
     private func loadRebuiltOffsets(_ journal: TopicPartition) throws(TransportFailure) {
-        let end = try reader.range(of: journal).end
-        var last: JournalRecord?
-        for start in [end - DeadLetterQueue.journalLookback, 0] where last == nil {
-            try read(reader, journal, from: start, end: end) { (_, record) throws(TransportFailure) in
-                last = record.value?.withUnsafeBytes { JournalRecord($0) } ?? last
-            }
-        }
+        let last = try reader.lastRecord(ofJournal: journal, onWait: onWait)
         // The genesis describes where the partition's current state began. Every journal record repeats it.
         guard let genesis = last?.genesis else { return }
         for (input, end) in genesis.rebuiltOffsets {
@@ -217,7 +204,7 @@ final class DeadLetterQueue {
         _ reader: PartitionReader, _ partition: TopicPartition, from: Int64, end: Int64,
         _ body: (Int64, CopiedRecord) throws(TransportFailure) -> Void
     ) throws(TransportFailure) {
-        try reader.read(
+        try reader.scan(
             partition, from: from, end: end, onWait: onWait,
             body: { (raw: RawRecord) throws(TransportFailure) in
                 try body(raw.offset, CopiedRecord(raw, headers: reader.headers(of: raw)))

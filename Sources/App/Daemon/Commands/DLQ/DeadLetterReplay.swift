@@ -66,8 +66,8 @@ final class DeadLetterReplay {
     }
 
     /// Creates this group's replay producer. Doing so fences any earlier replay so that it can no longer commit.
-    static func makeProducer(_ client: ClientOptions) throws(TransportFailure) -> TransactionalProducer {
-        let producer = try TransactionalProducer(client, name: "dlq", messageBytes: DeadLetterReplay.messageBytes)
+    static func makeProducer(_ client: any Brokers) throws(TransportFailure) -> TransactionalProducer {
+        let producer = try client.transactionalProducer(name: "dlq", messageBytes: DeadLetterReplay.messageBytes)
         var until = TrustedClock.monotonic() + DeadLetterReplay.timeoutMilliseconds
         do throws(TransportFailure) { try producer.initialize { TrustedClock.monotonic() > until } } catch {
             producer.close()

@@ -260,7 +260,7 @@ final class DemoCommand {
         if let fitFailure { throw fitFailure }
         if shop.sent.events == 0 { return 0 }
         let reader: PartitionReader
-        do throws(TransportFailure) { reader = try PartitionReader(client, name: "demo-lag") } catch {
+        do throws(TransportFailure) { reader = try client.reader("lag") } catch {
             throw TextFailure(text: error.text)
         }
         defer { reader.close() }
@@ -282,13 +282,7 @@ final class DemoCommand {
         var lag: Int64 = 0
         for (partition, end) in shop.sent.endOffsets.enumerated() {
             let journal = TopicPartition(topic: outputs.journal, partition: Int32(partition))
-            let (first, journalEnd) = try reader.range(of: journal)
-            var offset: Int64 = 0
-            try reader.read(
-                journal, from: max(first, journalEnd - 1), end: journalEnd, progress: {},
-                body: { (raw: RawRecord) throws(TransportFailure) in
-                    offset = raw.value.flatMap { JournalRecord($0) }?.offsets[DemoCommand.input] ?? 0
-                })
+            let offset = try reader.lastRecord(ofJournal: journal)?.offsets[DemoCommand.input] ?? 0
             lag += max(0, end - offset)
         }
         return lag

@@ -38,7 +38,7 @@ struct EraseCommand {
     private func erase() throws(CommandExit) {
         guard let policy = configuration.erasure else { throw invocation.missingFeature("erasure: { within: 30d }") }
         let topics = try CommandExit.reporting(invocation) { () throws(CommandFailure) in
-            try IdentityTopics(configuration)
+            try LiveTopics(configuration, forIdentity: true)
         }
         defer { topics.close() }
         let (aliases, alreadyErased) = try CommandExit.reporting(invocation) { () throws(CommandFailure) in

@@ -135,7 +135,7 @@ struct ErasureSearch {
 
     private mutating func searchTopics() {
         do throws(CommandFailure) {
-            let topics = try IdentityTopics(configuration)
+            let topics = try LiveTopics(configuration, forIdentity: true)
             defer { topics.close() }
             if let erasure = try topics.erased()[matcher.id] {
                 (report.erasedAt, report.returnedAt) = (erasure.erasedAt, erasure.returnedAt)
@@ -143,12 +143,12 @@ struct ErasureSearch {
                     report.deadline = erasure.erasedAt + policy.within
                 }
             }
-            let places = ownTopics.filter { topics.partitions[$0] != nil }.map { searchTopic($0, topics) }
+            let places = ownTopics.filter { topics.counts[$0] != nil }.map { searchTopic($0, topics) }
             report.places += places
         } catch { report.places.append(Place(kind: .topic, name: "all topics", failure: error.message)) }
     }
 
-    private func searchTopic(_ topic: String, _ topics: IdentityTopics) -> Place {
+    private func searchTopic(_ topic: String, _ topics: LiveTopics) -> Place {
         var place = Place(kind: .topic, name: topic)
         do throws(CommandFailure) {
             try topics.forEachRecord(of: topic) { record, _ in

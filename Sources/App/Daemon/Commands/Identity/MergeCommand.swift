@@ -11,7 +11,7 @@ import Worker
 struct MergeCommand {
     private let invocation: Invocation
     private let configuration: Configuration
-    private let topics: IdentityTopics
+    private let topics: LiveTopics
     private var old: [UInt8] { Array(invocation.operands[0].utf8) }
     private var new: [UInt8] { Array(invocation.operands[1].utf8) }
 
@@ -21,7 +21,7 @@ struct MergeCommand {
             guard let configuration = invocation.loadedConfiguration() else { return ExitCode.configuration }
             guard let policy = configuration.identity else { throw invocation.missingFeature("identity: {}") }
             let topics = try CommandExit.reporting(invocation) { () throws(CommandFailure) in
-                try IdentityTopics(configuration)
+                try LiveTopics(configuration, forIdentity: true)
             }
             defer { topics.close() }
             let command = MergeCommand(invocation: invocation, configuration: configuration, topics: topics)
@@ -75,7 +75,7 @@ struct MergeCommand {
 
     private func merge() throws(CommandFailure) {
         try topics.request("merge", about: invocation.operands[0], members: "\"into\":\(invocation.operands[1].asJSON)")
-        let deadline = TrustedClock.monotonic() + IdentityTopics.timeoutMilliseconds
+        let deadline = TrustedClock.monotonic() + LiveTopics.timeoutMilliseconds
         while true {
             let aliases = try topics.aliases()
             let survivor = aliases.survivor(of: new)

@@ -20,9 +20,9 @@ struct RecountLosses {
     init(_ configuration: Configuration) throws(CommandFailure) {
         ownsTopics = configuration.identity != nil || configuration.erasure != nil
         if configuration.sources.isEmpty { return }
-        let topics = try IdentityTopics(configuration)
+        let topics = try LiveTopics(configuration, forIdentity: true)
         defer { topics.close() }
-        if topics.partitions[topics.outputs.requests] == nil && !ownsTopics { return }
+        if topics.counts[topics.outputs.requests] == nil && !ownsTopics { return }
         aliases = try topics.aliasList()
         // `identity` may have been removed in order to undo all merges.
         ownsTopics = ownsTopics || !aliases.isEmpty

@@ -16,7 +16,7 @@ import Settings
 import Worker
 
 struct FitAdoption {
-    private let client: ClientOptions
+    private let client: any Brokers
     private let topics: OutputTopics
     /// Longer than the default session timeout of 45 s, because a stopped daemon remains a group member until its
     /// session expires.
@@ -33,7 +33,7 @@ struct FitAdoption {
         do throws(TransportFailure) { isAdopted = try poll() } catch {
             throw CommandFailure(
                 message:
-                    "nothing was sent: cannot check that the fit is in force: \(LiveTopics.failure(error, client.bootstrap).message)"
+                    "nothing was sent: cannot check that the fit is in force: \(client.failure(error).message)"
             )
         }
         if isAdopted { return }
@@ -45,7 +45,7 @@ struct FitAdoption {
     }
 
     private func poll() throws(TransportFailure) -> Bool {
-        let reader = try PartitionReader(client, name: client.instance)
+        let reader = try client.reader()
         defer { reader.close() }
         let start = TrustedClock.monotonic()
         var hasPrintedNotice = false
@@ -53,7 +53,7 @@ struct FitAdoption {
             let waited = TrustedClock.monotonic() - start
             let isLate = waited > FitAdoption.timeoutMilliseconds
             do throws(TransportFailure) {
-                if try !GroupActivity.hasMembers(client) { return true }
+                if try !client.groupHasMembers() { return true }
                 if try allShardsHaveAFit(reader, until: start + FitAdoption.timeoutMilliseconds) { return true }
             } catch {
                 // A group's coordinator may be moving, or may not have been chosen yet.
@@ -83,21 +83,10 @@ struct FitAdoption {
             else { return }
             fitted.insert(Digest(of: value))
         }
-        guard !fitted.isEmpty, let shards = try TopicPartitionCounter(client).fetch()[topics.journal] else {
-            return false
-        }
+        guard !fitted.isEmpty, let shards = try client.topics()[topics.journal] else { return false }
         for shard in 0..<shards {
             let journal = TopicPartition(topic: topics.journal, partition: shard)
-            let (first, end) = try reader.range(of: journal)
-            var version: Digest?
-            // The last offsets may belong to transaction markers and aborted records, so read back in growing steps.
-            var (from, step) = (end, Int64(16))
-            while version == nil && from > first {
-                (from, step) = (max(first, end - step), step * 8)
-                try reader.readSkippingDeleted(journal, from: from, end: end, progress: progress) { record in
-                    version = record.value.flatMap { JournalRecord($0) }?.version ?? version
-                }
-            }
+            let version = try reader.lastRecord(ofJournal: journal, progress: progress)?.version
             guard let version, fitted.contains(version) else { return false }
         }
         return true

@@ -10,7 +10,7 @@ import Worker
 
 struct ImportOwnerRegistration {
     private let topic: String
-    private let client: ClientOptions
+    private let client: any Brokers
     /// The shop that the orders belong to. Nil if there are several shops and none was specified. Also nil if no input
     /// looks up or changes an order's owner, because there is then nothing to register.
     private let shop: String?
@@ -21,7 +21,7 @@ struct ImportOwnerRegistration {
     /// update time, so that an older update cannot move it.
     private let movesOrders: Bool
 
-    init(_ configuration: Configuration, shop shopName: String?, _ client: ClientOptions) {
+    init(_ configuration: Configuration, shop shopName: String?, _ client: any Brokers) {
         self.client = client
         topic = configuration.outputs.intake
         let sources = configuration.sources(ofShop: shopName)
@@ -34,7 +34,7 @@ struct ImportOwnerRegistration {
     func register(_ importer: Importer) throws(TransportFailure) -> Bool {
         guard let shop else { return true }
         do throws(TransportFailure) {
-            let producer = try PlainProducer(client, name: "import-owners")
+            let producer = try client.producer(name: "import-owners")
             defer { producer.close() }
             // Normally, only orders within the retention period are registered. If orders can move to another customer,
             // all of them are, because the daemon keeps even an old order for a while after it was imported, and the
@@ -67,12 +67,11 @@ struct ImportOwnerRegistration {
     /// Calls `body` with each order that the intake knows, its customer and its update time.
     func forEachStoredOwner(_ body: (String, String, Int64?) -> Void) throws(TransportFailure) {
         guard let shop else { return }
-        let reader = try PartitionReader(client, name: client.instance)
-        defer { reader.close() }
-        try IntakeStateSearch.forEachOwner(ofShop: shop, in: topic, reader, body)
+        try IntakeStateSearch.forEachOwner(ofShop: shop, in: topic, client.reader(), body)
     }
 
     /// Returns the orders of which the intake has a newer update than the files. Its time must not be set back.
+    /// The topic is read afresh, because minutes may have passed since the import first read it.
     private func outdatedOrders(_ importer: Importer) throws(TransportFailure) -> Set<String> {
         var exported: [String: Int64] = [:]
         importer.forEachOrder(since: .min) { order, _, updatedAt in exported[order] = updatedAt }
@@ -86,8 +85,8 @@ struct ImportOwnerRegistration {
     /// Fences the intake by initialising a producer with its transactional id. The intake restarts at once and reloads
     /// its topic, including the new records.
     private func restartIntake() throws(TransportFailure) {
-        let producer = try TransactionalProducer(
-            client, name: "intake", messageBytes: ImportOwnerRegistration.messageBytes)
+        let producer = try client.transactionalProducer(
+            name: "intake", messageBytes: ImportOwnerRegistration.messageBytes)
         defer { producer.close() }
         let until = TrustedClock.monotonic() + ImportOwnerRegistration.timeoutMilliseconds
         try producer.initialize { TrustedClock.monotonic() > until }

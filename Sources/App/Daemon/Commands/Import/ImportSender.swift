@@ -13,7 +13,7 @@ import Worker
 
 struct ImportSender {
     private let configuration: Configuration
-    private let client: ClientOptions
+    private let client: any Brokers
     private let progress = ImportProgress()
     private let invocation: Invocation
 
@@ -36,11 +36,15 @@ struct ImportSender {
         }
         let live = try LiveTopics(configuration)
         defer { live.close() }
-        guard let partitions = live.partitions(of: topic) else {
+        guard let partitions = live.counts[topic] else {
             throw CommandFailure(
                 message: "nothing was sent: there is no topic '\(topic)' yet. \(advice(onMissing: topic, live))")
         }
-        if let (source, count) = try IntakeLag(configuration).unreadRecords(in: live) {
+        // The import must reuse the live customer ids, which are not known until the intake has caught up.
+        let sources = configuration.inputSources.map(\.topic).flatMap(live.counts.partitions)
+        let lag = sources.isEmpty ? [:] : try client.ask(client.ofIntake.reader().lag(in: sources, timeout: 5_000))
+        if let source = lag.keys.map(\.topic).min() {
+            let count = lag.values.reduce(0) { $0 + $1.count }
             let unread = count.counted("unread record", "unread records, for example")
             throw CommandFailure(
                 message:
@@ -48,11 +52,13 @@ struct ImportSender {
                     + "known. Start rfmd, and send again when `rfmd status` shows no lag")
         }
         if configuration.settings.routesCustomers {
-            importer.use(try live.aliases(configuration), try live.erasedList(configuration))
+            importer.use(
+                configuration.identity == nil ? AliasTable() : try live.aliases(),
+                configuration.erasure == nil ? ErasedList() : try live.erased())
         }
         let scan = LiveTopicScan(importer, configuration.version.money, movesOrders: configuration.identity != nil)
         if configuration.settings.routesCustomers { try scan.readRequests(topic, of: live) }
-        for mapping in mappings where live.partitions(of: mapping.topic) != nil {
+        for mapping in mappings where live.counts[mapping.topic] != nil {
             try scan.read(mapping.topic, of: live, by: mapping) { progress.update("'\(mapping.topic)'", $0) }
         }
         progress.end()
@@ -60,7 +66,7 @@ struct ImportSender {
         do throws(TransportFailure) {
             try scan.readStoredOwners(registration, events: configuration.outputs.events)
         } catch {
-            guard case .denied(let text) = error else { throw LiveTopics.failure(error, client.bootstrap) }
+            guard case .denied(let text) = error else { throw client.failure(error) }
             report("Orders whose events were deleted cannot be matched with the files: \(text)\n")
         }
         let joinReport = try scan.reconcile()
@@ -111,7 +117,7 @@ struct ImportSender {
         } catch {
             throw CommandFailure(
                 message:
-                    "\(LiveTopics.failure(error, client.bootstrap).message)\nRun the same command again: events that were already sent are not counted twice."
+                    "\(client.failure(error).message)\nRun the same command again: events that were already sent are not counted twice."
             )
         }
     }
@@ -120,7 +126,7 @@ struct ImportSender {
     private func replayAdvice(_ importer: Importer, _ live: LiveTopics) throws(TransportFailure) -> String? {
         let inputs = configuration.sources(ofShop: invocation.value("shop")).filter(\.tracksOwners).map(\.topic)
         let outputs = configuration.outputs
-        guard !inputs.isEmpty, let partitions = live.partitions(of: outputs.deadLetters) else { return nil }
+        guard !inputs.isEmpty, let partitions = live.counts[outputs.deadLetters] else { return nil }
         let queue = try DeadLetterQueue(client, outputs, topics: [outputs.deadLetters: partitions]) { _ in }
         defer { queue.close() }
         var waiting: [String: Int] = [:]
@@ -144,7 +150,7 @@ struct ImportSender {
     private func advice(onMissing topic: String, _ live: LiveTopics) -> String {
         if hasIntake { return "Start `rfmd run\(invocation.configOption)` first to create it" }
         // All inputs must have the same number of partitions.
-        let partitions = configuration.version.mappings.compactMap { live.partitions(of: $0.topic) }.first
+        let partitions = configuration.version.mappings.compactMap { live.counts[$0.topic] }.first
         return
             "Create it, and run the same command again:\n  kafka-topics.sh --bootstrap-server \(client.bootstrap.commandLineWord) "
             + "--create --topic \(topic.commandLineWord)\(partitions.map { " --partitions \($0)" } ?? "")"
@@ -155,7 +161,7 @@ struct ImportSender {
     private func write(
         _ importer: Importer, to topic: String, _ partitions: Int32, _ partitioner: KeyPartitioner
     ) throws(TransportFailure) -> Int {
-        let producer = try PlainProducer(client, name: "import")
+        let producer = try client.producer(name: "import")
         defer { producer.close() }
         var count = 0
         try importer.forEachEvent { (event) throws(TransportFailure) in

@@ -39,7 +39,7 @@ final class LiveTopicScan {
         let decoder = RecordDecoder(mapping, money: money)
         var count = 0
         var (partition, sampled) = (Int32(-1), 0)
-        let isTruncated = try live.forEachRecord(of: topic) { record, index, headers in
+        try live.forEachRecord(of: topic) { record, index in
             count += 1
             if count % 10_000 == 0 { progress(count) }
             guard let key = record.key, ControlRecord(record.value) == nil else { return }
@@ -48,9 +48,10 @@ final class LiveTopicScan {
                 sampled += 1
                 keys.append((Array(key), partition))
             }
-            process(record.value, String(decoding: key, as: UTF8.self), headers, decoder)
+            process(record.value, String(decoding: key, as: UTF8.self), live.reader.headers(of: record), decoder)
         }
-        if isTruncated { truncatedTopics.insert(topic) }
+        // The first deletion may have happened during the scan.
+        if try live.ranges(of: topic).contains(where: { $0.first > 0 }) { truncatedTopics.insert(topic) }
         records.isTruncated = !truncatedTopics.isEmpty
     }
 
@@ -58,7 +59,8 @@ final class LiveTopicScan {
     /// not have forwarded them to its output topic yet.
     func readRequests(_ topic: String, of live: LiveTopics) throws(CommandFailure) {
         let decoder = RecordDecoder(.native(topic: topic), money: money)
-        _ = try live.forEachRecord(of: topic) { record, _, headers in
+        try live.forEachRecord(of: topic) { record, _ in
+            let headers = live.reader.headers(of: record)
             guard headers.contains(where: { $0.name == "rfm-backfill" }), case .event = decoder.decode(record.value)
             else { return }
             process(record.value, String(decoding: decoder.event.pointee.customer, as: UTF8.self), headers, decoder)

@@ -52,7 +52,7 @@ struct TopicSample {
         let client = ClientOptions(configuration, instance: "init")
         let hint: String
         do throws(TransportFailure) {
-            let admin = try KafkaAdmin(client)
+            let admin = try client.admin()
             defer { admin.close() }
             let topics = try admin.topics()
             if let partitions = topics[topic] {
@@ -67,7 +67,7 @@ struct TopicSample {
             let others = topics.keys.filter { !$0.hasPrefix("__") }.sorted()
             hint = Spelling.nearest(topic, among: others).map { "; did you mean '\($0)'?" } ?? "."
         } catch {
-            let message = LiveTopics.failure(error, brokers).message
+            let message = client.failure(error).message
             guard case .retriable = error else { throw CommandFailure(message: message) }
             throw CommandFailure(
                 message: "\(message)\nCheck the address. If the brokers need TLS or a password, omit --brokers, and "
@@ -90,10 +90,10 @@ struct TopicSample {
     }
 
     private static func latestRecords(
-        of topic: String, partitions: Int32, _ client: ClientOptions
+        of topic: String, partitions: Int32, _ client: any Brokers
     ) throws(TransportFailure) -> [Record] {
         // Ending at the last stable offset avoids waiting for an open transaction.
-        let reader = try PartitionReader(client, name: client.instance, endsAtLastStableOffset: true)
+        let reader = try client.reader(nil, endsAtLastStableOffset: true)
         defer { reader.close() }
         let deadline = TrustedClock.monotonic() + maxMilliseconds
         let share = Int64(max(minRecordsPerPartition, maxRecords / Int(max(1, partitions))))

@@ -126,7 +126,7 @@ extension Cockpit.Options {
         self.init(customerLink: settings.customerLink?.value, followUp: settings.followUp?.value) { ladders in
             let client = ClientOptions(configuration, instance: "\(configuration.instance)-cockpit")
             do throws(TransportFailure) {
-                return .success(try OutputEndOffsets(client: client, topics: configuration.outputs).fetch(ladders))
+                return .success(try client.endOffsets(of: configuration.outputs, ladders))
             } catch { return .failure(.init(text: error.text)) }
         }
         fitHorizon = configuration.fitHorizon

@@ -67,7 +67,7 @@ final class Replayer {
         let live = plan.topics.isEmpty ? nil : try LiveTopics(configuration)
         defer { live?.close() }
         // Load the list of erased ids, because the input topics still hold the records of erased customers.
-        let erased = try live?.erasedList(configuration) ?? ErasedList()
+        let erased = configuration.erasure == nil ? ErasedList() : try live?.erased() ?? ErasedList()
         router = OfflineRouter(configuration, applier, owners: owners, aliases: aliases, erased: erased)
         for input in plan.inputs { input.mapper?.mapper.router = router?.router }
         // The engine's clock dates the updates that have no time, and so decides who gets a moved order.

@@ -34,8 +34,8 @@ enum StartCheck {
         if let reason = BrokerProbe.failure(kafka.bootstrap) { return .unavailable("\(kafka.bootstrap): \(reason)") }
         let client = ClientOptions(configuration, instance: "validate")
         let admin: KafkaAdmin
-        do throws(TransportFailure) { admin = try KafkaAdmin(client) } catch {
-            return .unavailable(LiveTopics.failure(error, kafka.bootstrap).message)
+        do throws(TransportFailure) { admin = try client.admin() } catch {
+            return .unavailable(client.failure(error).message)
         }
         var preparation = TopicPreparation(configuration, admin)
         preparation.createsTopics = false
