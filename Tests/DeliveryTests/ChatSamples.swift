@@ -22,14 +22,14 @@ enum ChatSamples {
     }
 
     static func common(_ id: String, _ spend: String, _ cause: String) -> String {
-        #""customer_id":\#(Slack.quoted(id)),"values":{"spend":{"30d":"1.00","90d":"\#(spend)"}},"cause":{"kind":"\#(cause)"}"#
+        #""customer_id":\#(id.quotedJSON),"values":{"spend":{"30d":"1.00","90d":"\#(spend)"}},"cause":{"kind":"\#(cause)"}"#
     }
 
     static func move(
         _ id: String, _ from: String?, _ to: String, up: String? = "high_value", down: String? = "ordinary",
         ladder: String = "tier", spend: String = "10.00", cause: String = "event"
     ) -> String {
-        func json(_ name: String?) -> String { name.map(Slack.quoted) ?? "null" }
+        func json(_ name: String?) -> String { name?.quotedJSON ?? "null" }
         return event(
             "\(ladder).changed",
             common(id, spend, cause) + #","from":\#(json(from)),"to":"\#(to)","rule":{"ladder":"\#(ladder)"},"#

@@ -93,6 +93,6 @@ extension DeliverCommand {
 extension Node {
     /// Returns the member called `name` if it is a string or a number.
     fileprivate func text(of name: StaticString) -> String? {
-        member(name).flatMap { $0.isString || $0.isNumber ? String(decoding: $0.bytes, as: UTF8.self) : nil }
+        member(name).flatMap { $0.isString || $0.isNumber ? $0.asText : nil }
     }
 }

@@ -1,6 +1,5 @@
 // One destination's state and counts, as /status, /metrics and `rfmd deliver status` report them. A destination is a
 // webhook, chat or marketing system to which the sender (`rfmd deliver`) passes events.
-import Codec
 import Delivery
 import Model
 
@@ -33,25 +32,18 @@ struct DestinationStatus: Sendable {
             let counts = QueueCounts.all.map { "\"\($0.name)\":\(status.counts?[keyPath: $0.count] ?? 0)" }
             let actions = status.actions.map {
                 """
-                {"playbook":\(quoted($0.playbook)),"phase":\(quoted($0.phase)),"arm":\(quoted($0.arm)),\
+                {"playbook":\($0.playbook.quotedJSON),"phase":\($0.phase.quotedJSON),"arm":\($0.arm.quotedJSON),\
                 "delivered":\($0.count)}
                 """
             }
             let ending = actions.isEmpty ? "" : ",\"actions\":[\(actions.joined(separator: ","))]"
             return """
-                {"name":\(quoted(status.name)),"kind":"\(status.kind)","state":\(quoted(status.state)),\
-                "reason":\(status.reason.map(quoted) ?? "null"),"counts":{\(counts.joined(separator: ","))},\
+                {"name":\(status.name.quotedJSON),"kind":"\(status.kind)","state":\(status.state.quotedJSON),\
+                "reason":\(status.reason?.quotedJSON ?? "null"),"counts":{\(counts.joined(separator: ","))},\
                 "lag":\(status.lag?.description ?? "null"),"oldest_seconds":\(status.oldestSeconds?.description ?? "null"),\
                 "is_full":\(status.isFull)\(ending)}
                 """
         }
         return "{\"destinations\":[\(objects.joined(separator: ","))]}"
-    }
-
-    /// Returns the text as a JSON string.
-    static func quoted(_ text: String) -> String {
-        let buffer = ByteBuffer(capacity: text.utf8.count + 16)
-        buffer.appendJSON(text)
-        return String(decoding: buffer.array, as: UTF8.self)
     }
 }

@@ -193,12 +193,11 @@ extension StoredMessage {
     }
 
     fileprivate func json(_ name: String, includesEvent: Bool) -> String {
-        let quoted = DestinationStatus.quoted
         return """
-            {"destination":\(quoted(name)),"number":\(number),"state":"\(state.name)","id":\(quoted(id)),\
-            "type":\(quoted(type)),"customer_id":\(customer.isEmpty ? "null" : quoted(customer)),\
+            {"destination":\(name.quotedJSON),"number":\(number),"state":"\(state.name)","id":\(id.quotedJSON),\
+            "type":\(type.quotedJSON),"customer_id":\(customer.isEmpty ? "null" : customer.quotedJSON),\
             "queued_at":"\(CivilTime.text(queuedAt))","attempts":\(attempts),\
-            "reason":\(reason.isEmpty ? "null" : quoted(reason))\
+            "reason":\(reason.isEmpty ? "null" : reason.quotedJSON)\
             \(includesEvent ? ",\"event\":" + String(decoding: body, as: UTF8.self) : "")}
             """
     }

@@ -116,12 +116,12 @@ struct CampaignRequest {
             return .failure(
                 .init(text: "the variant must be null or a string of at most \(Limits.campaignNameBytes) bytes"))
         }
-        guard time.isNumber, let sentAt = Int64(String(decoding: time.bytes, as: UTF8.self)),
+        guard time.isNumber, let sentAt = Int64(time.asText),
             validSendTimes.contains(sentAt)
         else { return .failure(.init(text: "the send time must be a whole number of milliseconds since 1970")) }
         let name =
             arm.isNull || arm.bytes.isEmpty
-            ? PlaybookSource.Arm.defaultName : String(decoding: arm.bytes, as: UTF8.self)
+            ? PlaybookSource.Arm.defaultName : arm.asText
         let group = ["control", Assignment.holdoutName].contains(name.lowercased()) ? Assignment.holdoutName : name
         return .success(CampaignMember(customer: [UInt8](id.bytes), arm: group, enteredAt: sentAt))
     }

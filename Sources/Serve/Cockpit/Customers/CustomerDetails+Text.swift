@@ -179,9 +179,7 @@ extension CustomerDetails {
     }
 
     private func money(_ minorUnits: Int64) -> String {
-        let out = ByteBuffer(capacity: 32)
-        Decimal.append(minorUnits, exponent: rules.currencyExponent, to: out)
-        return String(decoding: out.bytes, as: UTF8.self)
+        ByteBuffer.text { Decimal.append(minorUnits, exponent: rules.currencyExponent, to: $0) }
     }
 
     /// Formats a timestamp as a date in the time zone of the rules.

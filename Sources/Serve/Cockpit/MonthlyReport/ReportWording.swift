@@ -38,7 +38,7 @@ struct ReportWording {
         guard let root = Assets.file("Page/\(language.rawValue).json")?.withUnsafeBytes({ document.read($0) })
         else { return }
         for entry in root.children where entry.isString {
-            catalog[String(decoding: entry.key, as: UTF8.self)] = String(decoding: entry.bytes, as: UTF8.self)
+            catalog[entry.memberName] = entry.asText
         }
     }
 

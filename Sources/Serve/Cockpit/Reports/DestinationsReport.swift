@@ -37,12 +37,11 @@ struct DestinationsReport {
     }
 
     private func write(_ destination: Node, to json: JSONWriter) {
-        func text(_ node: Node) -> String { String(decoding: node.bytes, as: UTF8.self) }
         func copyNumber(_ name: StaticString, of parent: Node?) {
-            json.measurement("\(name)", parent?.member(name).flatMap { $0.isNumber ? Double(text($0)) : nil })
+            json.measurement("\(name)", parent?.member(name).flatMap { $0.isNumber ? Double($0.asText) : nil })
         }
         for name in ["name", "kind", "state", "reason"] as [StaticString] {
-            json.string("\(name)", destination.member(name).flatMap { $0.isString ? text($0) : nil })
+            json.string("\(name)", destination.member(name)?.text)
         }
         json.object("counts") {
             for name in DestinationsReport.counts { copyNumber(name, of: destination.member("counts")) }
@@ -54,6 +53,6 @@ struct DestinationsReport {
         }
         copyNumber("lag", of: destination)
         copyNumber("oldest_seconds", of: destination)
-        json.bool("is_full", destination.member("is_full").map(text) == "true")
+        json.bool("is_full", destination.member("is_full").map(\.asText) == "true")
     }
 }

@@ -61,7 +61,7 @@ package struct ContactLookup {
                     return .failure(
                         TextFailure(text: "the cockpit has no contact '\(attribute)' defined; reload the daemon"))
                 }
-                let value = contact.isString ? Secret(String(decoding: contact.bytes, as: UTF8.self)) : nil
+                let value = contact.isString ? Secret(contact.asText) : nil
                 answer.customers[Array(id.bytes)] = (value, customer.consents)
             }
             return .success(answer)
@@ -89,6 +89,6 @@ extension ContactLookup {
 
 extension Node {
     fileprivate func integer(_ name: StaticString) -> Int64? {
-        member(name).flatMap { $0.isNumber ? Int64(String(decoding: $0.bytes, as: UTF8.self)) : nil }
+        member(name).flatMap { $0.isNumber ? Int64($0.asText) : nil }
     }
 }

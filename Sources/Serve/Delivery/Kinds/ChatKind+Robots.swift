@@ -1,9 +1,7 @@
 // Helpers shared by the destinations that post to chat bots. Their requests have a JSON body, and their responses
 // report errors as a code in the body.
-import Codec
 import HTTPClient
 import Intake
-import Model
 
 extension ChatKind {
     static func post(_ json: String, to url: String) -> WebPool.Request {
@@ -11,13 +9,10 @@ extension ChatKind {
             url: url, headers: [("Content-Type", "application/json; charset=utf-8")], body: Array(json.utf8))
     }
 
-    /// Returns the text as a JSON string.
-    static func quoted(_ text: String) -> String { ByteBuffer.text { $0.appendJSON(text) } }
-
     /// Returns the digest as a JSON string for a receiver whose body limit is 20,000 bytes. It leaves 200 bytes for the
     /// body's other members.
     static func quotedWithin20KB(_ digest: ChatDigest, for destination: Destination) -> String {
-        quoted(digest.text(for: destination, limit: 19_800) { quoted($0).utf8.count })
+        digest.text(for: destination, limit: 19_800) { $0.quotedJSON.utf8.count }.quotedJSON
     }
 
     /// Classifies a response by the code in the body field named `member`. `meaning` returns nil for an unrecognised
@@ -29,7 +24,7 @@ extension ChatKind {
                 guard !body.isEmpty, let root = document.read(body), root.isObject, let code = root.member(member),
                     code.isNumber || code.isString
                 else { return nil }
-                return Int(String(decoding: code.bytes, as: UTF8.self))
+                return Int(code.asText)
             }
         }
         if let byStatus = Verdict(status: response) {

@@ -72,11 +72,7 @@ extension Node {
     func errors(indexName: StaticString, textNames: [StaticString]) -> [(index: Int?, text: String)] {
         guard let list = member("errors"), list.isArray else { return [] }
         return list.children.map { error in
-            guard error.isObject else { return (nil, "") }
-            let index = error.member(indexName).flatMap {
-                $0.isNumber ? Int(String(decoding: $0.bytes, as: UTF8.self)) : nil
-            }
-            return (index, textNames.compactMap { error.string($0) }.joined(separator: ": "))
+            (error.member(indexName)?.integer, textNames.compactMap { error.string($0) }.joined(separator: ": "))
         }
     }
 }

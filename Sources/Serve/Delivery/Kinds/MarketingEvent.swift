@@ -138,5 +138,5 @@ struct MarketingEvent {
 
 extension String {
     /// The text as a quoted JSON string.
-    var quotedJSON: String { ByteBuffer.text { $0.appendJSON(self) } }
+    package var quotedJSON: String { ByteBuffer.text { $0.appendJSON(self) } }
 }

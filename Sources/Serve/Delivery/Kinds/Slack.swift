@@ -10,14 +10,15 @@ enum Slack: ChatKind {
     static func request(for digest: ChatDigest, to destination: Destination, now: Int64) -> WebPool.Request {
         let words = ChatWording(destination: destination)
         let text = digest.text(for: destination, limit: sectionLimit, includesLink: false) { escaped($0).utf16.count }
-        var blocks = #"{"type":"section","text":{"type":"plain_text","text":\#(quoted(escaped(text))),"emoji":false}}"#
+        var blocks =
+            #"{"type":"section","text":{"type":"plain_text","text":\#(escaped(text).quotedJSON),"emoji":false}}"#
         // Plain text cannot hold a link, so the link gets its own section.
         let link = destination.cockpitLink.map { "<\(escaped($0).replacing("|", with: "%7C"))|\(words.linkLabel)>" }
         if let link, link.utf16.count <= sectionLimit {
-            blocks += #",{"type":"section","text":{"type":"mrkdwn","text":\#(quoted(link)),"verbatim":true}}"#
+            blocks += #",{"type":"section","text":{"type":"mrkdwn","text":\#(link.quotedJSON),"verbatim":true}}"#
         }
         // Slack shows `text` in notifications.
-        let title = quoted(escaped(words.title(isTest: digest.isTest)))
+        let title = escaped(words.title(isTest: digest.isTest)).quotedJSON
         return post(
             #"{"text":\#(title),"mrkdwn":false,"unfurl_links":false,"blocks":[\#(blocks)]}"#,
             to: destination.url?.revealed() ?? "")

@@ -5,7 +5,7 @@ enum WeCom: ChatKind {
     static let traits = KindTraits(rate: 20.0 / 60, deduplicatesEvents: false)
 
     static func request(for digest: ChatDigest, to destination: Destination, now: Int64) -> WebPool.Request {
-        let text = quoted(digest.text(for: destination, limit: 2_048))
+        let text = digest.text(for: destination, limit: 2_048).quotedJSON
         return post(#"{"msgtype":"text","text":{"content":\#(text)}}"#, to: destination.url?.revealed() ?? "")
     }
 

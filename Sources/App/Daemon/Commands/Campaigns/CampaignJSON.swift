@@ -15,7 +15,7 @@ extension Node {
     /// The value of a string or number member, escaped so that it is safe to print to a terminal.
     subscript(name: StaticString) -> String? {
         guard isObject, let member = member(name), member.isString || member.isNumber else { return nil }
-        return DeadLetterText.escaped(String(decoding: member.bytes, as: UTF8.self))
+        return DeadLetterText.escaped(member.asText)
     }
 
     /// Returns the children of the named member, which may be an array or an object.
