@@ -8,13 +8,22 @@ package struct UnmetExpectation: Error, CustomStringConvertible {
     package init(_ what: String) { description = what }
 }
 
-/// Polls until `condition` is true. On timeout, `context` is appended to the error message.
+/// Polls until `condition` is true. On timeout, `context` is appended to the error message. The timeout starts again
+/// whenever `progress` reaches a new maximum, so that long work fails if it stalls, but not if it is slow.
 package func wait(
-    for what: String, seconds: Double = 60, context: @autoclosure () -> String = "", until condition: () throws -> Bool
+    for what: String, seconds: Double = 60, progress: @autoclosure () -> Int = 0,
+    context: @autoclosure () -> String = "", until condition: () throws -> Bool
 ) throws {
-    let deadline = Date().addingTimeInterval(seconds)
-    while !(try condition()) {
-        if Date() > deadline { throw UnmetExpectation("waited \(Int(seconds)) s for \(what)\n\(context())") }
-        usleep(15_000)
+    let startedAt = Date()
+    var furthest = (progress: progress(), at: startedAt)
+    while true {
+        let polledAt = Date()
+        if try condition() { return }
+        let now = Date()
+        if progress() > furthest.progress { furthest = (progress(), now) }
+        if now > furthest.at + seconds { throw UnmetExpectation("waited \(Int(seconds)) s for \(what)\n\(context())") }
+        // A costly condition, such as one that starts a process, must leave the processor to the work that it awaits.
+        let pause = min(3 * now.timeIntervalSince(polledAt), now.timeIntervalSince(startedAt) / 4, 1)
+        Thread.sleep(forTimeInterval: max(0.015, pause))
     }
 }

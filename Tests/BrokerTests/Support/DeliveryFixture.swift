@@ -73,7 +73,7 @@ final class DeliveryFixture {
         struct Page: Decodable { var destinations: [Status] }
         var status = Status(name: name, state: "absent", counts: [:])
         try wait(
-            for: "\(name) to reach the expected status", seconds: seconds,
+            for: "\(name) to reach the expected status", seconds: seconds, progress: status["read"] + status["done"],
             context: "\(status)\n\(sender?.log.suffix(3_000) ?? "")"
         ) {
             let all = try JSONDecoder().decode(Page.self, from: Data(page("/status").utf8)).destinations

@@ -111,6 +111,7 @@ struct EventGenerator {
 final class LoadGenerator: @unchecked Sendable {
     private let lock = NSCondition()
     private var isDone = false
+    private var sent = 0
     private var shouldStop = false
     private var failure: (any Error)?
 
@@ -143,6 +144,7 @@ final class LoadGenerator: @unchecked Sendable {
                 let record = generator.next()
                 let topic = topics[Int((record.key?.last ?? 0)) % topics.count]
                 try producer.send(record, to: topic)
+                lock.withLock { sent += 1 }
                 let secondsAhead = Double(number) / Double(perSecond) - Date().timeIntervalSince(startedAt)
                 if secondsAhead > 0.02 { usleep(UInt32(secondsAhead * 1_000_000)) }
             }
@@ -162,8 +164,8 @@ final class LoadGenerator: @unchecked Sendable {
         try finish()
     }
 
-    func finish(seconds: Double = 180) throws {
-        try wait(for: "the load to be sent", seconds: seconds) { isFinished }
+    func finish() throws {
+        try wait(for: "the load to be sent", seconds: 180, progress: lock.withLock { sent }) { isFinished }
         if let failure = lock.withLock({ failure }) { throw failure }
     }
 }
