@@ -10,7 +10,7 @@ DEB_PACKAGES := build-essential debhelper
 DEB_TEST_PACKAGES := debootstrap lintian systemd-container openssl python3
 PROMTOOL := .build/promtool/promtool
 RECEIVERS := .build/receivers
-TEST_PACKAGES := python3-jsonschema systemd xz-utils iproute2 valgrind openssl python3-venv
+TEST_PACKAGES := python3-jsonschema systemd xz-utils iproute2 valgrind openssl curl python3-venv
 # Java is needed only to start a Kafka broker, and to compile a topic policy for it.
 JAVA_PACKAGES := $(if $(KAFKA_HOME),$(shell command -v javac >/dev/null 2>&1 || echo default-jdk-headless))
 
@@ -111,12 +111,9 @@ browser:
 	@$(call packages,chromium-headless-shell fonts-noto-cjk python3-venv)
 	@test -x $(BROWSER)/bin/playwright || { python3 -m venv $(BROWSER) && $(BROWSER)/bin/pip install -q playwright==1.66.1 axe-playwright-python==0.1.8; }
 
-# Runs the long form of the fault tests against the fully optimised binary, and the tests that `make test` leaves out.
-long: deps-test
-	$(RELEASE) --product rfmd
-	RFMD_BINARY=$(CURDIR)/.build/release/rfmd RFMD_TEST_LONG=1 RFMD_TEST_RELEASE=1 swift test --no-parallel --disable-xctest \
-	    --filter 'RandomKills|CrashPoints|RebalanceStorms|BackPressure|BrokerOutages|DeliverFaults|Group|Chaos|EndToEndBench|OracleTests|SeedTests|CostTests'
-	$(if $(KAFKA_HOME),RFMD_BINARY=.build/release/rfmd $(SHOP) --long)
+# Does what `make test-release` does, but with the long form of each test, and with the tests that are too slow for `make test`.
+long: build build-tests
+	RFMD_BINARY=$(CURDIR)/.build/release/rfmd RFMD_TEST_RELEASE=1 RFMD_TEST_LONG=1 $(RUN_TESTS)
 
 # Runs the reference shop alone, with OPTIONS such as --long. If BINARY is given, it runs that file instead of building.
 SHOP := $(RECEIVERS)/bin/python -B Tests/Shop/story.py

@@ -1,44 +1,48 @@
 #!/usr/bin/env python3
 """run.py BUNDLE: runs all tests of a build side by side, and ends with a table of how long each suite took (`make test`).
 
-Tests with a broker wait most of their time, the others calculate, so they share the processors. Each lane is a process of its own that runs
-one test after the other: those with a broker have one for the whole lane, and those that calculate give way to them."""
+A lane is a process that runs one suite that needs a broker, or one target's other tests. When a lane ends, the next starts.
+The suites share one broker. They wait most of their time, so there are more lanes for them, and the tests that calculate give way to them."""
 import collections
+import concurrent.futures
+import contextlib
 import os
 import pathlib
+import re
+import shutil
 import signal
+import socket
 import subprocess
 import sys
+import tempfile
 import time
 import typing
 import xml.etree.ElementTree
 
 
 class Share(typing.NamedTuple):
-    """What a lane runs: every test whose name, as `swift test list` prints it, matches `wanted` and not `unwanted`."""
+    """What a lane runs: every test whose name, as `swift test list` prints it, matches `wanted`."""
 
     name: str
     wanted: str
-    unwanted: str = ""
     gives_way: bool = False
 
 
-# Move suites when the table says that one lane ends long before another.
-BROKER = r"^BrokerTests\.BrokerTests/"
-BROKER_LANES = [f"{BROKER}({suites})/" for suites in (
-    "IntakePipeline|RealData",
-    "BackPressure|BrokerOutages|TransactionFailures|IdentityKills|DeadLetters",
-    "CockpitFollower|CrashPoints|CockpitAPI|RandomKills|FitDistribution|DeliverKinds",
-    "Credentials|ExternalChanges|BrokerContract|StartupErrors|ConsumerGroups|DeliverFaults",
-    "DeletedTopics|ValidateAndReplay|CockpitReports|PoisonRecords|OrderImport|BadInput|IdentityCommands",
-)]
-HEAVY = r"^(SimulatorTests|DaemonTests|SystemdTests|DemoTests|OracleTests)\."
-SHARES = [
-    *(Share(f"broker-{number}", wanted) for number, wanted in enumerate(BROKER_LANES, 1)),
-    Share("broker-rest", BROKER, "|".join(BROKER_LANES)),
-    Share("calculating-1", HEAVY, gives_way=True),
-    Share("calculating-2", ".", f"{HEAVY}|{BROKER}", gives_way=True),
-]
+BROKER = "BrokerTests.BrokerTests/"
+IS_LONG = os.environ.get("RFMD_TEST_LONG") == "1"
+# The long forms put more load on the machine.
+BROKER_LANES = 3 if IS_LONG else 7
+CALCULATING_LANES = 2 if IS_LONG else 4
+# These start first, so that the lanes end together. Add what the table shows to be slow.
+SLOW = {
+    "IntakePipeline", "IdentityCommands", "DeliverFaults", "IdentityKills", "BrokerOutages", "OrderImport", "ContactLedgerRecovery",
+    "WallClockTime", "TransactionFailures", "StartupErrors", "RandomKills", "Tutorial",
+    "DaemonTests", "CockpitTests", "OracleTests", "DemoTests", "EngineTests", "SimulatorTests",
+}
+# These run one at a time, after all others: they list everything on the broker, measure speed, or need the whole machine.
+ALONE = {"ValidateAndReplay", "EndToEndBench", "Chaos"}
+# The kernel kills a process that starts with this if run.py dies.
+TIED = ["setpriv", "--pdeathsig", "KILL", "--"]
 
 
 # Brokers and Kafka's tools live for so short that optimizing them costs more than it saves.
@@ -61,25 +65,22 @@ class Lane:
     def __init__(self, bundle: str, folder: pathlib.Path, share: Share) -> None:
         self.share, self.began, self.seconds = share, time.monotonic(), 0.0
         self.log, self.report = folder / f"{share.name}.log", folder / f"{share.name}.xml"
-        self.report.unlink(missing_ok=True)
         command = self.command(bundle)
         if share.gives_way:
             command = ["nice", "-n", "10"] + command
         with open(self.log, "wb") as log:
-            self.process = subprocess.Popen(
-                command, stdin=subprocess.DEVNULL, stdout=log, stderr=subprocess.STDOUT,
-                env={"KAFKA_JVM_PERFORMANCE_OPTS": JAVA, "KAFKA_OPTS": NO_C2} | os.environ)
+            self.process = subprocess.Popen(TIED + command, stdin=subprocess.DEVNULL, stdout=log, stderr=subprocess.STDOUT)
 
     def command(self, bundle: str) -> list[str]:
         command = [bundle, "--testing-library", "swift-testing", "--no-parallel", "--xunit-output", str(self.report)]
-        return command + ["--filter", self.share.wanted] + (["--skip", self.share.unwanted] if self.share.unwanted else [])
+        return command + ["--filter", self.share.wanted]
 
-    def ends(self) -> bool:
-        """True once, when its process has ended."""
-        if self.seconds or self.process.poll() is None:
-            return False
+    def finish(self) -> "Lane":
+        """Waits for its process, and reports how it ended."""
+        self.process.wait()
         self.seconds = time.monotonic() - self.began
-        return True
+        self.tell()
+        return self
 
     def tell(self) -> None:
         """Its log, if something failed; or a line."""
@@ -90,20 +91,22 @@ class Lane:
 
     def results(self) -> list[Result]:
         """Of every test that it ran; none if it died before its end."""
-        if not self.report.exists():
+        try:
+            report = xml.etree.ElementTree.parse(self.report)
+        except (OSError, xml.etree.ElementTree.ParseError):
             return []
         return [
             Result(
                 case.get("classname", "").removeprefix("BrokerTests.BrokerTests."), float(case.get("time", "0")),
                 next((child.tag for child in case if child.tag in ("failure", "skipped")), "passed"))
-            for case in xml.etree.ElementTree.parse(self.report).iter("testcase")]
+            for case in report.iter("testcase")]
 
 
 class ShopLane(Lane):
     """The reference shop, which is a single test in Python."""
 
     def command(self, bundle: str) -> list[str]:
-        return [".build/receivers/bin/python", "-B", "Tests/Shop/story.py"]
+        return [".build/receivers/bin/python", "-B", "Tests/Shop/story.py"] + (["--long"] if IS_LONG else [])
 
     def results(self) -> list[Result]:
         return [Result("ReferenceShop", self.seconds, "failure" if self.process.returncode else "passed")]
@@ -121,34 +124,92 @@ def table(results: list[Result]) -> None:
     print(f"{count['passed']} passed, {count['failure']} failed, {count['skipped']} skipped")
 
 
-def wait_for(lanes: list[Lane]) -> None:
-    while any(not lane.seconds for lane in lanes):
-        for lane in lanes:
-            if lane.ends():
-                lane.tell()
-        time.sleep(0.2)
+def shares(bundle: str) -> list[Share]:
+    """Divides all tests of the bundle, and puts the slow shares first."""
+    tests = subprocess.check_output([bundle, "--testing-library", "swift-testing", "--list-tests"], text=True).splitlines()
+    found = set()
+    for test in tests:
+        if test.startswith(BROKER) and os.environ.get("KAFKA_HOME"):
+            suite = test.split("/")[1]
+            found.add(Share(suite, f"^{re.escape(BROKER + suite)}/"))
+        else:
+            target = test.split(".")[0]
+            others = f"(?!{re.escape(BROKER[:-1])}(/|$))" if os.environ.get("KAFKA_HOME") else ""
+            found.add(Share(target, f"^{others}{target}[.]", gives_way=True))
+    return sorted(found, key=lambda share: (share.name not in SLOW, share.name))
+
+
+@contextlib.contextmanager
+def shared_broker(folder: pathlib.Path) -> typing.Iterator[None]:
+    """Runs a broker on loopback, and passes its port to the tests."""
+    tools = pathlib.Path(os.environ["KAFKA_HOME"], "bin")
+    with socket.create_server(("127.0.0.1", 0)) as one, socket.create_server(("127.0.0.1", 0)) as other:
+        port, controller = one.getsockname()[1], other.getsockname()[1]
+    with tempfile.TemporaryDirectory(prefix="rfmd-broker-") as data, open(folder / "kafka.log", "wb") as log:
+        properties = pathlib.Path(data, "broker.properties")
+        properties.write_text(
+            pathlib.Path(__file__).with_name("broker.properties").read_text()
+            + f"node.id=1\nlog.dirs={data}/data\ncontroller.quorum.voters=1@127.0.0.1:{controller}\n"
+            + f"listeners=PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{controller}\n"
+            + f"advertised.listeners=PLAINTEXT://127.0.0.1:{port}\n")
+        environment = os.environ | {"LOG_DIR": f"{data}/logs", "KAFKA_HEAP_OPTS": "-Xms512m -Xmx1g"}
+        subprocess.run(
+            [tools / "kafka-storage.sh", "format", "-t", "cmZtZC10ZXN0LWJyb2tlcg", "-c", properties], stdout=log, env=environment, check=True)
+        with subprocess.Popen(TIED + [tools / "kafka-server-start.sh", properties], stdout=log, stderr=log, env=environment) as broker:
+            try:
+                while not is_listening(port):
+                    if broker.poll() is not None:
+                        sys.exit(f"the broker did not start: see {log.name}")
+                    time.sleep(0.2)
+                os.environ["RFMD_TEST_BROKER_PORT"] = str(port)
+                yield
+            finally:
+                broker.kill()
+
+
+def is_listening(port: int) -> bool:
+    with socket.socket() as client:
+        return client.connect_ex(("127.0.0.1", port)) == 0
+
+
+def run_all(bundle: str, folder: pathlib.Path, queue: list[Share]) -> list[Lane]:
+    def run(share: Share) -> Lane:
+        return Lane(bundle, folder, share).finish()
+
+    with contextlib.ExitStack() as stack:
+        def start(lanes: int, chosen: list[Share]) -> typing.Iterator[Lane]:
+            pool = concurrent.futures.ThreadPoolExecutor(lanes)
+            stack.callback(pool.shutdown, cancel_futures=True)
+            return pool.map(run, chosen)
+
+        calculating = start(CALCULATING_LANES, [share for share in queue if share.gives_way])
+        if not os.environ.get("KAFKA_HOME"):
+            return list(calculating)
+        stack.enter_context(shared_broker(folder))
+        together = start(BROKER_LANES, [share for share in queue if not share.gives_way and share.name not in ALONE])
+        return [*together, *calculating, *(run(share) for share in queue if share.name in ALONE)]
 
 
 def main() -> int:
     """0 if every lane ended well."""
     bundle = sys.argv[1]
     folder = pathlib.Path(bundle).parent / "test-logs"
-    folder.mkdir(exist_ok=True)
+    shutil.rmtree(folder, ignore_errors=True)
+    folder.mkdir()
     # Under nohup it would be ignored by all that the tests start, and one of them waits for a daemon to hear it.
     signal.signal(signal.SIGHUP, signal.SIG_DFL)
-    lanes = [Lane(bundle, folder, share) for share in SHARES]
-    try:
-        wait_for(lanes)
-        # The shop has a broker and five processes of its own, which would starve the other lanes.
-        if os.environ.get("KAFKA_HOME"):
-            lanes.append(ShopLane(bundle, folder, Share("shop", "")))
-            wait_for(lanes)
-    finally:
-        for lane in lanes:
-            lane.process.kill()
+    os.environ.setdefault("KAFKA_JVM_PERFORMANCE_OPTS", JAVA)
+    os.environ.setdefault("KAFKA_OPTS", NO_C2)
+    lanes = run_all(bundle, folder, shares(bundle))
+    # The shop has a broker and five processes of its own, which would starve the other lanes.
+    if os.environ.get("KAFKA_HOME"):
+        lanes.append(ShopLane(bundle, folder, Share("shop", "")).finish())
     results = [result for lane in lanes for result in lane.results()]
     table(results)
-    return int(any(lane.process.returncode for lane in lanes) or not results)
+    failed = [lane for lane in lanes if lane.process.returncode or not lane.results()]
+    for lane in failed:
+        print(f"failed: {lane.log}")
+    return int(bool(failed) or not results)
 
 
 if __name__ == "__main__":

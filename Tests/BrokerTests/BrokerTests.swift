@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 import Worker
 
-/// These tests run serially, so that their time limits are meaningful on a machine with few cores.
+/// Within one process, these tests run serially. Tests/run.py runs several suites at a time on the same broker.
 @Suite(.serialized, .enabled(if: Kafka.home != nil, Comment(rawValue: Kafka.skipReason))) struct BrokerTests {}
 
 /// Returns a purchase record: `{"type":"purchase",…}`.
@@ -20,10 +20,8 @@ func click(_ customer: String, _ event: String, _ at: String) -> String {
 func eventsByCustomer(_ records: [StoredRecord], topic: (String) -> String) -> [String: [String]] {
     var result: [String: [String]] = [:]
     for record in records {
-        let text = record.valueText
-        let from = text.range(of: "\"type\":")?.lowerBound ?? text.startIndex
         result["\(topic(record.partition.topic)) \(String(decoding: record.key ?? [], as: UTF8.self))", default: []]
-            .append(String(text[from...]))
+            .append(record.valueText(from: "\"type\":") ?? record.valueText)
     }
     return result
 }

@@ -16,6 +16,12 @@ struct StoredRecord {
 
     var valueText: String { String(decoding: value ?? [], as: UTF8.self) }
 
+    /// Returns the value from the first `marker` onwards. Foundation's string search is too slow for whole topics.
+    func valueText(from marker: String) -> String? {
+        let text = valueText
+        return text.withCString { strstr($0, marker).map { String(cString: $0) } }
+    }
+
     func header(_ name: String) -> String? {
         headers.first { $0.name == name }?.value.map { String(decoding: $0, as: UTF8.self) }
     }
@@ -80,6 +86,8 @@ final class DaemonFixture {
         }
     }
 
+    deinit { cluster.discardTopics(withPrefix: "\(name).") }
+
     struct Options {
         var instance = "a"
         var clock = "event"
@@ -143,8 +151,12 @@ final class DaemonFixture {
     func read(_ topic: String, partitions: Int32? = nil) throws -> [StoredRecord] {
         let reader = try cluster.reader()
         defer { reader.close() }
+        return try read(topic, partitions: partitions ?? self.partitions, reader)
+    }
+
+    private func read(_ topic: String, partitions: Int32, _ reader: PartitionReader) throws -> [StoredRecord] {
         var records: [StoredRecord] = []
-        for index in 0..<(partitions ?? self.partitions) {
+        for index in 0..<partitions {
             let partition = TopicPartition(topic: topic, partition: index)
             let (first, end) = try reader.rangeAwaitingLeader(of: partition)
             try reader.read(
@@ -161,10 +173,14 @@ final class DaemonFixture {
     }
 
     /// Returns all output events.
-    func events() throws -> [StoredRecord] { try eventTopics.flatMap { try read($0) } }
+    func events() throws -> [StoredRecord] {
+        let reader = try cluster.reader()
+        defer { reader.close() }
+        return try eventTopics.flatMap { try read($0, partitions: partitions, reader) }
+    }
 
     /// Waits until the group has committed up to the end offset of every input partition. Calls `onEachPoll` before
-    /// each check.
+    /// each check. Fails if no offset advances for `seconds`.
     func awaitDrained(
         _ daemon: DaemonProcess, group: String? = nil, inputs: [String]? = nil, seconds: Double = 120,
         onEachPoll: () throws -> Void = {}
@@ -179,7 +195,7 @@ final class DaemonFixture {
             uniqueKeysWithValues: all.map { ($0, try reader.rangeAwaitingLeader(of: $0).end) })
         var last: [TopicPartition: Int64] = [:]
         try wait(
-            for: "everything to be committed", seconds: seconds,
+            for: "everything to be committed", seconds: seconds, progress: Int(last.values.reduce(0, +)),
             context:
                 "end offsets \(endOffsets)\ncommitted \(last)\nstatus \(daemon.status)\n\(daemon.log.suffix(4_000))"
         ) {

@@ -10,7 +10,7 @@ enum Kafka {
     static let skipReason: String =
         "no broker: to run these tests, set KAFKA_HOME to a Kafka distribution (tested with 4.3.1 and Java 17)"
 
-    /// The broker that most tests share. It is started on first use.
+    /// The broker that most tests share. Tests/run.py starts one for all its processes. Otherwise it is started on first use.
     static let shared = Shared()
 
     final class Shared: Sendable {
@@ -19,7 +19,8 @@ enum Kafka {
         func get() throws -> TestCluster {
             try cluster.withLock { cluster in
                 if let cluster { return cluster }
-                let new = try TestCluster(brokers: 1)
+                let port = ProcessInfo.processInfo.environment["RFMD_TEST_BROKER_PORT"].flatMap { Int($0) }
+                let new = try port.map { try TestCluster(runningAt: $0) } ?? TestCluster(brokers: 1)
                 try new.start()
                 cluster = new
                 return new
@@ -76,31 +77,40 @@ final class TestCluster: @unchecked Sendable {
         }
     }
 
+    /// Uses a loopback broker that another process owns. A test cannot stop or signal it.
+    fileprivate init(runningAt port: Int) throws {
+        folder = try TemporaryFolder()
+        ports = [(client: port, controller: 0)]
+        brokers = []
+        replicas = 1
+        network = nil
+        saslPort = 0
+        settings = []
+    }
+
+    func dataFolder(_ broker: Int) -> String { folder.url("data-\(broker)").path }
+
     static func host(_ broker: Int) -> String { "broker-\(broker)" }
 
     private func address(_ broker: Int) -> String { network?.address(TestCluster.host(broker)) ?? "127.0.0.1" }
 
-    private func properties(_ broker: Int) -> String {
+    private func properties(_ broker: Int) throws -> String {
         let voters = ports.enumerated().map { "\($0 + 1)@\(address($0)):\($1.controller)" }.joined(separator: ",")
         let lines: [(String, String)] = [
-            ("process.roles", "broker,controller"), ("node.id", "\(broker + 1)"),
+            ("node.id", "\(broker + 1)"),
             (
                 "listeners",
                 "PLAINTEXT://\(address(broker)):\(ports[broker].client),CONTROLLER://\(address(broker)):\(ports[broker].controller)"
             ),
             ("advertised.listeners", "PLAINTEXT://\(address(broker)):\(ports[broker].client)"),
-            ("controller.listener.names", "CONTROLLER"), ("controller.quorum.voters", voters),
-            ("log.dirs", folder.url("data-\(broker)").path), ("auto.create.topics.enable", "false"),
+            ("controller.quorum.voters", voters), ("log.dirs", dataFolder(broker)),
             ("default.replication.factor", "\(replicas)"), ("min.insync.replicas", replicas == 3 ? "2" : "1"),
-            ("offsets.topic.replication.factor", "\(replicas)"), ("offsets.topic.num.partitions", "4"),
-            ("transaction.state.log.replication.factor", "\(replicas)"), ("transaction.state.log.num.partitions", "4"),
-            ("transaction.state.log.min.isr", replicas == 3 ? "2" : "1"), ("group.initial.rebalance.delay.ms", "0"),
-            ("group.min.session.timeout.ms", "1000"), ("log.retention.ms", "-1"),
-            ("transaction.abort.timed.out.transaction.cleanup.interval.ms", "1000"),
-            ("controlled.shutdown.enable", "true"),
+            ("offsets.topic.replication.factor", "\(replicas)"),
+            ("transaction.state.log.replication.factor", "\(replicas)"),
+            ("transaction.state.log.min.isr", replicas == 3 ? "2" : "1"),
         ]
         let all = (password.map { withPassword($0, lines) } ?? lines) + settings
-        return all.map { "\($0.0)=\($0.1)\n" }.joined()
+        return try Repository.text("Tests/broker.properties") + all.map { "\($0.0)=\($0.1)\n" }.joined()
     }
 
     private func withPassword(_ password: String, _ lines: [(String, String)]) -> [(String, String)] {
@@ -157,7 +167,7 @@ final class TestCluster: @unchecked Sendable {
     private func waitUntilReady() throws {
         let admin = try KafkaAdmin(options)
         defer { admin.close() }
-        let probe = "probe-\(UUID().uuidString)"
+        let probe = brokers.isEmpty ? "probe" : "probe-\(UUID().uuidString)"
         // A fully replicated topic can be created only after every broker has joined.
         try wait(for: "the brokers at \(bootstrap)", seconds: 180, context: self.log) {
             do throws(TransportFailure) {
@@ -216,6 +226,13 @@ final class TestCluster: @unchecked Sendable {
         defer { admin.close() }
         try admin.delete([topic])
         try wait(for: "the deletion of \(topic)") { try admin.topics()[topic] == nil }
+    }
+
+    /// Keeps the broker of Tests/run.py small, because many clients fetch the list of all its topics.
+    func discardTopics(withPrefix prefix: String) {
+        guard brokers.isEmpty, let admin = try? KafkaAdmin(options) else { return }
+        defer { admin.close() }
+        try? admin.delete(admin.topics().keys.filter { $0.hasPrefix(prefix) })
     }
 
     func reader() throws -> PartitionReader {
