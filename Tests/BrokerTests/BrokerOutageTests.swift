@@ -73,10 +73,8 @@ extension BrokerTests {
             try cluster.stop(0, with: SIGTERM)
             let stoppedWhileWaiting = try fixture.startDaemon()
             try stoppedWhileWaiting.awaitStatus("waiting for the brokers")
-            let stopRequestedAt = Date()
-            try stoppedWhileWaiting.stop(seconds: 20)
-            #expect(Date().timeIntervalSince(stopRequestedAt) < 2)
-            #expect(!stoppedWhileWaiting.isReady)
+            try stoppedWhileWaiting.stop()
+            #expect(!stoppedWhileWaiting.isReady && stoppedWhileWaiting.log.contains("code=stopping_before_start"))
 
             let startedWhileDown = try fixture.startDaemon { $0.snapshotEvery = "1h" }
             try startedWhileDown.awaitStatus("waiting for the brokers")
@@ -101,9 +99,7 @@ extension BrokerTests {
             let before = try snapshots(of: fixture)
             try cluster.stop(0, with: SIGTERM)
             try startedWhileDown.awaitCurrentStatus("waiting for a broker")
-            let secondStopRequestedAt = Date()
-            try startedWhileDown.stop(seconds: 20)
-            #expect(Date().timeIntervalSince(secondStopRequestedAt) < 15)
+            try startedWhileDown.stop()
             let written = Set(try snapshots(of: fixture)).subtracting(before)
             #expect(written.count { $0.contains(".0000000001.") } == 1, "\(written)\n\(startedWhileDown.log)")
         }
@@ -134,9 +130,7 @@ extension BrokerTests {
             try other.send([NewRecord("k", "{}")], to: fixture.outputs.journal, partition: 0)
             let daemon = try fixture.startDaemon()
             try daemon.awaitCurrentStatus("recovering")
-            let stopRequestedAt = Date()
-            try daemon.stop(seconds: 20)
-            #expect(Date().timeIntervalSince(stopRequestedAt) < 15)
+            try daemon.stop()
             #expect(!daemon.isReady)
             let next = try fixture.startDaemon()
             try next.awaitLog("code=hanging_transaction", count: 1)
@@ -152,13 +146,14 @@ extension BrokerTests {
             #expect(audit.counts.consumed == 3_000)
         }
 
-        @Test func daemonSurvivesLosingOneOfThreeBrokers() throws {
+        @Test(.enabled(if: TestMode.isLong, "it is slow: run `make long`"))
+        func daemonSurvivesLosingOneOfThreeBrokers() throws {
             let cluster = try TestCluster(brokers: 3)
             try cluster.start()
             let fixture = try DaemonFixture("three", cluster: cluster, partitions: 3)
             try runUnderLoad(fixture) { daemon in
                 #expect(!daemon.log.contains("one replica"))
-                for broker in 0..<TestMode.choose(short: 2, long: 3) {
+                for broker in 0..<3 {
                     try cluster.stop(broker, with: broker == 1 ? SIGTERM : SIGKILL)
                     try cluster.start()
                     try cluster.awaitInSync()

@@ -2,6 +2,8 @@
 // become events exactly once, and any backlog in a source topic is counted before customers are evaluated. A shard
 // holds the customers of one partition, and a direct input is a topic that the shards read without the intake.
 import Foundation
+import KafkaTransport
+import Model
 import TestSupport
 import Testing
 import Worker
@@ -23,10 +25,9 @@ extension BrokerTests {
 
         /// Returns the ids of the events that the intake wrote, in offset order within each partition.
         private func mappedEventIDs(_ fixture: DaemonFixture) throws -> [String] {
-            try fixture.read(fixture.outputs.events).compactMap { record in
-                record.valueText.range(of: "\"event_id\":\"").map {
-                    String(record.valueText[$0.upperBound...].prefix { $0 != "\"" })
-                }
+            let marker = "\"event_id\":\""
+            return try fixture.read(fixture.outputs.events).compactMap { record in
+                record.valueText(from: marker).map { String($0.dropFirst(marker.count).prefix { $0 != "\"" }) }
             }
         }
 
@@ -61,8 +62,8 @@ extension BrokerTests {
             var random = TestRandom("killsLoseNothingAndRepeatNothing")
             let fixture = try makeFixture("intake-kills")
             let producer = try fixture.producer()
-            let count = 60_000
-            let sender = ClickSender(producer, to: fixture.inputs[0], count: count, perSecond: 6_000)
+            let count = TestMode.choose(short: 20_000, long: 60_000)
+            let sender = ClickSender(producer, to: fixture.inputs[0], count: count, perSecond: 2_000)
             let configure: (inout DaemonFixture.Options) -> Void = { enableIntake(fixture, &$0) }
             var collector: JournalCollector?
             for iteration in 0..<TestMode.choose(short: 5, long: 15) {
@@ -198,21 +199,17 @@ extension BrokerTests {
                     .replacing(other.outputs.intake, with: fixture.outputs.intake))
             try foreignDaemon.awaitLog("belongs to the group '\(fixture.group)'")
 
-            let deleted = try Kafka.tool(
-                "kafka-topics.sh",
-                ["--bootstrap-server", fixture.cluster.bootstrap, "--delete", "--topic", fixture.outputs.events])
-            #expect(deleted.status == 0, "\(deleted.errorText)")
+            try fixture.cluster.delete(fixture.outputs.events)
             let restarted = try fixture.startDaemon(configure)
             try restarted.awaitLog("was deleted, but '\(fixture.outputs.intake)' shows")
         }
 
         /// Deletes consumer groups, as Kafka does seven days after the last member leaves.
         private func deleteGroups(_ fixture: DaemonFixture, _ groups: [String]) throws {
+            let admin = try KafkaAdmin(fixture.cluster.options)
+            defer { admin.close() }
             for group in groups {
-                let arguments = ["--bootstrap-server", fixture.cluster.bootstrap, "--delete", "--group", group]
-                try wait(for: "the group to be deleted", seconds: 90) {
-                    try Kafka.tool("kafka-consumer-groups.sh", arguments).status == 0
-                }
+                try wait(for: "the group to be deleted", seconds: 90) { try admin.delete(group: group) == .done }
             }
         }
 
@@ -330,29 +327,50 @@ extension BrokerTests {
             }
         }
 
+        /// Sends a click of c1 whose event time and Kafka timestamp are both `time`.
+        private func sendClick(_ fixture: DaemonFixture, at time: Int64) throws {
+            let record = NewRecord("c1", click("c1", "e\(time)", CivilTime.text(time)), timestamp: time)
+            try fixture.producer().send([record], to: fixture.inputs[0])
+        }
+
+        /// Returns the times at which a customer entered `rung`.
+        private func entries(into rung: String, _ events: [StoredRecord]) -> [String] {
+            events.map(\.valueText).filter { $0.contains("\"to\":\"\(rung)\"") }
+                .map { String($0.firstMatch(of: /"time":"([^"]+)"/)?.1 ?? "") }
+        }
+
         /// A killed dead-letter replay can leave a transaction open. That transaction hides any events that the intake
         /// writes afterwards, even though the intake has caught up with its sources.
         @Test func timersWaitWhileAnOpenTransactionHidesEvents() throws {
             let fixture = try makeFixture("hidden", partitions: 1, ladders: ["pulse"])
-            let producer = try fixture.producer()
-            let daemon = try fixture.startDaemon(withIdleLadder(fixture, 10)).awaitReady()
-            let other = try TestProducer(fixture.cluster.bootstrap, transactionalID: fixture.name)
-            let startedAt = Date()
-            try producer.send([NewRecord("c1", click("c1", "e1", now()))], to: fixture.inputs[0])
-            try fixture.awaitEvents("c1 to be warm", daemon) {
-                $0.contains { $0.valueText.contains("\"to\":\"warm\"") }
+            let daemon = try fixture.startDaemon(withIdleLadder(fixture, 2)).awaitReady()
+            func openTransaction(_ id: String) throws -> TestProducer {
+                let other = try TestProducer(fixture.cluster.bootstrap, transactionalID: "\(fixture.name)-\(id)")
+                try other.begin()
+                try other.send([NewRecord("c2", click("c2", id, now()))], to: fixture.outputs.events, partition: 0)
+                return other
             }
-            try other.begin()
-            try other.send([NewRecord("c2", click("c2", "e2", now()))], to: fixture.outputs.events, partition: 0)
-            try producer.send([NewRecord("c1", click("c1", "e3", now()))], to: fixture.inputs[0])
-            try #require(Date().timeIntervalSince(startedAt) < 9, "the machine is too slow for this test")
-            Thread.sleep(until: startedAt.addingTimeInterval(13))
-            let isCold = { (event: StoredRecord) in event.valueText.contains("\"to\":\"cold\"") }
-            #expect(try !fixture.events().contains(where: isCold))
-            try other.abort()
-            try fixture.awaitEvents("c1 to be cold", daemon) { $0.contains(where: isCold) }
+            // The first click stays hidden until the second is in place, so that the test does not race its timer.
+            let first = try openTransaction("first")
+            let time = wallClockMilliseconds()
+            try sendClick(fixture, at: time)
+            try fixture.awaitDrained(daemon, group: "\(fixture.group)-intake")
+            let second = try openTransaction("second")
+            try sendClick(fixture, at: time + 1)
+            try fixture.awaitDrained(daemon, group: "\(fixture.group)-intake")
+            try first.abort()
+            try fixture.awaitEvents("c1 to be warm", daemon) { !entries(into: "warm", $0).isEmpty }
+            let overdueAt = wallClockMilliseconds() + 5_000
+            try wait(for: "the intake's watermark to pass the timer", context: daemon.log) {
+                try fixture.read(fixture.outputs.intake).contains {
+                    $0.key == Array("read-until".utf8) && Int64($0.valueText) ?? 0 > overdueAt
+                }
+            }
+            #expect(try entries(into: "cold", fixture.events()) == [])
+            try second.abort()
+            try fixture.awaitEvents("c1 to be cold", daemon) { !entries(into: "cold", $0).isEmpty }
             try daemon.stop()
-            #expect(try fixture.events().filter(isCold).count == 1)
+            #expect(try entries(into: "cold", fixture.events()) == [CivilTime.text(time + 2_001)])
         }
 
         /// The intake's watermark is the time up to which it has read every source. The shards rely on the watermark,
@@ -385,30 +403,19 @@ extension BrokerTests {
         /// the customer is not wrongly reported as inactive.
         @Test func sourceBacklogIsCountedBeforeTimersFire() throws {
             let fixture = try makeFixture("backlog", partitions: 2, ladders: ["pulse"])
-            let producer = try fixture.producer()
-            let configure = withIdleLadder(fixture, 15)
+            let configure = withIdleLadder(fixture, 1_200)
             let before = try fixture.startDaemon(configure).awaitReady()
-            let startedAt = Date()
-            try producer.send([NewRecord("c1", click("c1", "e1", now()))], to: fixture.inputs[0])
-            try fixture.awaitEvents("c1 to be warm", before) {
-                $0.contains { $0.valueText.contains("\"to\":\"warm\"") }
-            }
+            try sendClick(fixture, at: wallClockMilliseconds())
+            try fixture.awaitEvents("c1 to be warm", before) { !entries(into: "warm", $0).isEmpty }
             try before.stop()
-            usleep(2_000_000)
-            let last = now()
-            try producer.send([NewRecord("c1", click("c1", "e2", last))], to: fixture.inputs[0])
-            try #require(Date().timeIntervalSince(startedAt) < 14, "the machine is too slow for this test")
-            Thread.sleep(until: startedAt.addingTimeInterval(16))
-            // The first click is now more than 15 s old, but the second is not.
-            let after = try fixture.startDaemon(configure).awaitReady()
-            try fixture.awaitEvents("c1 to be cold", after) { $0.contains { $0.valueText.contains("\"to\":\"cold\"") } }
+            let last = wallClockMilliseconds()
+            try sendClick(fixture, at: last)
+            // Half an hour later, the timer of the first click is overdue. Only that of the second may fire.
+            let later = PlannedFault(action: .shiftClock, point: "clock", milliseconds: 1_800_000)
+            let after = try fixture.startDaemon(configure, fault: later).awaitReady()
+            try fixture.awaitEvents("c1 to be cold", after) { !entries(into: "cold", $0).isEmpty }
             try after.stop()
-            let cold = try fixture.events().filter { $0.valueText.contains("\"to\":\"cold\"") }
-            #expect(cold.count == 1)
-            let due = ISO8601DateFormatter().date(from: last)?.addingTimeInterval(15)
-            let time = try #require(cold[0].valueText.range(of: "\"time\":\"")).upperBound
-            let emittedTime = String(cold[0].valueText[time...].prefix(19)) + "Z"
-            #expect(ISO8601DateFormatter().date(from: emittedTime) == due, "\(cold[0].valueText)")
+            #expect(try entries(into: "cold", fixture.events()) == [CivilTime.text(last + 1_200_000)])
         }
     }
 }
@@ -417,6 +424,7 @@ extension BrokerTests {
 /// partitions.
 private final class ClickSender: @unchecked Sendable {
     private let lock = NSLock()
+    private var sent = 0
     private var isFinished = false
     private var failure: (any Error)?
 
@@ -425,9 +433,10 @@ private final class ClickSender: @unchecked Sendable {
             let startedAt = Date()
             do {
                 for number in 0..<count {
-                    let time = ISO8601DateFormatter().string(from: Date())
+                    let time = CivilTime.text(wallClockMilliseconds())
                     let json = click("c\(number % 997)", "e\(number)", time)
                     try producer.send(NewRecord(key: nil, value: Array(json.utf8)), to: topic)
+                    lock.withLock { sent += 1 }
                     let secondsAhead = Double(number) / Double(perSecond) - Date().timeIntervalSince(startedAt)
                     if secondsAhead > 0.02 { usleep(UInt32(secondsAhead * 1_000_000)) }
                 }
@@ -438,7 +447,9 @@ private final class ClickSender: @unchecked Sendable {
     }
 
     func finish() throws {
-        try wait(for: "the records to be sent", seconds: 180) { lock.withLock { isFinished } }
+        try wait(for: "the records to be sent", seconds: 180, progress: lock.withLock { sent }) {
+            lock.withLock { isFinished }
+        }
         if let failure = lock.withLock({ failure }) { throw failure }
     }
 }

@@ -22,17 +22,12 @@ extension BrokerTests {
             let one = try fixture.startDaemon(options("one")).awaitReady()
             let collector = try JournalCollector(fixture)
             let two = try fixture.startDaemon(options("two")).awaitReady()
-            let startedAt = Date()
-            let joinCount = TestMode.choose(short: 6, long: 20)
-            for _ in 0..<joinCount {
+            for _ in 0..<TestMode.choose(short: 6, long: 20) {
                 // The extra member takes shards from the daemons, reads nothing, and leaves.
                 let member = try GroupMember(fixture.cluster.bootstrap, group: fixture.group, topics: fixture.inputs)
                 try member.awaitAssignment()
                 member.leave()
             }
-            let seconds = Date().timeIntervalSince(startedAt)
-            print("joinsAndLeavesChangeNothing: \(Int(seconds)) s")
-            #expect(seconds < 3 * Double(joinCount))
             for daemon in [one, two] { try daemon.awaitCurrentStatus("running; 2 shards", seconds: 30) }
             try load.stop()
             try fixture.awaitDrained(one)

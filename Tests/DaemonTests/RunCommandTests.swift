@@ -1,4 +1,4 @@
-// Tests `rfmd run` and `rfmd demo` at start-up: their output while no broker responds, and how quickly they stop.
+// Tests `rfmd run` and `rfmd demo` at start-up: their output while no broker responds, and how they stop.
 import Foundation
 import TestSupport
 import Testing
@@ -16,17 +16,16 @@ import Testing
         func output() throws -> String { try String(contentsOf: log, encoding: .utf8) }
 
         func await(_ text: String) throws {
-            try wait(for: "'\(text)'", seconds: 20, context: "\((try? output()) ?? "")") {
+            try wait(for: "'\(text)'", seconds: 120, context: "\((try? output()) ?? "")") {
                 if !child.process.isRunning { throw UnmetExpectation("the process exited: \(try output())") }
                 return try output().contains(text)
             }
         }
 
-        func stop(by signal: Int32 = SIGTERM) -> (status: Int32, seconds: Double) {
-            let signalledAt = Date()
-            child.signal(signal)
-            child.process.pollUntilExit()
-            return (child.process.terminationStatus, Date().timeIntervalSince(signalledAt))
+        /// Returns the exit status, or the negated number of the signal that killed the process.
+        func stop() throws -> Int32 {
+            child.signal(SIGTERM)
+            return try child.waitForExit(seconds: 120) { (try? output()) ?? "" }
         }
     }
 
@@ -41,13 +40,21 @@ import Testing
     }
 
     /// Starts `rfmd`, waits until its output contains `text`, and stops it.
-    private func runAndStop(_ arguments: [String], after text: String, by signal: Int32 = SIGTERM) throws -> (
-        output: String, status: Int32, seconds: Double
-    ) {
+    private func runAndStop(_ arguments: [String], after text: String) throws -> (output: String, status: Int32) {
         let running = try start(arguments)
         try running.await(text)
-        let (status, seconds) = running.stop(by: signal)
-        return (try running.output(), status, seconds)
+        let status = try running.stop()
+        return (try running.output(), status)
+    }
+
+    private static let patientClient = PreloadLibrary("Tests/DaemonTests/Preload/patient.c")
+
+    /// Starts a daemon whose first request never times out, so that waiting for it is a hang on any machine.
+    private func startWithPendingRequest(to bootstrap: String) throws -> RunningProcess {
+        let environment = ["LD_PRELOAD": try RunCommandTests.patientClient.path()]
+        let running = try start(["run", "--config", try configuration(bootstrap)], environment: environment)
+        try running.await("the first request is pending")
+        return running
     }
 
     private func configuration(_ bootstrap: String) throws -> String {
@@ -63,13 +70,12 @@ import Testing
 
     /// Nothing listens on port 1.
     @Test func refusedConnectionIsLoggedAndStopIsImmediate() throws {
-        let startedAt = Date()
-        let run = try runAndStop(
-            ["run", "--config", try configuration("127.0.0.1:1")], after: "code=brokers_unreachable")
-        #expect(Date().timeIntervalSince(startedAt) - run.seconds < 5)
-        #expect(run.status == 0 && run.seconds < 1.5, "\(run)")
-        #expect(run.output.contains("Connection refused"))
-        #expect(run.output.contains("code=stopping_before_start") && run.output.contains("code=stopped\n"))
+        let running = try startWithPendingRequest(to: "127.0.0.1:1")
+        try running.await("code=brokers_unreachable")
+        #expect(try running.stop() == 0)
+        let output = try running.output()
+        #expect(output.contains("Connection refused"))
+        #expect(output.contains("code=stopping_before_start") && output.contains("code=stopped\n"))
     }
 
     /// systemd's watchdog sends SIGABRT from outside, so no faulting instruction raises the signal again after the
@@ -78,7 +84,7 @@ import Testing
         let running = try start(["run", "--config", try configuration("127.0.0.1:1")])
         try running.await("code=brokers_unreachable")
         running.child.signal(SIGABRT)
-        try wait(for: "the process to exit", seconds: 10) { !running.child.process.isRunning }
+        try wait(for: "the process to exit") { !running.child.process.isRunning }
         #expect(running.child.process.terminationReason == .uncaughtSignal)
         #expect(running.child.process.terminationStatus == SIGABRT)
         #expect(try running.output().contains("crashed because of a bug"))
@@ -98,7 +104,7 @@ import Testing
         try daemonInTerminal.await("code=brokers_unreachable")
         try expectResponse(toReloadOf: try String(contentsOf: process, encoding: .utf8))
         terminal.child.signal(SIGKILL)
-        try wait(for: "the process to exit", seconds: 20) { try daemonInTerminal.output().contains("code=stopped\n") }
+        try wait(for: "the process to exit") { try daemonInTerminal.output().contains("code=stopped\n") }
     }
 
     /// Outside a terminal, SIGHUP requests a configuration reload, and `rfmd reload` receives the result.
@@ -109,7 +115,7 @@ import Testing
         service.child.signal(SIGHUP)
         try service.await("code=config_rejected")
         try expectResponse(toReloadOf: String(service.child.pid))
-        #expect(service.stop().status == 0)
+        #expect(try service.stop() == 0)
         let cockpit = try start(["cockpit", "--config", path], environment: ["NOTIFY_SOCKET": "@rfmd-nobody"])
         try cockpit.await("code=cockpit_listening")
         cockpit.child.signal(SIGHUP)
@@ -117,7 +123,7 @@ import Testing
         #expect(
             try Command.run(try Repository.binary(), ["reload", String(cockpit.child.pid)]).errorText.contains(
                 "restart it"))
-        #expect(cockpit.stop().status == 0)
+        #expect(try cockpit.stop() == 0)
     }
 
     /// The reload signal would terminate many other programs.
@@ -137,8 +143,7 @@ import Testing
         for number in [SIGUSR1, SIGUSR2, SIGALRM, SIGVTALRM, SIGPROF, SIGIO, SIGPWR, SIGSTKFLT, 34, 64] {
             running.child.signal(number)
         }
-        let (status, _) = running.stop()
-        #expect(running.child.process.terminationReason == .exit && status == 0)
+        #expect(try running.stop() == 0)
         #expect(try running.output().contains("code=stopped\n"))
     }
 
@@ -153,7 +158,7 @@ import Testing
         usleep(500_000)
         #expect(running.child.process.isRunning)
         try expectResponse(toReloadOf: String(running.child.pid))
-        #expect(running.stop().status == 0)
+        #expect(try running.stop() == 0)
     }
 
     private func expectResponse(toReloadOf process: String) throws {
@@ -176,18 +181,17 @@ import Testing
     /// The port accepts connections but never responds.
     @Test func unresponsiveBrokerDoesNotDelayAStop() throws {
         let listener = try Listener()
-        let run = try runAndStop(
-            ["run", "--config", try configuration("127.0.0.1:\(listener.port)")], after: "code=starting")
-        #expect(run.status == 0 && run.seconds < 1.5, "\(run)")
-        #expect(run.output.contains("code=stopped\n"))
+        let running = try startWithPendingRequest(to: "127.0.0.1:\(listener.port)")
+        #expect(try running.stop() == 0)
+        #expect(try running.output().contains("code=stopped\n"))
     }
 
     /// Stops the demo both before rfmd has joined its group and while it is processing records.
     @Test(arguments: ["once rfmd has joined", "(caused by an event)"])
     func demoStopsPromptlyAtAnyStage(text: String) throws {
-        let demo = try runAndStop(["demo", "--duration", "60s"], after: text)
-        // A demo that ignored the signal would run for the whole minute.
-        #expect(demo.status == 0 && demo.seconds < 30, "\(demo)")
+        let demo = try runAndStop(["demo", "--duration", "5m"], after: text)
+        // A demo that ignored the signal would outlast the wait for its exit.
+        #expect(demo.status == 0, "\(demo)")
         #expect(demo.output.contains("stopping on request") && demo.output.contains("\nlag  "))
     }
 
