@@ -57,7 +57,7 @@ extension BrokerTests {
 
             private func time(_ hour: Int) -> String {
                 let start = Date(timeIntervalSince1970: 1_735_689_600)
-                return ISO8601DateFormatter().string(from: start + Double(today) * 86_400 + Double(hour) * 3_600)
+                return (start + Double(today) * 86_400 + Double(hour) * 3_600).ISO8601Format()
             }
 
             private func send(_ number: Int, _ json: String) throws {
@@ -76,7 +76,7 @@ extension BrokerTests {
                 let file = try folder.write(events, to: "until.ndjson")
                 let end = Date(timeIntervalSince1970: 1_735_689_600 + Double(day + 1) * 86_400 - 1)
                 let run = try rfmd(
-                    "replay", "--until", ISO8601DateFormatter().string(from: end), "--state",
+                    "replay", "--until", end.ISO8601Format(), "--state",
                     folder.url("state").path, file)
                 guard run.status == 0 else { throw UnmetExpectation("rfmd replay failed: \(run.errorText)") }
                 var counts: [String: Int] = [:]
@@ -91,25 +91,16 @@ extension BrokerTests {
             func request(_ path: String, _ parameters: [String: String] = [:], post: String? = nil) throws -> (
                 status: Int, body: [String: Any]
             ) {
-                let script = """
-                    import http.client, json, socket, sys, urllib.parse
-                    path, parameters, post = sys.argv[2], json.loads(sys.argv[3]), sys.argv[4:]
-                    connection = http.client.HTTPConnection("localhost", timeout=60)
-                    connection.sock = socket.socket(socket.AF_UNIX)
-                    connection.sock.connect(sys.argv[1])
-                    connection.request("POST" if post else "GET", path + "?" + urllib.parse.urlencode(parameters), *[p.encode() for p in post])
-                    response = connection.getresponse()
-                    print(json.dumps({"status": response.status, "body": json.loads(response.read() or b"{}")}))
-                    """
-                let encodedParameters = String(
-                    decoding: try JSONSerialization.data(withJSONObject: parameters), as: UTF8.self)
+                var arguments = ["-sS", "--max-time", "60", "--unix-socket", folder.url("socket").path]
+                arguments += parameters.flatMap { ["--url-query", "\($0.key)=\($0.value)"] }
+                if let post { arguments += ["--json", post] }
                 let run = try Command.run(
-                    "python3",
-                    ["-c", script, folder.url("socket").path, path, encodedParameters] + (post.map { [$0] } ?? []))
-                guard let response = try JSONSerialization.jsonObject(with: run.output) as? [String: Any],
-                    let status = response["status"] as? Int
-                else { throw UnmetExpectation("no valid response: \(run.errorText)") }
-                return (status, response["body"] as? [String: Any] ?? [:])
+                    "curl", arguments + ["-w", "%{stderr}%{http_code}", "http://localhost\(path)"])
+                guard let status = Int(run.errorText) else {
+                    throw UnmetExpectation("no valid response: \(run.errorText)")
+                }
+                if run.output.isEmpty { return (status, [:]) }
+                return (status, try JSONSerialization.jsonObject(with: run.output) as? [String: Any] ?? [:])
             }
 
             /// Waits until the trend is complete and returns its points, keyed by the number of days since the shop

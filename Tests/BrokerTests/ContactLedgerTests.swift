@@ -1,6 +1,7 @@
 // Tests that refusals and playbook entries outlive a recount and a rebuild, although the input no longer holds them, and
 // that actions pause if the ledger is lost too.
 import Foundation
+import KafkaTransport
 import Model
 import TestSupport
 import Testing
@@ -65,12 +66,10 @@ extension BrokerTests {
         }
 
         private func expireInput() throws {
-            let offsets = #"{"version":1,"partitions":[{"topic":"\#(fixture.inputs[0])","partition":0,"offset":-1}]}"#
-            let file = try fixture.folder.write(offsets, to: "offsets.json")
-            let result = try Kafka.tool(
-                "kafka-delete-records.sh",
-                ["--bootstrap-server", fixture.cluster.bootstrap, "--offset-json-file", file])
-            try #require(result.status == 0, "\(result.errorText)")
+            let admin = try KafkaAdmin(fixture.cluster.options)
+            defer { admin.close() }
+            // The offset -1 stands for the high watermark.
+            try admin.deleteRecords(before: [(TopicPartition(topic: fixture.inputs[0], partition: 0), -1)])
         }
 
         private func contactOneAndCrash() throws {

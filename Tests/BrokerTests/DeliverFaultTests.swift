@@ -22,7 +22,7 @@ extension BrokerTests {
             try receivers.set("dead", .init(dead: true))
             try fixture.add("dead", "events: [tier]")
 
-            let (kills, perKill, customers) = (50, 30, 100)
+            let (kills, perKill, customers) = (TestMode.choose(short: 20, long: 50), 30, 100)
             let total = kills * perKill
             let producer = try TestProducer(fixture.topics.cluster.bootstrap, transactionalID: fixture.topics.name)
             var (produced, warnings, logs) = ([String](), [Int](), "")

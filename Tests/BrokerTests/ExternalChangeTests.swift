@@ -86,7 +86,7 @@ extension BrokerTests {
             let fixture = try DaemonFixture("nojournal")
             var (daemon, generator) = try startAndDrain(fixture)
             let before = try fixture.events().count
-            try runTopicsTool(fixture, ["--delete", "--topic", fixture.outputs.journal])
+            try fixture.cluster.delete(fixture.outputs.journal)
             try fixture.producer().send((0..<100).map { _ in generator.next() }, to: fixture.inputs[0])
             try expectFatalExit(daemon, mentioning: [fixture.outputs.journal, "no longer exists", "--rebuild"])
             #expect(try fixture.events().count == before)

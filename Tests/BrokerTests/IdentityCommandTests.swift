@@ -78,20 +78,10 @@ extension BrokerTests {
         /// Starts a broker that deletes and compacts segments almost immediately. Returns the broker and its data
         /// folder.
         private func startBrokerWithFastCleanup() throws -> (TestCluster, String) {
-            let cluster = try TestCluster(brokers: 1)
-            try cluster.start()
-            let admin = try KafkaAdmin(cluster.options)
-            let configuration = admin.brokerConfiguration()
-            admin.close()
-            let data = try #require(configuration?["log.dirs"])
-            try cluster.stop(0, with: SIGTERM)
-            let file = URL(fileURLWithPath: data).deletingLastPathComponent().appendingPathComponent(
-                "broker-0.properties")
             let names = ["retention.check.interval", "cleaner.backoff", "initial.task.delay", "segment.delete.delay"]
-            let text = try String(contentsOf: file, encoding: .utf8) + names.map { "log.\($0).ms=500\n" }.joined()
-            try text.write(to: file, atomically: true, encoding: .utf8)
+            let cluster = try TestCluster(brokers: 1, settings: names.map { ("log.\($0).ms", "500") })
             try cluster.start()
-            return (cluster, data)
+            return (cluster, cluster.dataFolder(0))
         }
 
         @Test func anErasedIDIsRemovedFromEveryStore() throws {

@@ -1,4 +1,5 @@
 // Checks that a buffer handed to librdkafka is reused only after every message in it has had its delivery report.
+import Foundation
 import Model
 import Testing
 
@@ -19,7 +20,7 @@ import Testing
                 // Occasionally store a buffer that is larger than the default block.
                 let length = random.next() % 1_000 == 0 ? 17 << 20 : Int(random.next() % 400)
                 let messages = 1 + Int(random.next() % 4)
-                let (block, bytes) = [UInt8](repeating: byte, count: length).withUnsafeBytes {
+                let (block, bytes) = Data(repeating: byte, count: length).withUnsafeBytes {
                     buffers.store($0, messages: messages)
                 }
                 #expect(inUse[block] == nil, "block \(block) was reused while still in flight")
@@ -28,7 +29,8 @@ import Testing
                 peakBlocks = max(peakBlocks, block + 1)
             } else if let block = inUse.keys.sorted().dropFirst(Int(random.next() % 8)).first, let buffer = inUse[block]
             {
-                #expect(buffer.bytes.allSatisfy { $0 == buffer.byte }, "block \(block) was overwritten while in flight")
+                let isIntact = Data(buffer.bytes) == Data(repeating: buffer.byte, count: buffer.bytes.count)
+                #expect(isIntact, "block \(block) was overwritten while in flight")
                 buffers.release(block)
                 inUse[block] = buffer.messages == 1 ? nil : (buffer.byte, buffer.bytes, buffer.messages - 1)
             }

@@ -50,7 +50,7 @@ extension BrokerTests {
             var rows = "order_id,customer_id,created_at,total,currency\n"
             for customer in 0..<customers {
                 for week in stride(from: customer % 5, to: 20, by: 1 + customer % 7) {
-                    let time = ISO8601DateFormatter().string(from: Date() - (Double(week) * 7 + 1.5) * 86_400)
+                    let time = (Date() - (Double(week) * 7 + 1.5) * 86_400).ISO8601Format()
                     rows += "o\(customer)-\(week),K\(customer),\(time),\(1 + customer % 4).\(10 + customer % 90),EUR\n"
                 }
             }
@@ -123,7 +123,7 @@ extension BrokerTests {
             var rows = "order_id,customer_id,created_at,total,currency\n"
             for (number, days) in [700, 600, 450, 390, 200, 50, 5].enumerated() {
                 let date = Date(timeIntervalSinceNow: -86_400 * Double(days))
-                let time = ISO8601DateFormatter().string(from: date)
+                let time = date.ISO8601Format()
                 let event = purchase("K17", "e\(number)", "10.00", time, extraFields: ",\"order_id\":\"o\(number)\"")
                 try producer.send(
                     [NewRecord("K17", event, timestamp: Int64(date.timeIntervalSince1970 * 1_000))],
@@ -168,7 +168,7 @@ extension BrokerTests {
         func onlyAValidLaterRefundRequiresTheExportTime(amount: String, isRefused: Bool) throws {
             let fixture = try DaemonFixture("later-refund", partitions: 1)
             let producer = try fixture.producer()
-            let now = ISO8601DateFormatter().string(from: Date())
+            let now = Date().ISO8601Format()
             let refund = purchase("K17", "r1", amount, now, extraFields: ",\"order_id\":\"o1\"")
                 .replacing("purchase", with: "refund")
             try producer.send([NewRecord("K17", refund)], to: fixture.inputs[0])
@@ -233,7 +233,7 @@ extension BrokerTests {
             }
             let producer = try fixture.producer()
             let now = Date()
-            func text(_ date: Date) -> String { ISO8601DateFormatter().string(from: date) }
+            func text(_ date: Date) -> String { date.ISO8601Format() }
             let old = text(now - 60 * 86_400)
             func send(_ json: String) throws {
                 try producer.send([NewRecord(key: nil, value: Array(json.utf8))], to: fixture.inputs[0])
@@ -357,7 +357,7 @@ extension BrokerTests {
                 }.joined(separator: "\n")
                 $0.extraYAML = "money: { currency: EUR }\npartitions: 1"
             }.awaitReady()
-            let old = ISO8601DateFormatter().string(from: Date() - 60 * 86_400)
+            let old = (Date() - 60 * 86_400).ISO8601Format()
             let orders = "Order ID,Customer ID,Email,Created at,Total\n5,7,,\(old),30.00\n6,,bo@e.com,\(old),10.00\n"
             #expect(
                 try send(orders, daemon.configuration, "--dry-run").outputText.contains("of de or fr, add --shop"))
@@ -367,7 +367,7 @@ extension BrokerTests {
                 #expect(sent.status == 0, "\(sent.errorText)")
             }
             let refund = """
-                {"id":900,"order_id":5,"created_at":"\(ISO8601DateFormatter().string(from: Date()))",
+                {"id":900,"order_id":5,"created_at":"\(Date().ISO8601Format())",
                  "transactions":[{"kind":"refund","status":"success","amount":"5.00","currency":"EUR"}]}
                 """
             try fixture.producer().send([NewRecord(key: nil, value: Array(refund.utf8))], to: fixture.inputs[1])
@@ -387,7 +387,7 @@ extension BrokerTests {
                 $0.inputYAML = "  - { topic: \(fixture.inputs[0]), format: shopify }"
                 $0.extraYAML = "money: { currency: EUR }\npartitions: 1"
             }.awaitReady()
-            let time = ISO8601DateFormatter().string(from: Date() - 86_400)
+            let time = (Date() - 86_400).ISO8601Format()
             let refund = """
                 {"id":900,"order_id":6,"created_at":"\(time)",
                  "transactions":[{"kind":"refund","status":"success","amount":"5.00","currency":"EUR"}]}
@@ -423,7 +423,7 @@ extension BrokerTests {
             let folder = try TemporaryFolder()
             let config = try folder.write(fixture.yaml(configure), to: "rfmd.yaml")
             let producer = try fixture.producer()
-            let now = ISO8601DateFormatter().string(from: Date())
+            let now = Date().ISO8601Format()
             for id in ["17", "18", "19", "20"] {
                 try producer.send(
                     [NewRecord(id, purchase(id, "live-\(id)", "10.00", now, extraFields: ",\"order_id\":\"L-\(id)\""))],

@@ -9,23 +9,24 @@ private let dataFolder = ProcessInfo.processInfo.environment["RFMD_TEST_DATA"].f
 extension BrokerTests {
     @Suite(.enabled(if: dataFolder != nil, "no data: set RFMD_TEST_DATA to a folder with cdnow/CDNOW_master.txt.xz"))
     struct RealData {
+        /// The test takes one in this many customers.
+        private let share = TestMode.choose(short: 20, long: 1)
+
         /// Returns the CDNOW purchases sorted by date. The file's columns are customer id, date, number of CDs, and
         /// dollars.
         private func cdnow() throws -> [(customer: String, json: String, time: Int64)] {
-            let text = try Command.run("xz", ["-dc", "\(dataFolder ?? "")/cdnow/CDNOW_master.txt.xz"]).outputText
+            let script = "xz -dc \"$0\" | awk '$1 % \(share) == 0'"
+            let text = try Command.run("sh", ["-c", script, "\(dataFolder ?? "")/cdnow/CDNOW_master.txt.xz"]).outputText
             var rows: [(customer: String, date: String, amount: String)] = []
             for line in text.split(whereSeparator: \.isNewline) {
                 let fields = line.split(separator: " ", omittingEmptySubsequences: true).map(String.init)
                 if fields.count == 4, Int(fields[1]) != nil { rows.append((fields[0], fields[1], fields[3])) }
             }
-            let formatter = ISO8601DateFormatter()
             return try rows.enumerated().sorted { ($0.element.date, $0.offset) < ($1.element.date, $1.offset) }.map {
                 number, row in
                 let date = row.date
                 let at = "\(date.prefix(4))-\(date.dropFirst(4).prefix(2))-\(date.suffix(2))T00:00:00Z"
-                guard let timestamp = formatter.date(from: at) else {
-                    throw UnmetExpectation("invalid date in '\(row)'")
-                }
+                let timestamp = try Date(at, strategy: .iso8601)
                 return (
                     row.customer, purchase(row.customer, "\(number)", row.amount, at),
                     Int64(timestamp.timeIntervalSince1970) * 1_000
@@ -35,7 +36,7 @@ extension BrokerTests {
 
         @Test func cdnowThroughKafkaEqualsReplay() throws {
             let rows = try cdnow()
-            #expect(rows.count > 60_000)
+            #expect(rows.count > 60_000 / share)
             let fixture = try DaemonFixture("cdnow", partitions: 1)
             try fixture.producer().send(
                 rows.map { NewRecord($0.customer, $0.json, timestamp: $0.time) }, to: fixture.inputs[0])
@@ -66,7 +67,7 @@ extension BrokerTests {
             try daemon.stop()
             let actual = try fixture.events()
             print("cdnowThroughKafkaEqualsReplay: \(rows.count) records, \(actual.count) events")
-            #expect(actual.count > 100_000)
+            #expect(actual.count > 100_000 / share)
             #expect(firstDifference(eventsByCustomer(actual) { $0 }, eventsByCustomer(expected) { $0 }) == nil)
             try Auditor(fixture).run(collector)
         }

@@ -1,6 +1,7 @@
 // Tests `rfmd validate --topic` and `rfmd replay --topic`, which preview how a live topic would be processed. Neither
 // command changes anything in Kafka.
 import Foundation
+import KafkaTransport
 import TestSupport
 import Testing
 import Worker
@@ -29,11 +30,11 @@ extension BrokerTests {
             /// Kafka. The broker expires groups from earlier tests, so only additions to the list matter.
             func topicsAndGroups() throws -> Set<String> {
                 let server = ["--bootstrap-server", fixture.cluster.bootstrap, "--list"]
-                let names = try ["kafka-topics.sh", "kafka-consumer-groups.sh"].flatMap {
-                    try Kafka.tool($0, server).outputText.components(separatedBy: "\n")
-                }
+                let groups = try Kafka.tool("kafka-consumer-groups.sh", server).outputText.components(separatedBy: "\n")
+                let admin = try KafkaAdmin(fixture.cluster.options)
+                defer { admin.close() }
                 // Kafka creates its offsets topic on first use, so that topic is ignored.
-                return Set(names).subtracting(["__consumer_offsets"])
+                return try Set(groups).union(admin.topics().keys).subtracting(["__consumer_offsets"])
             }
         }
 

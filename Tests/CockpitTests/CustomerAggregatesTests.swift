@@ -1,12 +1,14 @@
 // Tests the order and customer aggregates that the dashboard computes in a single pass over the customers. The buyer
 // counts are compared with naive counts for each period.
 import Model
+import TestSupport
 import Testing
 
 @testable import Cockpit
 
 @Suite struct CustomerAggregatesTests {
-    @Test(arguments: 1...20 as ClosedRange<UInt64>) func repeatBuyersMatchANaiveCount(seed: UInt64) {
+    @Test(arguments: UInt64(1)...TestMode.choose(short: 4, long: 20))
+    func repeatBuyersMatchANaiveCount(seed: UInt64) {
         var random = SplitMix64(seed: seed)
         let (today, length): (Int64, Int) = (500, 400)
         var shards = [OrderDays](

@@ -213,7 +213,10 @@ import Testing
     }
 }
 
-@Suite(.enabled(if: SampleOrder.dataFolder != nil, "RFMD_TEST_DATA is not set")) struct BacktestRealDataTests {
+@Suite(
+    .enabled(if: SampleOrder.dataFolder != nil, "RFMD_TEST_DATA is not set"),
+    .enabled(if: TestMode.isLong, "it is slow: run `make long`"))
+struct BacktestRealDataTests {
     @Test(arguments: [
         ("cdnow", "", ["1997-10-03", "1998-01-01", "1998-04-01"], 0.805, 0.025),
         ("online_retail", "same_order: add", ["2011-06-12", "2011-07-27", "2011-09-10"], 0.750, 0.08),

@@ -192,6 +192,7 @@ import Testing
 
     @Test(
         .enabled(if: ProcessInfo.processInfo.environment["RFMD_TEST_DATA"] != nil, "set RFMD_TEST_DATA"),
+        .enabled(if: TestMode.isLong, "it is slow: run `make long`"),
         arguments: [
             ("xz -dc $RFMD_TEST_DATA/online_retail/*.csv.xz", "--currency GBP --zone Europe/London", 4_339),
             (

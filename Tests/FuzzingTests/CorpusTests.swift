@@ -54,9 +54,9 @@ import Testing
     func randomlyMutatedInputsPass(name: String) throws {
         let target = try #require(FuzzTarget.all.first { $0.name == name })
         let corpus = try CorpusTests.corpus(target).map(\.bytes)
-        for seed in UInt64(1)...4 {
+        for seed in UInt64(1)...TestMode.choose(short: 1, long: 8) {
             var mutator = Mutator(target, corpus: corpus, seed: seed)
-            for number in 0..<500 { CorpusTests.check(target, mutator.next(), "seed \(seed), number \(number)") }
+            for number in 0..<250 { CorpusTests.check(target, mutator.next(), "seed \(seed), number \(number)") }
         }
     }
 

@@ -22,7 +22,7 @@ struct OracleTests {
     /// Covers every zone, rule form, kind of bad record and collision that Tests/Oracle/random_events.py can generate.
     @Test("generated workloads", arguments: [(1, 11), (21, 31), (41, 51)])
     func randomWorkloads(firstSeeds: (Int, Int)) async throws {
-        let seeds = TestMode.choose(short: "3", long: "10")
+        let seeds = TestMode.choose(short: "2", long: "10")
         try await expectAgreement(
             ["--seed", "\(firstSeeds.0)", "--seeds", seeds], ["--seed", "\(firstSeeds.1)", "--seeds", seeds])
     }
@@ -31,7 +31,7 @@ struct OracleTests {
         "real data",
         .enabled(if: data != nil, "set RFMD_TEST_DATA to the folder that holds cdnow/ and online_retail/"))
     func realData() async throws {
-        let share = ["--of", TestMode.choose(short: "6", long: "1")]
+        let share = ["--of", TestMode.choose(short: "40", long: "1")]
         try await expectAgreement(["--dataset", "cdnow"] + share, ["--dataset", "online_retail"] + share)
     }
 
@@ -57,7 +57,9 @@ struct OracleTests {
         #expect(run.status == 0, "\(run.errorText)")
     }
 
-    @Test("the generated portraits cause tag events of every kind, and reveal misinterpreted rules")
+    @Test(
+        "the generated portraits cause tag events of every kind, and reveal misinterpreted rules",
+        .enabled(if: TestMode.isLong, "it is slow: run `make long`"))
     func generatedPortraitsCoverEveryTagEvent() throws {
         let run = try python("portrait_coverage.py", ["--seed", "1", "--seeds", "12"])
         #expect(run.status == 0, "\(run.errorText)")

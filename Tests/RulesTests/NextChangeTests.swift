@@ -13,7 +13,7 @@ import Testing
     private static let day: Int64 = 86_400_000
 
     /// Runs both implementations on every case. Each case is identified by its seed.
-    @Test(arguments: 0..<40)
+    @Test(arguments: 0..<TestMode.choose(short: 10, long: 40))
     func agreesWithASecondImplementation(block: Int) throws {
         for seed in block * 50..<(block + 1) * 50 { try checkCase(UInt64(seed)) }
     }

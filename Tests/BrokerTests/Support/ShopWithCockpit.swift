@@ -80,7 +80,7 @@ final class ShopWithCockpit {
         let time = Date(timeIntervalSince1970: 1_735_689_600 + Double(day) * 86_400 + Double(hour) * 3_600)
         try producer.send(
             NewRecord(
-                "c\(number)", json(ISO8601DateFormatter().string(from: time)),
+                "c\(number)", json(time.ISO8601Format()),
                 timestamp: Int64(time.timeIntervalSince1970) * 1_000),
             to: inputs[(number + day) % inputs.count], partition: Int32(number % 2))
     }
