@@ -23,22 +23,22 @@ struct DemoEvent {
             return "\(day)  \(customer): \(ladder) \(from) -> \(to)  (\(cause))"
         }
         switch text("type") {
-        case "rfm.tier.changed.v1": (kind, line) = (.tier, change("tier"))
-        case "rfm.lifecycle.changed.v1": (kind, line) = (.lifecycle, change("lifecycle"))
-        case "rfm.churn.warning.raised.v1":
+        case EventType.name(ofLadder: "tier"): (kind, line) = (.tier, change("tier"))
+        case EventType.name(ofLadder: "lifecycle"): (kind, line) = (.lifecycle, change("lifecycle"))
+        case EventType.warningRaised.rawValue:
             let risk = DemoEvent.number("churn_risk", in: value).map { ", risk \(Int(($0 * 100).rounded())) %" } ?? ""
             hasRisk = !risk.isEmpty
             (kind, line) = (
                 .raised,
                 "\(day)  \(customer): warning \(text("warning") ?? "?"), \(text("severity") ?? "?")\(risk)  (\(cause))"
             )
-        case "rfm.churn.warning.resolved.v1":
+        case EventType.warningResolved.rawValue:
             (kind, line) = (.resolved, "\(day)  \(customer): warning \(text("warning") ?? "?") resolved  (\(cause))")
-        case "rfm.downgrade.pending.v1":
+        case EventType.downgradePending.rawValue:
             let move = "\(text("from") ?? "?") -> \(text("to") ?? "?")"
             let date = text("effective_at")?.prefix(10) ?? "?"
             (kind, line) = (.pending, "\(day)  \(customer): \(move) is due on \(date)  (\(cause))")
-        case "rfm.downgrade.withdrawn.v1":
+        case EventType.downgradeWithdrawn.rawValue:
             (kind, line) = (.withdrawn, "\(day)  \(customer): the downgrade is withdrawn  (\(cause))")
         default: (kind, line) = (.other, nil)
         }

@@ -62,12 +62,14 @@ extension Configuration {
         switch playbook.trigger {
         case .warning(let index):
             return chosen.hasWarnings && passes(.warnings, version.warnings[index].name)
-                && passes(.types, "rfm.churn.warning.raised.v1")
+                && passes(.types, EventType.warningRaised.rawValue)
         case .tag(let index):
-            return chosen.hasTags && passes(.tags, version.tags[index].name) && passes(.types, "rfm.tag.entered.v1")
+            return chosen.hasTags && passes(.tags, version.tags[index].name)
+                && passes(.types, EventType.tagEntered.rawValue)
         case .ladder(let index, _, _):
             let (name, rungs) = (version.ladders[index].name, version.ladders[index].rungs.map(\.name))
-            guard chosen.ladders.contains(name), passes(.ladders, name), passes(.types, "rfm.\(name).changed.v1") else {
+            guard chosen.ladders.contains(name), passes(.ladders, name), passes(.types, EventType.name(ofLadder: name))
+            else {
                 return false
             }
             // The empty name stands for a new customer, who has no previous rung (segment).

@@ -48,12 +48,11 @@ struct DestinationCheck {
     let settings: Settings
     let problems: Problems
 
-    private static let warningTypes = ["rfm.churn.warning.raised.v1", "rfm.churn.warning.resolved.v1"]
-    private static let downgradeTypes = ["rfm.downgrade.pending.v1", "rfm.downgrade.withdrawn.v1"]
-    private static let tagTypes = ["rfm.tag.entered.v1", "rfm.tag.left.v1"]
-    private static let alertTypes = ["rfm.alert.raised.v1", "rfm.alert.resolved.v1"]
-    private static let identityTypes = ["rfm.customer.merged.v1", "rfm.customer.erased.v1"]
-    private static func type(ofLadder name: String) -> String { "rfm.\(name).changed.v1" }
+    private static let warningTypes = [EventType.warningRaised, .warningResolved].map(\.rawValue)
+    private static let downgradeTypes = [EventType.downgradePending, .downgradeWithdrawn].map(\.rawValue)
+    private static let tagTypes = [EventType.tagEntered, .tagLeft].map(\.rawValue)
+    private static let alertTypes = [EventType.alertRaised, .alertResolved].map(\.rawValue)
+    private static let identityTypes = [EventType.merged, .erased].map(\.rawValue)
 
     private var ladderNames: [String] { settings.ladders.map(\.name.value) }
     private var tagNames: [String] { settings.tags.map(\.name.value) }
@@ -134,7 +133,7 @@ struct DestinationCheck {
 
     private func checkNames(_ destination: DestinationSettings) -> Bool {
         let types =
-            ladderNames.map(Self.type(ofLadder:)) + Self.warningTypes + Self.downgradeTypes + Self.tagTypes
+            ladderNames.map(EventType.name(ofLadder:)) + Self.warningTypes + Self.downgradeTypes + Self.tagTypes
             + Self.alertTypes + Self.identityTypes
         let rungs = settings.ladders.flatMap { $0.rungs.map(\.name) }
         let results = DestinationSettings.Filter.allCases.map { filter in
@@ -171,7 +170,7 @@ struct DestinationCheck {
             for filter in DestinationSettings.Filter.allCases { _ = require(filter, because: reason) { _ in false } }
             return
         }
-        var types = chosen.ladders.map(Self.type(ofLadder:))
+        var types = chosen.ladders.map(EventType.name(ofLadder:))
         if chosen.hasWarnings { types += Self.warningTypes }
         if chosen.hasDowngrades { types += Self.downgradeTypes }
         if chosen.hasTags { types += Self.tagTypes }
@@ -191,7 +190,7 @@ struct DestinationCheck {
         }
         let hasDowngrades = types.contains(where: Self.downgradeTypes.contains)
         var ladders = settings.ladders.filter {
-            types.contains(Self.type(ofLadder: $0.name.value)) || hasDowngrades && $0.grace ?? 0 > 0
+            types.contains(EventType.name(ofLadder: $0.name.value)) || hasDowngrades && $0.grace ?? 0 > 0
         }
         let names = ladders.map(\.name.value)
         guard require(.ladders, because: "\(selection) no events for this ladder", names.contains) else { return }

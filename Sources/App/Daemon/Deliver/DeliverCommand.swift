@@ -97,7 +97,7 @@ struct DeliverCommand {
             printError("warning: this does not test the identifier '\(identifier)': add --to with one of your own\n")
         }
         let now = TrustedClock.systemClocks().real
-        try check(destination.sendSample(to: address, now: now), from: destination, type: OutputEvent.testType)
+        try check(destination.sendSample(to: address, now: now), from: destination, type: EventType.test.rawValue)
         printOut("\(name) accepted a sample event for the customer \(address ?? Destination.sampleCustomer).\n")
         // If an arm (variant) of a playbook (automated campaign) sends its actions here, test an action too.
         if let route = configuration.actionRoutes.first(where: { $0.destination == name }) {
@@ -107,7 +107,7 @@ struct DeliverCommand {
             if destination.kind.isChat { TrustedClock().sleep(1_100) }
             let verdict = destination.sendSampleAction(
                 of: .init(playbook: route.playbook, arm: route.arm), parameters: parameters, to: address, now: now)
-            try check(verdict, from: destination, type: OutputEvent.actionType)
+            try check(verdict, from: destination, type: EventType.actionDue.rawValue)
             printOut("\(name) accepted a sample action for \(route.playbook) / \(route.arm).\n")
         }
         senderStep.show()

@@ -72,7 +72,7 @@ struct ProfileSync {
         try queue.explainingFailure { () throws(DatabaseFailure) in
             var numbers: [Int64] = []
             try queue.forEachMessage(includesOpen: false) { message in
-                if message.state == .refused && message.type == OutputEvent.profileType {
+                if message.state == .refused && message.type == EventType.profile.rawValue {
                     numbers.append(message.number)
                 }
                 return true
@@ -101,7 +101,7 @@ struct ProfileSync {
             guard let root = document.read(json), let customer = root.member("customer_id") else { return nil }
             let event = ByteBuffer(capacity: json.count + 512)
             event.append(text: #"{"specversion":"1.0","id":"sync-\#(nonce)-\#(number)","source":"/rfmd/sync","#)
-            event.append(text: #""type":"\#(OutputEvent.profileType)","subject":"#)
+            event.append(text: #""type":"\#(EventType.profile.rawValue)","subject":"#)
             event.appendJSON(customer.bytes)
             event.append(text: #","time":"\#(CivilTime.text(now))","datacontenttype":"application/json","data":"#)
             event.append(contentsOf: UnsafeRawBufferPointer(rebasing: json.dropLast()))

@@ -80,16 +80,16 @@ package final class EventEncoder: Sendable {
     package func type(of effect: Effect) -> String {
         switch effect.kind {
         case .rungChanged: templates.ladders[templateIndex(of: effect)].type
-        case .warningRaised: WarningTemplate.raisedType
-        case .warningResolved: WarningTemplate.resolvedType
-        case .downgradePending: DowngradeTemplate.pendingType
-        case .downgradeWithdrawn: DowngradeTemplate.withdrawnType
-        case .tagEntered: TagTemplate.enteredType
-        case .tagLeft: TagTemplate.leftType
-        case .customerMerged: DepartureTemplate.mergedType
-        case .customerErased: DepartureTemplate.erasedType
+        case .warningRaised: EventType.warningRaised.rawValue
+        case .warningResolved: EventType.warningResolved.rawValue
+        case .downgradePending: EventType.downgradePending.rawValue
+        case .downgradeWithdrawn: EventType.downgradeWithdrawn.rawValue
+        case .tagEntered: EventType.tagEntered.rawValue
+        case .tagLeft: EventType.tagLeft.rawValue
+        case .customerMerged: EventType.merged.rawValue
+        case .customerErased: EventType.erased.rawValue
         case .actionDue, .actionWithdrawn, .trialEntered, .trialSkipped, .feedback:
-            CampaignTemplate.types[effect.kind] ?? ""
+            CampaignTemplate.types[effect.kind]?.rawValue ?? ""
         }
     }
 

@@ -22,10 +22,9 @@ struct CampaignTemplate {
     var heads: [EffectKind: JSONFragments.Piece] = [:]
     var playbooks: [Playbook] = []
 
-    static let types: [EffectKind: String] = [
-        .actionDue: "rfm.action.due.v1", .actionWithdrawn: "rfm.action.withdrawn.v1",
-        .trialEntered: "rfm.trial.entered.v1", .trialSkipped: "rfm.trial.skipped.v1",
-        .feedback: "rfm.trial.feedback.v1",
+    static let types: [EffectKind: EventType] = [
+        .actionDue: .actionDue, .actionWithdrawn: .actionWithdrawn,
+        .trialEntered: .trialEntered, .trialSkipped: .trialSkipped, .feedback: .feedback,
     ]
 }
 

@@ -23,9 +23,6 @@ struct LadderTemplate {
 struct DowngradeTemplate {
     var pendingHead = JSONFragments.Piece.none
     var withdrawnHead = JSONFragments.Piece.none
-
-    static let pendingType = "rfm.downgrade.pending.v1"
-    static let withdrawnType = "rfm.downgrade.withdrawn.v1"
 }
 
 /// The JSON that follows the cause when a customer moves to a given rung. It includes `distance`, which shows how close
@@ -70,9 +67,6 @@ struct WarningTemplate {
     var severity: JSONFragments.Piece
     /// The JSON between the cause and the decision time.
     var rule: JSONFragments.Piece
-
-    static let raisedType = "rfm.churn.warning.raised.v1"
-    static let resolvedType = "rfm.churn.warning.resolved.v1"
 }
 
 /// The constant parts of tag events.
@@ -81,18 +75,12 @@ struct TagTemplate {
     var leftHead = JSONFragments.Piece.none
     /// For each tag, its name in UTF-8 and its rule as JSON.
     var rules: [(tag: [UInt8], rule: JSONFragments.Piece)] = []
-
-    static let enteredType = "rfm.tag.entered.v1"
-    static let leftType = "rfm.tag.left.v1"
 }
 
 /// The constant parts of merge and erasure events.
 struct DepartureTemplate {
     var mergedHead = JSONFragments.Piece.none
     var erasedHead = JSONFragments.Piece.none
-
-    static let mergedType = "rfm.customer.merged.v1"
-    static let erasedType = "rfm.customer.erased.v1"
 }
 
 /// All event templates for one rules version. They are immutable after `init`.
@@ -131,15 +119,15 @@ struct EventTemplates {
             (number, fragments.add(String(decoding: key, as: UTF8.self)))
         }
         downgrade = DowngradeTemplate(
-            pendingHead: fragments.add(head(DowngradeTemplate.pendingType)),
-            withdrawnHead: fragments.add(head(DowngradeTemplate.withdrawnType)))
+            pendingHead: fragments.add(head(.downgradePending)),
+            withdrawnHead: fragments.add(head(.downgradeWithdrawn)))
         tag = TagTemplate(
-            enteredHead: fragments.add(head(TagTemplate.enteredType)),
-            leftHead: fragments.add(head(TagTemplate.leftType)),
+            enteredHead: fragments.add(head(.tagEntered)),
+            leftHead: fragments.add(head(.tagLeft)),
             rules: rules.tags.map { (Array($0.source.name.utf8), fragments.add(JSONFragments.json($0.source.rule))) })
         departure = DepartureTemplate(
-            mergedHead: fragments.add(head(DepartureTemplate.mergedType)),
-            erasedHead: fragments.add(head(DepartureTemplate.erasedType)))
+            mergedHead: fragments.add(head(.merged)),
+            erasedHead: fragments.add(head(.erased)))
         for (kind, type) in CampaignTemplate.types { campaign.heads[kind] = fragments.add(head(type)) }
         for playbook in rules.playbooks { campaign.playbooks.append(.init(playbook.source, &fragments)) }
         consents = rules.consentFields.enumerated().map { position, field in
@@ -158,6 +146,8 @@ struct EventTemplates {
         addWarning(name, nil)
     }
 
+    private func head(_ type: EventType) -> String { head(type.rawValue) }
+
     private func head(_ type: String) -> String {
         "\",\"source\":\(source),\"type\":\(JSONFragments.json(type)),\"subject\":"
     }
@@ -170,15 +160,15 @@ struct EventTemplates {
     private mutating func addWarning(_ name: String, _ expression: String?) {
         warnings.append(
             WarningTemplate(
-                name: Array(name.utf8), raisedHead: fragments.add(head(WarningTemplate.raisedType)),
-                resolvedHead: fragments.add(head(WarningTemplate.resolvedType)),
+                name: Array(name.utf8), raisedHead: fragments.add(head(.warningRaised)),
+                resolvedHead: fragments.add(head(.warningResolved)),
                 severity: fragments.add(",\"warning\":\(JSONFragments.json(name)),\"severity\":"),
                 rule: fragments.add(EventTemplates.rule(["warning": name], expression) + beforeDecisionTime)))
     }
 
     private mutating func add(_ ladder: Ladder) {
         let name = ladder.source.name
-        let type = "rfm.\(name).changed.v1"
+        let type = EventType.name(ofLadder: name)
         let sources = ladder.source.rungs
         let rules = sources.map { (Array($0.name.utf8), fragments.add($0.rule.map(JSONFragments.json) ?? "null")) }
         ladders.append(

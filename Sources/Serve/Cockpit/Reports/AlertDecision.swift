@@ -37,23 +37,23 @@ package struct AlertDecision {
                     own?.alert
                     ?? Alerts.Alert(
                         id: alert.id, severity: alert.severity, value: 0, ladder: episode.ladder, rung: episode.rung)
-                records.append(Self.record("resolved", open.remove(at: index), values, source: source, now: now))
+                records.append(Self.record(.alertResolved, open.remove(at: index), values, source: source, now: now))
             }
             guard reading.isUnusual else { continue }
             open.append(current)
-            records.append(Self.record("raised", current, alert, source: source, now: now))
+            records.append(Self.record(.alertRaised, current, alert, source: source, now: now))
         }
     }
 
     private static func record(
-        _ change: String, _ open: OpenAlert, _ alert: Alerts.Alert, source: String, now: Int64
+        _ type: EventType, _ open: OpenAlert, _ alert: Alerts.Alert, source: String, now: Int64
     ) -> AlertRecord {
         let (json, episode) = (JSONWriter(), "\(open.name)-\(open.raisedAt)")
         json.object {
             json.string("specversion", "1.0")
-            json.string("id", "\(episode)-\(change)")
+            json.string("id", "\(episode)-\(type == .alertRaised ? "raised" : "resolved")")
             json.string("source", source)
-            json.string("type", "rfm.alert.\(change).v1")
+            json.string("type", type.rawValue)
             json.string("subject", open.name)
             json.timestamp("time", now)
             json.string("datacontenttype", "application/json")

@@ -1,6 +1,7 @@
 // Removes messages about erased customers from a queue, and scrubs their bytes from the queue's files.
 import History
 import Intake
+import Model
 
 extension DeliveryQueue {
     private static let rowsPerPage = 2_000
@@ -25,7 +26,7 @@ extension DeliveryQueue {
                     (last, rows) = (row.number(0), rows + 1)
                     let (customer, queuedAt) = (row.bytes(1), row.number(3))
                     let ruling: KnownErasures.Ruling
-                    if row.text(2) == OutputEvent.erasedType {
+                    if row.text(2) == EventType.erased.rawValue {
                         ruling = erasures.isOverdue(customer: customer, queuedAt: queuedAt, now: now) ? .drop : .keep
                     } else {
                         ruling = erasures.ruling(customer: customer, queuedAt: queuedAt, now: now) {
@@ -56,7 +57,7 @@ extension DeliveryQueue {
                 guard let state = message.state else { continue }
                 try database.run("DELETE FROM messages WHERE number = ?", .number(number))
                 counts[state] -= 1
-                if message.type == OutputEvent.erasedType { counts.expired += 1 } else { counts.discarded += 1 }
+                if message.type == EventType.erased.rawValue { counts.expired += 1 } else { counts.discarded += 1 }
                 if state == .new || state == .ready { unblocked.append((message.customerHash, number)) }
             }
             for (customerHash, number) in unblocked { try database.promoteNext(in: customerHash, after: number) }

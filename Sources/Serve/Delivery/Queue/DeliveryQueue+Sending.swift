@@ -1,6 +1,7 @@
 // Hands a queue's messages to the sender, and records their outcomes. A message is open while it is waiting or being
 // sent. The `state` literals in the SQL are the raw values of `MessageState`.
 import History
+import Model
 
 /// A stored message that the sender is working on. It stays in the queue until `settle` records its outcome.
 struct Claim: Sendable {
@@ -44,8 +45,8 @@ extension DeliveryQueue {
         let type = row.text(7)
         let claim = Claim(
             number: message.number, customerHash: row.number(1), attempts: row.number(2), state: .ready,
-            isAction: type == OutputEvent.actionType, queuedAt: row.number(8),
-            isErasedEvent: type == OutputEvent.erasedType, customer: row.bytes(9))
+            isAction: type == EventType.actionDue.rawValue, queuedAt: row.number(8),
+            isErasedEvent: type == EventType.erased.rawValue, customer: row.bytes(9))
         return (claim, message)
     }
 
@@ -124,7 +125,7 @@ extension DeliveryQueue {
             var claims: [Claim] = []
             try database.run(
                 "SELECT number, customer_hash, attempts, body FROM messages INDEXED BY open WHERE state < 3 AND type != ? AND number BETWEEN ? AND ? ORDER BY number LIMIT ?",
-                .text(OutputEvent.actionType), .number(numbers.lowerBound), .number(numbers.upperBound),
+                .text(EventType.actionDue.rawValue), .number(numbers.lowerBound), .number(numbers.upperBound),
                 .number(Int64(limit))
             ) { row in
                 guard body(row.bytes(3)) else { return }
@@ -150,7 +151,7 @@ extension DeliveryQueue {
         try reading { database throws(DatabaseFailure) in
             try database.number(
                 "SELECT queued_at FROM messages INDEXED BY open WHERE state < 3 AND type != ? AND number BETWEEN ? AND ? ORDER BY number LIMIT 1",
-                .text(OutputEvent.actionType), .number(numbers.lowerBound), .number(numbers.upperBound))
+                .text(EventType.actionDue.rawValue), .number(numbers.lowerBound), .number(numbers.upperBound))
         }
     }
 

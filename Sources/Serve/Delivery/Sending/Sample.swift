@@ -15,7 +15,7 @@ extension Destination {
     }
 
     func sampleRequest(to address: String? = nil, now: Int64) -> WebPool.Request {
-        request(id: "test-\(now)", type: OutputEvent.testType, members: "", to: address, now: now)
+        request(id: "test-\(now)", type: EventType.test.rawValue, members: "", to: address, now: now)
     }
 
     /// Sends one action event for an arm (a variant) of a playbook (an automated campaign). `parameters` holds the
@@ -30,7 +30,8 @@ extension Destination {
             "expires_at":"\(CivilTime.text(now + 3_600_000))"
             """
         let id = "test-action-\(now)"
-        return send(request(id: id, type: OutputEvent.actionType, members: members, to: address, now: now), now: now)
+        return send(
+            request(id: id, type: EventType.actionDue.rawValue, members: members, to: address, now: now), now: now)
     }
 
     /// `members` holds additional JSON members for `data`, with a leading comma.
