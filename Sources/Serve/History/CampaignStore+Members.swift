@@ -176,20 +176,16 @@ extension CampaignStore {
 
     // MARK: Exports
 
-    /// Returns up to `limit` members of one arm (variant), starting after `previous`. The campaign must have no phases.
-    package func customers(of name: String, arm: String, after previous: [UInt8]?, limit: Int) throws(DatabaseFailure)
-        -> [[UInt8]]
-    {
-        var customers: [[UInt8]] = []
+    /// Calls `body` for each member of one arm (variant). The campaign must have no phases.
+    package func forEachCustomer(of name: String, arm: String, _ body: ([UInt8]) -> Void) throws(DatabaseFailure) {
         try read { database throws(DatabaseFailure) in
             guard let id = try database.id(of: name, phase: "") else { return }
             // SQLite sorts every number before every blob, and erased members have negative numbers.
             try database.run(
-                "SELECT customer FROM members WHERE campaign = ? AND customer > ? AND arm = ? ORDER BY customer LIMIT ?",
-                .number(id), previous.map(Database.Value.bytes) ?? .number(0), .text(arm), .number(Int64(limit))
-            ) { customers.append($0.bytes(0)) }
+                "SELECT customer FROM members WHERE campaign = ? AND customer > 0 AND arm = ? ORDER BY customer",
+                .number(id), .text(arm)
+            ) { body($0.bytes(0)) }
         }
-        return customers
     }
 
     /// Returns the number of members in one arm, excluding erased members. The campaign must have no phases.

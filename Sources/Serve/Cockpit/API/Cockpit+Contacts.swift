@@ -73,10 +73,6 @@ extension Cockpit {
         return lookUp(ids, resolvesFormerIDs: true) { $0.displayName($1) }.found
     }
 
-    private final class Found<Value: Sendable>: Sendable {
-        let values = Mutex<[[UInt8]: Value]>([:])
-    }
-
     /// Calls `read` with the portrait of each customer with one of these ids. A portrait holds the customer's
     /// attributes and tags, and here it includes their contacts. If `resolvesFormerIDs` is true, a merged id resolves
     /// to the customer that it was merged into. Lookups for the sender must not resolve such ids, or the sender would
@@ -85,7 +81,7 @@ extension Cockpit {
         _ ids: [[UInt8]], resolvesFormerIDs: Bool = false,
         _ read: @escaping @Sendable (PortraitFields, Portrait) -> Value?
     ) -> (found: [[UInt8]: Value], metadata: QueryMetadata) {
-        let found = Found<Value>()
+        let found = Mutex<[[UInt8]: Value]>([:])
         let metadata = shards.query { shard in
             let reader = CustomerReader(shard.engine)
             let fields = PortraitFields(reader.query.rules, showsContacts: true)
@@ -94,9 +90,9 @@ extension Cockpit {
                     resolvesFormerIDs ? reader.ordinal(ofAnyID: id) : id.withUnsafeBytes { reader.ordinal(of: $0) }
                 guard let ordinal, let value = read(fields, reader.portrait(of: ordinal))
                 else { continue }
-                found.values.withLock { $0[id] = value }
+                found.withLock { $0[id] = value }
             }
         }
-        return (found.values.withLock { $0 }, metadata)
+        return (found.withLock { $0 }, metadata)
     }
 }

@@ -3,7 +3,6 @@ import Codec
 import Engine
 import HTTPServer
 import Model
-import Synchronization
 import Worker
 
 extension Cockpit {
@@ -22,22 +21,19 @@ extension Cockpit {
         -> HTTPResponse?
     {
         let isText = request.parameters["as"] == "text"
-        let result = SharedResult()
         let (display, distributions) = (try displayFit(), try indexDistributions())
-        let metadata = shards.query { shard in
-            if Array(id.utf8).withUnsafeBytes(shard.engine.hasVisitor) { result.isVisitor.withLock { $0 = true } }
+        let (parts, metadata) = shards.map { shard -> (bytes: [UInt8]?, isVisitor: Bool) in
             guard
                 let details = CustomerDetails(
                     Array(id.utf8), shard, display, distributions, showsContacts: principal.canEdit)
-            else { return }
+            else { return (nil, Array(id.utf8).withUnsafeBytes(shard.engine.hasVisitor)) }
             let json = JSONWriter()
             if !isText { json.object { details.write(to: json) } }
-            let bytes = isText ? Array(details.text().utf8) : json.out.array
-            result.bytes.withLock { $0 = bytes }
+            return (isText ? Array(details.text().utf8) : json.out.array, false)
         }
         if metadata.respondingShards == 0 { throw .noShardsAvailable(shards) }
-        guard let bytes = result.bytes.withLock({ $0 }) else {
-            if result.isVisitor.withLock({ $0 }) {
+        guard let bytes = parts.compactMap(\.bytes).last else {
+            if parts.contains(where: \.isVisitor) {
                 throw Problem(404, "there is no customer '\(id)'", "the id is an anonymous visitor") {
                     $0.string("kind", "visitor")
                 }
@@ -50,10 +46,5 @@ extension Cockpit {
             metadata.write(to: json)
             json.members(bytes.dropFirst().dropLast())
         }
-    }
-
-    private final class SharedResult: Sendable {
-        let bytes = Mutex<[UInt8]?>(nil)
-        let isVisitor = Mutex(false)
     }
 }

@@ -21,10 +21,7 @@ extension Cockpit {
         let cacheKey = "\(format) \(query) \(movement.map { "\($0)" } ?? "")"
         let list = try customerListCache.value(cacheKey, requiresFresh: page.number == 1 || format != .json) {
             () throws(Problem) in
-            try CustomerSearch(
-                query, of: try candidates(movement), try displayFit(), format, limit: Cockpit.maxPagedRows,
-                isDisconnected: request.isDisconnected
-            ).run(shards)
+            try customerSearch(query, format, request).run(shards, keeping: .first(Cockpit.maxPagedRows))
         }
         if format != .json {
             if request.parameters["end"] != nil { try requireAllShards(list.metadata) }
@@ -37,22 +34,15 @@ extension Cockpit {
                     "the maximum is \(Cockpit.maxSortedRows); omit it to get all customers, unsorted")
             }
             reportExport(request, principal, rows: count)
-            if count > list.rows.count && count <= Cockpit.maxSortedRows {
-                let search = CustomerSearch(
-                    query, of: try candidates(movement), list.caveats.display, format, limit: count,
-                    isDisconnected: request.isDisconnected)
-                let longer = try search.run(shards)
-                if request.parameters["end"] != nil { try requireAllShards(longer.metadata) }
-                return exportResponse(format, list.header, longer.rows, list.caveats, request, "customers")
+            if count <= list.rows.count {
+                return export(.whole(list.header + list.rows.prefix(count).joined()), format, list.caveats, "customers")
             }
-            if count > list.rows.count {
-                let stream = CustomerStream(
-                    shards, query, of: try candidates(movement), list.caveats.display, format, header: list.header)
-                return HTTPResponse(
-                    200, .parts { stream.nextPart() }, type: format.contentType,
-                    headers: Cockpit.headers(format, "customers") + list.caveats.headers)
-            }
-            return exportResponse(format, list.header, list.rows, list.caveats, request, "customers")
+            let (search, queue) = (try customerSearch(query, format, request), ExportQueue())
+            let all = try search.run(shards, keeping: .all(queue))
+            let order = count <= Cockpit.maxSortedRows ? search.idOrder : nil
+            if order == nil || request.parameters["end"] != nil { try requireAllShards(all.metadata) }
+            let body = try queue.body(shards, order: order, limit: limit, header: all.header, search.rows)
+            return export(body, format, all.caveats, "customers")
         }
         return json { json in
             list.metadata.write(to: json)
@@ -61,6 +51,14 @@ extension Cockpit {
             json.decimal("sum", list.sum, digits: list.sumDigits)
             page.write(total: list.total, list.rows, omitting: removedRows(on: page, list.ids, list.metadata), to: json)
         }
+    }
+
+    private func customerSearch(_ query: CustomerQuery, _ format: RowFormat, _ request: HTTPRequest) throws(Problem)
+        -> CustomerSearch
+    {
+        CustomerSearch(
+            criteria: query, candidates: try candidates(try MovementQuery(request.parameters)),
+            display: try displayFit(), format: format, isDisconnected: request.isDisconnected)
     }
 
     /// Returns the indices of the rows to omit from a page because their customers were merged or erased after the list
@@ -88,8 +86,7 @@ extension Cockpit {
     }
 
     func requireAllShards(_ metadata: QueryMetadata) throws(Problem) {
-        if metadata.respondingShards == metadata.shardCount { return }
-        throw Problem(503, "the export would be incomplete", "a shard is unavailable: try again")
+        if metadata.unavailableShards != nil { throw .incompleteExport }
     }
 
     private func initialLoad(_ request: HTTPRequest, _ principal: Principal) throws(Problem) -> HTTPResponse {
@@ -130,21 +127,19 @@ extension Cockpit {
     ) throws(Problem) -> HTTPResponse {
         let page = try Page(request.parameters)
         let query = try FollowUpQuery(request.parameters, principal)
-        func search(limit: Int) throws(Problem) -> FollowUpList {
-            try FollowUpSearch(
-                query, options.followUpRule, try displayFit(), format, limit: limit,
-                marks: followUpStore?.marks ?? [:], isDisconnected: request.isDisconnected
-            ).run(shards)
-        }
+        func search() throws(Problem) -> FollowUpSearch { try followUpSearch(query, format, request.isDisconnected) }
         let list = try followUpCache.value("\(format) \(query)", requiresFresh: page.number == 1 || format != .json) {
-            () throws(Problem) in try search(limit: Cockpit.maxPagedRows)
+            () throws(Problem) in try search().run(shards, keeping: .first(Cockpit.maxPagedRows))
         }
         if format != .json {
-            let count = min(request.parameters["limit"].flatMap { Int($0) } ?? .max, list.shown.customers)
-            let exported = count > list.rows.count ? try search(limit: count) : list
-            if exported.withoutConsent != nil { try exported.metadata.requireCurrentConsents() }
-            reportExport(request, principal, rows: min(count, exported.rows.count))
-            return exportResponse(format, exported.header, exported.rows, exported.caveats, request, "follow-up")
+            let limit = request.parameters["limit"].flatMap { Int($0) } ?? .max
+            let queue = min(limit, list.shown.customers) > list.rows.count ? ExportQueue() : nil
+            let all = if let queue { try search().run(shards, keeping: .all(queue)) } else { list }
+            if all.withoutConsent != nil { try all.metadata.requireCurrentConsents() }
+            reportExport(request, principal, rows: min(limit, all.shown.customers))
+            let body = try queue?.body(shards, order: .ascending, limit: limit, header: all.header, search().rows)
+            return export(
+                body ?? .whole(all.header + all.rows.prefix(limit).joined()), format, all.caveats, "follow-up")
         }
         let effect = followUpEffect()
         let hasModel = list.caveats.display.model != nil
@@ -174,6 +169,14 @@ extension Cockpit {
         }
     }
 
+    func followUpSearch(_ query: FollowUpQuery, _ format: RowFormat, _ isDisconnected: @escaping @Sendable () -> Bool)
+        throws(Problem) -> FollowUpSearch
+    {
+        FollowUpSearch(
+            criteria: query, condition: options.followUpRule, display: try displayFit(), format: format,
+            marks: followUpStore?.marks ?? [:], isDisconnected: isDisconnected)
+    }
+
     func invalidateFollowUpCache() { followUpCache.removeAll() }
 
     /// Returns the effect of follow-ups, which is how often customers ordered again with and without one. Returns nil
@@ -185,15 +188,10 @@ extension Cockpit {
         }
     }
 
-    /// Returns the rows as a table or as NDJSON, truncated to the request's `limit` parameter if it has one.
-    private func exportResponse(
-        _ format: RowFormat, _ header: [UInt8], _ rows: [[UInt8]], _ caveats: Caveats, _ request: HTTPRequest,
-        _ name: String
-    ) -> HTTPResponse {
-        let limit = request.parameters["limit"].flatMap { Int($0) } ?? .max
-        return HTTPResponse(
-            200, .whole(header + rows.prefix(limit).joined()), type: format.contentType,
-            headers: Cockpit.headers(format, name) + caveats.headers)
+    private func export(_ body: HTTPResponse.Body, _ format: RowFormat, _ caveats: Caveats, _ name: String)
+        -> HTTPResponse
+    {
+        HTTPResponse(200, body, type: format.contentType, headers: Cockpit.headers(format, name) + caveats.headers)
     }
 
     static func headers(_ format: RowFormat, _ name: String) -> [(name: String, value: String)] {
@@ -203,10 +201,7 @@ extension Cockpit {
     /// Responds with the number of matching customers and the requested sum.
     func count(_ request: HTTPRequest, _ principal: Principal, isText: Bool) throws(Problem) -> HTTPResponse {
         let query = try CustomerQuery(request: request, principal)
-        let list = try CustomerSearch(
-            query, of: try candidates(try MovementQuery(request.parameters)), try displayFit(), .json, limit: 0,
-            isDisconnected: request.isDisconnected
-        ).run(shards)
+        let list = try customerSearch(query, .json, request).run(shards, keeping: .first(0))
         if isText {
             let sum = list.sum.map { "\t\(JSONWriter.decimal($0, digits: list.sumDigits))" } ?? ""
             return HTTPResponse(200, "\(list.total)\(sum)\n", headers: list.caveats.headers)

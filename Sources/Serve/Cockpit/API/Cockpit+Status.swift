@@ -8,23 +8,17 @@ import Engine
 import HTTPServer
 import Model
 import Rules
-import Synchronization
 import Worker
 
 extension Cockpit {
     /// Responds with the names that the running configuration declares, such as its ladders, their rungs and its
     /// warnings. A ladder is a customer segmentation, and its rungs are the segments.
     func names() throws(Problem) -> HTTPResponse {
-        let collected = CollectedShardInfo()
-        shards.query { shard in
-            collected.version.withLock { $0 = $0 ?? (shard.version, shard.engine.rules) }
-            if collected.hasClicks.withLock({ $0 }) { return }
+        let (version, _, rules) = try AllShards(shards).activeRules()
+        let (haveClicks, _) = shards.map { shard in
             let reader = CustomerReader(shard.engine)
-            if (0..<reader.customerCount).contains(where: reader.hasClicked) {
-                collected.hasClicks.withLock { $0 = true }
-            }
+            return (0..<reader.customerCount).contains(where: reader.hasClicked)
         }
-        guard let (version, rules) = collected.version.withLock({ $0 }) else { throw .noShardsAvailable(shards) }
         return json { json in
             json.array("ladders") {
                 for ladder in version.ladders {
@@ -82,13 +76,8 @@ extension Cockpit {
             json.number("currency_digits", Int64(version.money.exponent))
             json.array("windows") { for days in rules.windows.sorted() { json.number(nil, Int64(days)) } }
             json.string("customer_link", options.customerLink)
-            json.bool("has_clicks", collected.hasClicks.withLock { $0 })
+            json.bool("has_clicks", haveClicks.contains(true))
         }
-    }
-
-    private final class CollectedShardInfo: Sendable {
-        let version = Mutex<(Version, Ruleset)?>(nil)
-        let hasClicks = Mutex(false)
     }
 
     private static func writeDeclarations(_ version: Version, to json: JSONWriter) {

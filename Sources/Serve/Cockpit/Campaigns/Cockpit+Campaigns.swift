@@ -5,7 +5,6 @@ import Analysis
 import Codec
 import HTTPServer
 import History
-import Intake
 import Model
 import Rules
 import Worker
@@ -86,8 +85,8 @@ extension Cockpit {
         let changes = try parameters.changes(currencyExponent: rules.rules.currencyExponent)
         if try kind(ofCampaign: name, recorder, rules.version) != nil { throw .campaignNameTaken(name) }
         let drawn = try OneOffDraw(
-            name: name, holdout: holdout, try CustomerQuery(request: request, principal),
-            of: try campaignCandidates(request, principal), try displayFit()
+            name: name, holdout: holdout, criteria: try CustomerQuery(request: request, principal),
+            candidates: try campaignCandidates(request, principal), display: try displayFit()
         ).run(shards)
         let heldOut = drawn.members.count { $0.arm == Assignment.holdoutName }
         if heldOut == drawn.members.count {
@@ -125,17 +124,10 @@ extension Cockpit {
             throw .invalidParameter(
                 "list", list, "the only valid value is 'follow-up', and it cannot be combined with 'moved'")
         }
-        let followUps = try FollowUpSearch(
-            try FollowUpQuery(parameters, principal), options.followUpRule, try displayFit(), .json,
-            limit: max(1, AllShards(shards).customerCount), marks: followUpStore?.marks ?? [:],
-            isDisconnected: { false }
-        ).run(shards)
+        let search = try followUpSearch(try FollowUpQuery(parameters, principal), .json) { false }
+        let followUps = try search.run(shards, keeping: .first(max(1, AllShards(shards).customerCount)))
         try requireAllShards(followUps.metadata)
-        let document = Document()
-        return .listed(
-            followUps.rows.compactMap { row in
-                row.withUnsafeBytes { document.read($0)?.member("customer_id").map { [UInt8]($0.bytes) } }
-            })
+        return .listed(followUps.ids)
     }
 
     func exportRecipients(of name: String, _ request: HTTPRequest, _ principal: Principal) throws(Problem)
@@ -150,10 +142,11 @@ extension Cockpit {
         } catch { throw .campaignStore(error) }
         guard let count else { throw Problem(404, "there is no one-off campaign named '\(name)'") }
         try shards.query { _ in }.requireCurrentConsents()
-        let stream = RecipientStream(name, recorder.store, shards, try displayFit(), format)
+        let stream = try RecipientStream(name, recorder.store, shards, try displayFit(), format)
         reportExport(request, principal, rows: count)
         return HTTPResponse(
-            200, .parts { stream.nextPart() }, type: format.contentType, headers: Cockpit.headers(format, "recipients"))
+            200, .parts { (try? stream.nextPart()) ?? .aborted }, type: format.contentType,
+            headers: Cockpit.headers(format, "recipients"))
     }
 
     /// Creates or extends an external campaign. Without recipients, it changes the settings of an existing campaign.
@@ -244,7 +237,7 @@ extension Cockpit {
 }
 
 extension Problem {
-    fileprivate static func campaignStore(_ failure: DatabaseFailure) -> Problem {
+    static func campaignStore(_ failure: DatabaseFailure) -> Problem {
         Problem(500, "the campaigns cannot be read or saved", failure.text)
     }
 

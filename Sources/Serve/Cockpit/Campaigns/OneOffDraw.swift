@@ -4,57 +4,42 @@ import Engine
 import History
 import Model
 import Rules
-import Synchronization
 import Worker
 
-final class OneOffDraw: Sendable {
+struct OneOffDraw {
     struct Outcome {
         var members: [CampaignMember] = []
         /// The number of selected customers who must not be contacted. They are in neither group.
         var leftOut = 0
     }
 
-    private let name: String
-    private let holdout: Int
-    private let criteria: CustomerQuery
-    private let candidates: Candidates
-    private let display: DisplayFit
-    private let result = Mutex((outcome: Outcome(), problem: Problem?.none))
-
-    /// `holdout` is the size of the control group as a number of hash buckets, out of a total of `Assignment.buckets`.
-    init(name: String, holdout: Int, _ criteria: CustomerQuery, of candidates: Candidates, _ display: DisplayFit) {
-        (self.name, self.holdout, self.criteria, self.candidates) = (name, holdout, criteria, candidates)
-        self.display = display
-    }
+    let name: String
+    /// The size of the control group as a number of hash buckets, out of a total of `Assignment.buckets`.
+    let holdout: Int
+    let criteria: CustomerQuery
+    let candidates: Candidates
+    let display: DisplayFit
 
     func run(_ shards: FollowedShards) throws(Problem) -> Outcome {
-        let metadata = shards.query { [self] in draw($0) }
-        let (outcome, problem) = result.withLock { $0 }
-        if let problem { throw problem }
+        let (parts, metadata) = try shards.map(draw)
         try metadata.requireCurrentConsents()
-        return outcome
+        return Outcome(members: parts.flatMap(\.members), leftOut: parts.reduce(0) { $0 + $1.leftOut })
     }
 
-    private func draw(_ shard: ShardView) {
-        let query: Query
-        do throws(Problem) { query = try criteria.compiled(for: shard, display) } catch {
-            return result.withLock { $0.problem = error }
-        }
-        let reader = CustomerReader(shard, query)
-        let (matchesSearch, consent) = (criteria.searchFilter(reader), ContactConsent(shard))
+    private func draw(_ shard: ShardView) throws(Problem) -> Outcome {
+        let selection = try Selection(criteria, shard, display)
+        let (reader, consent) = (selection.reader, ContactConsent(shard))
         // Members enter 1 ms after the shard's current time, so that an order placed at the current time counts as a
         // pre-campaign order.
         let enteredAt = (shard.asOf ?? 0) + 1
         var drawn = Outcome()
-        for index in 0..<candidates.count(reader) {
-            guard let ordinal = candidates.ordinal(index, reader), matchesSearch?(ordinal) != false else { continue }
-            if let orders = criteria.orders, orders.matches(ordinal, reader) != true { continue }
-            if !query.matches(reader.features(ordinal)) { continue }
+        let neverCancelled = { false }
+        try selection.forEach(of: candidates, neverCancelled) { ordinal, _ in
             guard consent.allows(ordinal) else {
                 drawn.leftOut += 1
-                continue
+                return
             }
-            let rung = query.rules.ladders.isEmpty ? nil : reader.rung(of: ordinal, on: 0)
+            let rung = reader.query.rules.ladders.isEmpty ? nil : reader.rung(of: ordinal, on: 0)
             let member = reader.withID(ordinal) { id in
                 let isHeldOut = Assignment.arm(of: id, salt: name, holdout: holdout, weights: [1]) == nil
                 return CampaignMember(
@@ -63,10 +48,7 @@ final class OneOffDraw: Sendable {
             }
             drawn.members.append(member)
         }
-        result.withLock {
-            $0.outcome.members += drawn.members
-            $0.outcome.leftOut += drawn.leftOut
-        }
+        return drawn
     }
 }
 

@@ -5,66 +5,60 @@ import HTTPServer
 import History
 import Model
 import Rules
-import Synchronization
 import Worker
 
 /// A stream is used by only one thread at a time: the one that is sending the response.
 final class RecipientStream: @unchecked Sendable {
-    private let name: String
-    private let store: CampaignStore
     private let shards: FollowedShards
     private let display: DisplayFit
     private let format: RowFormat
-    /// The ids that have not been sent yet. They are all read up front, because a merge reorders them in the store.
-    private var remaining: ArraySlice<[UInt8]>?
-    private let sent = Mutex(Set<[UInt8]>())
+    /// The recipients' ids, one per block. They are all read up front, because a merge reorders them in the store.
+    private let ids = Spool()
+    private var nextIndex = 0
+    private let sent: Database
     private var hasSentHeader = false
 
-    private static let chunkSize = 20_000
+    private typealias Row = (id: [UInt8], formerIDs: [[UInt8]], text: [UInt8])
 
     init(
         _ name: String, _ store: CampaignStore, _ shards: FollowedShards, _ display: DisplayFit, _ format: RowFormat
-    ) {
-        (self.name, self.store, self.shards, self.display, self.format) = (name, store, shards, display, format)
+    ) throws(Problem) {
+        (self.shards, self.display, self.format) = (shards, display, format)
+        do throws(DatabaseFailure) {
+            sent = try Database(temporary: "sent (id PRIMARY KEY) WITHOUT ROWID")
+            try store.forEachCustomer(of: name, arm: PlaybookSource.Arm.defaultName, ids.append)
+        } catch { throw .campaignStore(error) }
     }
 
-    private final class Chunk: Sendable {
-        let text = Mutex((header: [UInt8](), rows: [UInt8]()))
-    }
-
-    func nextPart() -> HTTPResponse.Part {
+    func nextPart() throws -> HTTPResponse.Part {
         while true {
-            if remaining == nil {
-                let all = try? store.customers(of: name, arm: PlaybookSource.Arm.defaultName, after: nil, limit: .max)
-                remaining = all.map { $0[...] }
+            let chunk = try (nextIndex..<nextIndex + ExportQueue.chunkSize).compactMap(ids.block)
+            if chunk.isEmpty && hasSentHeader { return .end }
+            let (parts, metadata) = shards.map { [self] in rows(of: chunk, $0) }
+            try metadata.requireCurrentConsents()
+            var bytes = hasSentHeader ? [] : parts.last?.header ?? []
+            for row in parts.flatMap(\.rows) where try !(row.formerIDs + [row.id]).contains(where: wasSent) {
+                try sent.run("INSERT INTO sent VALUES (?)", .bytes(row.id))
+                bytes += row.text
             }
-            guard let pending = remaining else { return .aborted }
-            let ids = Array(pending.prefix(RecipientStream.chunkSize))
-            if ids.isEmpty && hasSentHeader { return .end }
-            let chunk = Chunk()
-            let metadata = shards.query { [self] in write(ids, $0, to: chunk) }
-            guard (try? metadata.requireCurrentConsents()) != nil else { return .aborted }
-            let (header, rows) = chunk.text.withLock { $0 }
-            let bytes = hasSentHeader ? rows : header + rows
-            (remaining, hasSentHeader) = (pending.dropFirst(ids.count), true)
+            (nextIndex, hasSentHeader) = (nextIndex + chunk.count, true)
             if !bytes.isEmpty { return .bytes(bytes) }
         }
     }
 
-    private func write(_ ids: [[UInt8]], _ shard: ShardView, to chunk: Chunk) {
+    private func wasSent(_ id: [UInt8]) throws(DatabaseFailure) -> Bool {
+        try sent.number("SELECT 1 FROM sent WHERE id = ?", .bytes(id)) != nil
+    }
+
+    private func rows(of ids: [[UInt8]], _ shard: ShardView) -> (header: [UInt8], rows: [Row]) {
         let (reader, consent) = (ScoredReader(shard, display), ContactConsent(shard))
         let writer = RowWriter(format, reader, showsContacts: true)
-        let out = ByteBuffer(capacity: 1 << 16)
-        for id in ids {
-            guard let ordinal = reader.decisions.ordinal(ofAnyID: id), consent.allows(ordinal) else { continue }
-            let (current, former) = (reader.decisions.id(of: ordinal), reader.decisions.formerIDs(of: ordinal))
-            let isNew = sent.withLock { sent in sent.isDisjoint(with: former) && sent.insert(current).inserted }
-            if isNew { writer.append(ordinal, to: out) }
+        let out = ByteBuffer(capacity: 1_024)
+        let rows = ids.compactMap(reader.decisions.ordinal(ofAnyID:)).filter(consent.allows).map { ordinal -> Row in
+            out.removeAll()
+            writer.append(ordinal, to: out)
+            return (reader.decisions.id(of: ordinal), reader.decisions.formerIDs(of: ordinal), out.array)
         }
-        let (header, rows) = (writer.header(), out.array)
-        chunk.text.withLock {
-            $0.header = header
-            $0.rows += rows
-        }
+        return (writer.header(), rows)
     }
 }

@@ -2,7 +2,6 @@
 import Engine
 import Model
 import Rules
-import Synchronization
 import Worker
 
 extension Cockpit {
@@ -25,23 +24,19 @@ extension Cockpit {
         -> OrderBreakdown?
     {
         let (schema, display) = (aggregates.rules.schema, try displayFit())
-        let selection = CustomerQuery(["where": aggregates.filter?.condition ?? ""])
+        let criteria = CustomerQuery(["where": aggregates.filter?.condition ?? ""])
         let empty = OrderBreakdown(days, earlier: earlier, region: schema.regionField, schema)
-        let result = Mutex((breakdown: empty, shards: 0))
-        let metadata = shards.query { shard in
-            guard shard.engine.rules.schema == schema, let query = try? selection.compiled(for: shard, display) else {
-                return
-            }
-            let (reader, isFiltered) = (CustomerReader(shard, query), query.source.condition != nil)
+        let result = try? shards.reduce { shard throws(Problem) -> OrderBreakdown in
+            guard shard.engine.rules.schema == schema else { throw .rulesAreChanging }
+            let selection = try Selection(criteria, shard, display)
             var partial = empty
-            for ordinal in 0..<reader.customerCount where !reader.awaitsFirstDecision(ordinal) {
-                if !isFiltered || query.matches(reader.features(ordinal)) { partial.count(ordinal, reader) }
+            for ordinal in 0..<selection.reader.customerCount where selection.contains(ordinal) {
+                partial.count(ordinal, selection.reader)
             }
-            result.withLock {
-                $0.breakdown.add(partial)
-                $0.shards += 1
-            }
+            return partial
+        } merge: {
+            $0.add($1)
         }
-        return result.withLock { $0.shards == metadata.shardCount ? $0.breakdown : nil }
+        return result?.metadata.unavailableShards == nil ? result?.total : nil
     }
 }

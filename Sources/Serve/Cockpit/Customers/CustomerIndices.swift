@@ -2,7 +2,6 @@
 import Engine
 import Model
 import Rules
-import Synchronization
 import Worker
 
 enum CustomerIndex: String, CaseIterable, Sendable {
@@ -28,14 +27,9 @@ struct IndexDistributions: Sendable {
 
     private let values: [CustomerIndex: [Int64]]
 
-    private final class Sample: Sendable {
-        let values = Mutex<[CustomerIndex: [Int64]]>([:])
-    }
-
     init(_ shards: FollowedShards) {
-        let sample = Sample()
         let step = AllShards(shards).customerCount / IndexDistributions.sampleSize + 1
-        shards.query { shard in
+        let (parts, _) = shards.map { shard in
             let reader = CustomerReader(shard.engine)
             var part: [CustomerIndex: [Int64]] = [:]
             for ordinal in stride(from: 0, to: reader.customerCount, by: step) {
@@ -44,9 +38,9 @@ struct IndexDistributions: Sendable {
                     if let value = index.value(ordinal, features, reader) { part[index, default: []].append(value) }
                 }
             }
-            sample.values.withLock { $0.merge(part, uniquingKeysWith: +) }
+            return part
         }
-        values = sample.values.withLock { $0 }.mapValues { $0.sorted() }
+        values = parts.reduce(into: [:]) { $0.merge($1, uniquingKeysWith: +) }.mapValues { $0.sorted() }
     }
 
     /// Returns the percentage of the other customers whose value is lower. Returns nil if the customer has no value, or

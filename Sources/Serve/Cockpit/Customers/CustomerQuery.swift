@@ -71,24 +71,6 @@ struct CustomerQuery: Sendable, Hashable {
         }
     }
 
-    /// Returns a predicate that tests the customer at an ordinal against `search` and `isContactable`, or nil if
-    /// neither is set.
-    func searchFilter(_ reader: CustomerReader) -> ((Int) -> Bool)? {
-        guard isContactable else { return textFilter(reader) }
-        let (consent, matchesText) = (ContactConsent(reader), textFilter(reader))
-        return { consent.allows($0) && matchesText?($0) != false }
-    }
-
-    private func textFilter(_ reader: CustomerReader) -> ((Int) -> Bool)? {
-        guard let search else { return nil }
-        let fields = PortraitFields(reader.query.rules, showsContacts: showsContacts)
-        return { ordinal in
-            reader.withID(ordinal, search.isPart(ofID:))
-                || reader.formerIDs(of: ordinal).contains { id in id.withUnsafeBytes { search.isPart(ofID: $0) } }
-                || fields.hasContacts && fields.hasContact(matching: search, reader.portrait(of: ordinal))
-        }
-    }
-
     /// Returns the customer's sort key. Smaller keys come first, and customers without a value come last.
     func sortKey(_ query: Query, _ features: Features) -> Int64 {
         guard let value = query.order?.measure(features, query.constants) else { return sortsByID ? 0 : .max }

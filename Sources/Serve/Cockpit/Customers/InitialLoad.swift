@@ -35,9 +35,12 @@ struct InitialLoad {
     private static let pollInterval: Int64 = 50
 
     func response() throws(Problem) -> HTTPResponse {
-        let ladders = ShardLadders()
-        shards.query { shard in ladders.add(shard.engine.rules.ladders.map(\.source)) }
-        guard let all = ladders.all else { throw .noShardsAvailable(shards) }
+        // Shards can have different ladders while a new rules version is taking effect.
+        let (all, _) = try shards.reduce {
+            $0.engine.rules.ladders.map(\.source)
+        } merge: { all, ladders in
+            all += ladders.filter { !all.contains($0) }
+        }
         let endOffsets: TopicEndOffsets
         do throws(TextFailure) { endOffsets = try self.endOffsets(all).get() } catch {
             throw Problem(503, "cannot fetch the end offsets of the event topics", error.text)
@@ -45,11 +48,13 @@ struct InitialLoad {
         try wait(for: endOffsets.journal)
         // Omit scores that come from a model that the query server fitted only for display, because no event would ever
         // update them. Also omit contacts (personal data such as names), because events never contain them.
-        let (everyone, display) = (
-            CustomerQuery([:]), DisplayFit(rules: try AllShards(shards).activeRules().rules, isDisplayOnly: false)
-        )
-        let count = try CustomerSearch(everyone, of: .all, display, .json, limit: 0, isDisconnected: isDisconnected)
-            .run(shards)
+        let display = DisplayFit(rules: try AllShards(shards).activeRules().rules, isDisplayOnly: false)
+        let search = CustomerSearch(
+            criteria: CustomerQuery([:]), candidates: .all, display: display, format: .ndjson,
+            isDisconnected: isDisconnected, isInitialLoad: true)
+        let queue = ExportQueue()
+        let count = try search.run(shards, keeping: .all(queue))
+        guard count.metadata.unavailableShards == nil else { throw .incompleteExport }
         let header = JSONWriter()
         header.object {
             count.metadata.write(to: header)
@@ -60,10 +65,8 @@ struct InitialLoad {
                 }
             }
         }
-        let stream = CustomerStream(
-            shards, everyone, of: .all, display, .ndjson, header: header.out.array + [0x0A], isInitialLoad: true)
-        return HTTPResponse(
-            200, .parts { stream.nextPart() }, type: RowFormat.ndjson.contentType, headers: count.caveats.headers)
+        let body = try queue.body(shards, order: nil, firstLine: header.out.array + [0x0A], header: [], search.rows)
+        return HTTPResponse(200, body, type: RowFormat.ndjson.contentType, headers: count.caveats.headers)
     }
 
     private func wait(for journal: [Int64]) throws(Problem) {
@@ -81,18 +84,5 @@ struct InitialLoad {
             }
             clock.sleep(InitialLoad.pollInterval)
         }
-    }
-
-    private final class ShardLadders: @unchecked Sendable {
-        private let lock = ConditionLock()
-        private var collected: [LadderSource]?
-
-        /// Adds the ladders (segmentations) of one shard. Shards can have different ladders while a new rules version
-        /// is taking effect.
-        func add(_ ladders: [LadderSource]) {
-            lock.withLock { collected = (collected ?? []) + ladders.filter { !(collected ?? []).contains($0) } }
-        }
-
-        var all: [LadderSource]? { lock.withLock { collected } }
     }
 }

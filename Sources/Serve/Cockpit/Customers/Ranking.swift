@@ -22,15 +22,17 @@ struct ShardRanking {
     }
 
     private let reader: CustomerReader
+    private let shard: Int32
+    private let ranking: Ranking
     private let limit: Int
     private let idOrder: IDOrder
     private var entries: [Entry] = []
     /// A customer whose key is greater than this can no longer be among the top rows.
     private var cutoff: Int64
 
-    /// Creates a ranking. `cutoff` is the largest key that can still qualify, based on the shards scanned so far.
-    init(_ reader: CustomerReader, limit: Int, _ idOrder: IDOrder, cutoff: Int64) {
-        (self.reader, self.limit, self.idOrder, self.cutoff) = (reader, limit, idOrder, cutoff)
+    init(_ reader: CustomerReader, shard: Int32, for ranking: Ranking) {
+        (self.reader, self.shard, self.ranking) = (reader, shard, ranking)
+        (limit, idOrder, cutoff) = (ranking.limit, ranking.idOrder, ranking.cutoff)
     }
 
     mutating func add(_ ordinal: Int, key: Int64) {
@@ -41,6 +43,10 @@ struct ShardRanking {
     }
 
     private mutating func trim() {
+        if case .all(let queue) = ranking.kept {
+            queue.append(entries.lazy.map { [reader, shard] in (key: $0.key, shard, reader.id(of: Int($0.ordinal))) })
+            return entries.removeAll(keepingCapacity: true)
+        }
         entries.sort { a, b in
             if a.key != b.key { return a.key < b.key }
             return reader.withID(Int(a.ordinal)) { left in
@@ -53,15 +59,27 @@ struct ShardRanking {
         }
     }
 
-    /// Returns the top customers in sorted order.
-    mutating func finish() -> [(key: Int64, ordinal: Int)] {
+    /// Formats the top customers and merges them into the ranking of all shards.
+    mutating func finish(_ rows: ShardRows) {
         trim()
-        return entries.map { ($0.key, Int($0.ordinal)) }
+        ranking.merge(
+            entries.compactMap { entry in
+                rows.text(of: Int(entry.ordinal)).map {
+                    Ranking.Row(key: entry.key, id: reader.id(of: Int(entry.ordinal)), text: $0)
+                }
+            })
     }
 }
 
 /// The combined ranking of all shards. Each thread that scans a shard merges its rows into it.
 final class Ranking: @unchecked Sendable {
+    enum Kept {
+        /// The rows of this many customers, in memory.
+        case first(Int)
+        /// The ids of all customers, on disk.
+        case all(ExportQueue)
+    }
+
     struct Row {
         var key: Int64
         var id: [UInt8]
@@ -72,10 +90,13 @@ final class Ranking: @unchecked Sendable {
     // The lock guards `topRows`.
     private let lock = ConditionLock()
     private var topRows: [Row] = []
-    let limit: Int
+    let kept: Kept
     let idOrder: IDOrder
 
-    init(limit: Int, _ idOrder: IDOrder = .ascending) { (self.limit, self.idOrder) = (limit, idOrder) }
+    init(_ kept: Kept, _ idOrder: IDOrder = .ascending) { (self.kept, self.idOrder) = (kept, idOrder) }
+
+    /// The number of rows to keep. A shard collects about twice as many before it trims or queues them.
+    var limit: Int { if case .first(let count) = kept { count } else { ExportQueue.chunkSize / 2 } }
 
     /// The largest key that can still qualify for the top rows.
     var cutoff: Int64 { lock.withLock { topRows.count < limit ? .max : topRows.last?.key ?? .max } }

@@ -33,6 +33,20 @@ enum RowFormat: String, Sendable {
     }
 }
 
+/// One shard's rows of a list. It is only valid while that shard is being queried.
+struct ShardRows {
+    let header: [UInt8]
+    /// Appends a customer's row, or nothing if they are not on the list.
+    let append: (_ ordinal: Int, ByteBuffer) -> Void
+    private let out = ByteBuffer(capacity: 1_024)
+
+    func text(of ordinal: Int) -> [UInt8]? {
+        out.removeAll()
+        append(ordinal, out)
+        return out.count == 0 ? nil : out.array
+    }
+}
+
 /// Writes the rows of one shard's customers. It is only valid while that shard is being queried.
 struct RowWriter {
     private let format: RowFormat

@@ -20,7 +20,7 @@ final class WhatIfSearch: @unchecked Sendable {
     private let query: Query
     private let currency: String?
     private let isDisconnected: @Sendable () -> Bool
-    // The lock guards the properties below.
+    // The lock guards the properties below while the shards are scanned.
     private let lock = ConditionLock()
     /// The number of customers who would make each move.
     private var moves: [Move: Int] = [:]
@@ -46,7 +46,6 @@ final class WhatIfSearch: @unchecked Sendable {
     private var events = 0
     /// The number of customers who would gain or lose each tag, and the declarations that would change.
     private var portraitChanges = PortraitChanges()
-    private var failure: Problem?
 
     /// Creates a search. Pass `currency` when the rules come from a complete configuration.
     init(_ rules: Ruleset, currency: String? = nil, isDisconnected: @escaping @Sendable () -> Bool) {
@@ -56,23 +55,19 @@ final class WhatIfSearch: @unchecked Sendable {
     }
 
     func run(_ shards: FollowedShards) throws(Problem) -> QueryMetadata {
-        let metadata = shards.query { [self] in search($0) }
+        let (_, metadata) = try shards.map(search)
         if metadata.respondingShards == 0 { throw .noShardsAvailable(shards) }
-        if let failure = lock.withLock({ failure }) { throw failure }
         return metadata
     }
 
-    private func search(_ shard: ShardView) {
+    private func search(_ shard: ShardView) throws(Problem) {
         let reader = CustomerReader(shard.engine, query, at: shard.asOf ?? 0)
         let currentCurrency = shard.version.money.currency
         let reason =
             currency.map { $0 == currentCurrency } == false
             ? "money.currency cannot change, because the stored totals are in \(currentCurrency)"
             : reader.refusal.map(WhatIfSearch.text)
-        if let reason {
-            let problem = Problem(422, "these rules cannot be applied", reason)
-            return lock.withLock { self.failure = problem }
-        }
+        if let reason { throw Problem(422, "these rules cannot be applied", reason) }
         let texts = query.rules.texts
         var (shardMoves, shardSamples): ([Move: Int], [Move: [[UInt8]]]) = ([:], [:])
         var (customerCount, movedCount, eventCount, incompleteCount) = (0, 0, 0, 0)
@@ -85,7 +80,7 @@ final class WhatIfSearch: @unchecked Sendable {
         let countsProspects = bases.isEmpty || bases.contains(.everyone)
         var shardProspects = (all: 0, moved: 0)
         for ordinal in 0..<reader.customerCount {
-            if isAbandoned(at: ordinal, isDisconnected) { return lock.withLock { failure = .disconnected } }
+            if isAbandoned(at: ordinal, isDisconnected) { throw .disconnected }
             if reader.awaitsFirstDecision(ordinal) { continue }
             let change = reader.change(of: ordinal)
             if change.hasOrder || countsProspects { customerCount += 1 }
@@ -150,7 +145,7 @@ final class WhatIfSearch: @unchecked Sendable {
     // The members below may only be used after all shards have responded.
 
     private var sortedMoves: [(key: Move, value: Int)] {
-        lock.withLock { moves }.sorted {
+        moves.sorted {
             ($0.key.ladder, -$0.value, $0.key.before ?? "") < ($1.key.ladder, -$1.value, $1.key.before ?? "")
         }
     }
@@ -162,17 +157,13 @@ final class WhatIfSearch: @unchecked Sendable {
     /// `usesActiveModel` says whether the new rules were previewed with that same model. If they read a different one,
     /// the filters would list the wrong customers, so they are left out.
     func write(to json: JSONWriter, includesConditions: Bool = false, usesActiveModel: Bool = false) {
-        let (customers, movedCustomers, events, samples) = lock.withLock {
-            (self.customers, self.movedCustomers, self.events, self.samples)
-        }
         json.number("customers", Int64(customers))
         json.number("moved", Int64(movedCustomers))
-        json.number("prospects_moved", Int64(lock.withLock { prospects.moved }))
+        json.number("prospects_moved", Int64(prospects.moved))
         json.number("events", Int64(events))
-        if let cleared = lock.withLock({ cleared }) { json.number("cleared", Int64(cleared)) }
-        let (yearlySpend, incompleteCustomers) = lock.withLock { (self.yearlySpend, self.incompleteCustomers) }
+        if let cleared { json.number("cleared", Int64(cleared)) }
         json.number("incomplete_customers", Int64(incompleteCustomers))
-        lock.withLock { portraitChanges }.write(to: json)
+        portraitChanges.write(to: json)
         json.array("moves") {
             for (move, count) in sortedMoves {
                 json.object {
@@ -196,7 +187,7 @@ final class WhatIfSearch: @unchecked Sendable {
     /// ladder, because the customer's rung on that ladder may change too. Also returns nil if the ladder delays this
     /// move for any customer, because the rung rules do not capture delays.
     private func condition(_ move: Move) -> String? {
-        if lock.withLock({ delayedMoves.contains(move) }) { return nil }
+        if delayedMoves.contains(move) { return nil }
         let ladder = query.rules.ladders[move.ladder].source
         guard let index = ladder.rungs.firstIndex(where: { $0.name == move.after }) else { return nil }
         let ladders = Set(query.rules.ladders.map(\.source.name))
@@ -208,7 +199,7 @@ final class WhatIfSearch: @unchecked Sendable {
             return nil
         }
         let currentRung = move.before.map { RuleExpression.isOn(ladder.name, $0) }
-        let omitsProspects = lock.withLock { prospects.all > 0 } && query.rules.basis(of: move.ladder) == .buyers
+        let omitsProspects = prospects.all > 0 && query.rules.basis(of: move.ladder) == .buyers
         let members = [currentRung, omitsProspects ? RuleExpression.hasOrder : nil]
         return (members + higherRules.map { "!(\($0))" } + [ownRule.map { "(\($0))" }]).compactMap(\.self).joined(
             separator: " && ")
@@ -216,21 +207,18 @@ final class WhatIfSearch: @unchecked Sendable {
 
     /// Returns the result for a terminal: one tab-separated line per move, and a summary line.
     func text() -> String {
-        let (customers, movedCustomers, events) = lock.withLock { (self.customers, self.movedCustomers, self.events) }
         var lines = sortedMoves.map { move, count in
             let ladder = query.rules.ladders[move.ladder].source.name
             return "\(ladder)\t\(move.before ?? "none") -> \(move.after)\t\(count)\n"
         }
-        if let cleared = lock.withLock({ cleared }) {
+        if let cleared {
             lines.append("visitors.clear would remove \(cleared.counted("customer")) with nothing but clicks\n")
         }
-        let prospects = lock.withLock { self.prospects }
         if prospects.moved > 0 {
             lines.append("\(prospects.moved) of \(prospects.all.counted("prospect")) without an order would move too\n")
         }
-        let caveat =
-            Caveats.sentence(incompleteCustomers: lock.withLock { incompleteCustomers }).map { $0 + "\n" } ?? ""
-        return (lines + lock.withLock { portraitChanges }.lines).joined() + caveat
+        let caveat = Caveats.sentence(incompleteCustomers: incompleteCustomers).map { $0 + "\n" } ?? ""
+        return (lines + portraitChanges.lines).joined() + caveat
             + "\(movedCustomers) of \(customers.counted("customer")) would move, and \(events.counted("event")) would be sent\n"
     }
 }

@@ -80,7 +80,7 @@ struct FollowUpList: Sendable {
     /// The totals for customers who are excluded because they may not be contacted, or nil if the configuration
     /// declares no consents.
     var withoutConsent: FollowUpSum?
-    /// The totals by reason, in the order of `FollowUpEntries.reasons`, followed by `put-off` and `done`.
+    /// The totals by reason, in the order of `FollowUpEntries.groups`.
     var reasons: [(name: String, sum: FollowUpSum)] = []
     var exponent = 2
     var rows: [[UInt8]] = []
@@ -90,108 +90,89 @@ struct FollowUpList: Sendable {
 }
 
 /// Scans all shards to build the follow-up list.
-final class FollowUpSearch: @unchecked Sendable {
-    private let criteria: FollowUpQuery
-    private let condition: String?
-    private let display: DisplayFit
-    private let format: RowFormat
-    private let isDisconnected: @Sendable () -> Bool
-    private let ranking: Ranking
+struct FollowUpSearch {
+    let criteria: FollowUpQuery
+    /// The rule that decides who may appear on the list. If it is nil, the default rule applies.
+    let condition: String?
+    let display: DisplayFit
+    let format: RowFormat
     /// The marks that users set when they have followed up a customer, by customer id.
-    private let marks: [[UInt8]: [FollowUpMark]]
-    // The lock guards the properties below.
-    private let lock = ConditionLock()
-    private var list: FollowUpList?
-    private var failure: Problem?
+    let marks: [[UInt8]: [FollowUpMark]]
+    let isDisconnected: @Sendable () -> Bool
 
-    /// Creates a search. `condition` is the rule that decides who may appear on the list. If it is nil, the default
-    /// rule applies.
-    init(
-        _ criteria: FollowUpQuery, _ condition: String?, _ display: DisplayFit, _ format: RowFormat, limit: Int,
-        marks: [[UInt8]: [FollowUpMark]],
-        isDisconnected: @escaping @Sendable () -> Bool
-    ) {
-        (self.criteria, self.condition, self.format) = (criteria, condition, format)
-        (self.display, self.marks, self.isDisconnected) = (display, marks, isDisconnected)
-        ranking = Ranking(limit: limit)
-    }
-
-    func run(_ shards: FollowedShards) throws(Problem) -> FollowUpList {
-        let metadata = shards.query { [self] in search($0) }
-        return try lock.withLock { () -> Result<FollowUpList, Problem> in
-            if let failure { return .failure(failure) }
-            guard var list else { return .failure(.noShardsAvailable(shards)) }
-            list.metadata = metadata
-            list.rows = ranking.rows.map(\.text)
-            list.ids = ranking.rows.map(\.id)
-            return .success(list)
-        }.get()
-    }
-
-    /// Scans one shard. It runs on the thread that keeps the shard's replica up to date.
-    private func search(_ shard: ShardView) {
-        let entries: FollowUpEntries
-        let selected: CustomerReader
-        do throws(Problem) {
-            entries = try FollowUpEntries(shard, condition, display, marks: marks, findsRising: criteria.wantsRising)
-            selected = CustomerReader(shard, try criteria.selection.compiled(for: shard, display))
-        } catch {
-            return lock.withLock { failure = error }
+    func run(_ shards: FollowedShards, keeping kept: Ranking.Kept) throws(Problem) -> FollowUpList {
+        let ranking = Ranking(kept)
+        var (list, metadata) = try shards.reduce { shard throws(Problem) in
+            try search(shard, ranking)
+        } merge: { list, part in
+            list.caveats.incompleteCustomers += part.caveats.incompleteCustomers
+            list.all.add(part.all)
+            list.shown.add(part.shown)
+            list.withoutConsent?.add(part.withoutConsent ?? FollowUpSum())
+            list.dueThisWeek.add(part.dueThisWeek)
+            for (index, reason) in zip(list.reasons.indices, part.reasons) { list.reasons[index].sum.add(reason.sum) }
         }
-        let reader = entries.reader
-        let writer = RowWriter(format, ScoredReader(shard, display), showsContacts: criteria.selection.showsContacts)
-        let names = entries.reasons + [FollowUpMark.putOff, FollowUpList.done]
+        list.metadata = metadata
+        list.rows = ranking.rows.map(\.text)
+        list.ids = ranking.rows.map(\.id)
+        return list
+    }
+
+    private func search(_ shard: ShardView, _ ranking: Ranking) throws(Problem) -> FollowUpList {
+        let entries = try FollowUpEntries(shard, condition, display, marks: marks, findsRising: criteria.wantsRising)
+        let selection = try Selection(criteria.selection, shard, display)
+        let (reader, names) = (entries.reader, entries.groups)
         if let reason = criteria.reason, !names.contains(reason) {
-            let problem = Problem.invalidParameter("reason", reason, "expected one of \(names.joined(separator: ", "))")
-            return lock.withLock { failure = problem }
+            throw .invalidParameter("reason", reason, "expected one of \(names.joined(separator: ", "))")
         }
         var partial = FollowUpList(
             metadata: QueryMetadata(shardCount: 0), caveats: Caveats(display, readsModel: true),
             exponent: reader.query.rules.currencyExponent)
         partial.reasons = names.map { ($0, FollowUpSum()) }
         if entries.consent.isDeclared { partial.withoutConsent = FollowUpSum() }
-        let lastColumns = YearlySpend(0, scores: nil).fields(reader.query.rules).map { $0.name } + outcomeColumns
-        partial.header = writer.header(FollowUpSearch.columns, last: lastColumns)
-        var top = ShardRanking(reader, limit: ranking.limit, .ascending, cutoff: ranking.cutoff)
+        var top = ShardRanking(reader, shard: shard.index, for: ranking)
         for ordinal in 0..<reader.customerCount {
-            if isAbandoned(at: ordinal, isDisconnected) { return lock.withLock { failure = .disconnected } }
+            if isAbandoned(at: ordinal, isDisconnected) { throw .disconnected }
             if entries.hasIncompleteWindow(ordinal) { partial.caveats.incompleteCustomers += 1 }
             let features = reader.features(ordinal)
             guard let entry = entries.entryIgnoringConsent(ordinal, features, usesFullHorizon: criteria.sortsByDue),
-                selected.query.source.condition == nil || selected.query.matches(selected.features(ordinal))
+                selection.contains(ordinal)
             else { continue }
             let contribution = FollowUpSum(entry)
-            let isAtRisk = entry.reason != .nearTop
             if !entries.consent.allows(ordinal) {
-                if isAtRisk { partial.withoutConsent?.add(contribution) }
+                if entry.reason != .nearTop { partial.withoutConsent?.add(contribution) }
                 continue
             }
-            let isSoon = entries.isDueThisWeek(entry)
-            let isInMainList = isAtRisk && entry.status == .open
-            let group =
-                switch entry.status {
-                case .open: entry.reason.index(in: entries.reasons)
-                case .putOff: names.count - 2
-                case .done: names.count - 1
-                }
-            partial.reasons[group].sum.add(contribution)
-            if isInMainList {
+            partial.reasons[entries.group(of: entry)].sum.add(contribution)
+            if entry.isInMainList {
                 partial.all.add(contribution)
-                if isSoon { partial.dueThisWeek.add(contribution) }
+                if entries.isDueThisWeek(entry) { partial.dueThisWeek.add(contribution) }
             }
-            guard criteria.reason.map({ $0 == names[group] }) ?? isInMainList else { continue }
-            if criteria.isDueThisWeek && !isSoon { continue }
+            guard isShown(entry, entries) else { continue }
             partial.shown.add(contribution)
             top.add(ordinal, key: sortKey(entry, spendTotal: features.spendTotal))
         }
-        ranking.merge(
-            top.finish().compactMap { sortKey, ordinal in
-                guard let entry = entries.entry(ordinal, reader.features(ordinal)) else { return nil }
-                return Ranking.Row(
-                    key: sortKey, id: reader.withID(ordinal) { [UInt8]($0) },
-                    text: rowBytes(of: ordinal, entry, entries, writer))
-            })
-        add(partial)
+        let rows = try rows(of: shard)
+        top.finish(rows)
+        partial.header = rows.header
+        return partial
+    }
+
+    @inline(__always)
+    private func isShown(_ entry: FollowUpEntry, _ entries: FollowUpEntries) -> Bool {
+        if criteria.isDueThisWeek && !entries.isDueThisWeek(entry) { return false }
+        return criteria.reason.map { $0 == entries.groups[entries.group(of: entry)] } ?? entry.isInMainList
+    }
+
+    func rows(of shard: ShardView) throws(Problem) -> ShardRows {
+        let entries = try FollowUpEntries(shard, condition, display, marks: marks, findsRising: criteria.wantsRising)
+        let selection = try Selection(criteria.selection, shard, display)
+        let writer = RowWriter(format, ScoredReader(shard, display), showsContacts: criteria.selection.showsContacts)
+        let lastColumns = YearlySpend(0, scores: nil).fields(shard.engine.rules).map { $0.name } + outcomeColumns
+        return ShardRows(header: writer.header(FollowUpSearch.columns, last: lastColumns)) { ordinal, out in
+            guard let entry = entries.entry(ordinal, entries.reader.features(ordinal)) else { return }
+            if isShown(entry, entries) && selection.contains(ordinal) { append(ordinal, entry, entries, writer, out) }
+        }
     }
 
     /// Returns the key by which an entry is sorted, smallest first.
@@ -202,24 +183,6 @@ final class FollowUpSearch: @unchecked Sendable {
         let stake = criteria.usesDefaultOrder ? entry.usualOrder ?? entry.spend : entry.spend
         // The total spend breaks the tie among those with nothing at stake.
         return stake.priority > 0 ? -stake.priority : .max - max(0, spendTotal)
-    }
-
-    private func add(_ partial: FollowUpList) {
-        lock.withLock {
-            guard var list else {
-                list = partial
-                return
-            }
-            list.caveats.incompleteCustomers += partial.caveats.incompleteCustomers
-            list.all.add(partial.all)
-            list.shown.add(partial.shown)
-            list.withoutConsent?.add(partial.withoutConsent ?? FollowUpSum())
-            list.dueThisWeek.add(partial.dueThisWeek)
-            for (index, reason) in partial.reasons.enumerated() where index < list.reasons.count {
-                list.reasons[index].sum.add(reason.sum)
-            }
-            self.list = list
-        }
     }
 
     private static let columns = ["reason", "due", "then", "value_at_risk", "typical_gap_days", "act_by"]
@@ -244,9 +207,9 @@ final class FollowUpSearch: @unchecked Sendable {
         }
     }
 
-    private func rowBytes(of ordinal: Int, _ entry: FollowUpEntry, _ entries: FollowUpEntries, _ writer: RowWriter)
-        -> [UInt8]
-    {
+    private func append(
+        _ ordinal: Int, _ entry: FollowUpEntry, _ entries: FollowUpEntries, _ writer: RowWriter, _ out: ByteBuffer
+    ) {
         let (reader, reason) = (entries.reader, entries.name(of: entry.reason))
         let (rules, exponent) = (reader.query.rules, reader.query.rules.currencyExponent)
         let nextRung = entry.due.map { rules.ladders[0].source.rungs[$0.rung].name }
@@ -259,7 +222,6 @@ final class FollowUpSearch: @unchecked Sendable {
             let result = mark?.putOffUntil.map(dayText) ?? mark?.outcome?.rawValue
             lastCells += [.text(result ?? ""), .text(showsNote ? mark?.note ?? "" : "")]
         }
-        let out = ByteBuffer(capacity: 1_024)
         writer.append(
             ordinal, to: out,
             fields: { json in
@@ -286,6 +248,5 @@ final class FollowUpSearch: @unchecked Sendable {
                 // The last day on which an order would keep the customer on their rung.
                 .formatted(entry.due.map { dayText(rules.zone.day(of: $0.at - 1)) } ?? ""),
             ], last: lastCells)
-        return out.array
     }
 }

@@ -7,7 +7,6 @@ import History
 import Intake
 import Model
 import Rules
-import Synchronization
 import Worker
 
 /// The body of a request that sets or removes a mark.
@@ -110,28 +109,22 @@ extension Cockpit {
         var today: Int64
     }
 
-    private final class SharedListedCustomer: Sendable {
-        let customer = Mutex<ListedCustomer?>(nil)
-    }
-
     private func listedCustomer(_ id: [UInt8], marks: [[UInt8]: [FollowUpMark]]) throws(Problem) -> ListedCustomer? {
-        let result = SharedListedCustomer()
         let display = try displayFit()
-        let metadata = shards.query { [condition = options.followUpRule] shard in
+        let (parts, metadata) = shards.map { [condition = options.followUpRule] shard -> ListedCustomer? in
             guard let entries = try? FollowUpEntries(shard, condition, display, marks: marks, findsRising: true),
                 let ordinal = entries.reader.ordinal(ofAnyID: id),
                 let entry = entries.entry(ordinal, entries.reader.features(ordinal))
-            else { return }
+            else { return nil }
             let planned = CustomerMarks(of: ordinal, lastOrder: 0, entries.reader, among: marks).all.filter {
                 $0.mark.putOffUntil ?? .min > entries.today && $0.mark != entry.mark
             }
-            let listed = ListedCustomer(
+            return ListedCustomer(
                 id: entries.reader.id(of: ordinal), reason: entries.name(of: entry.reason), episode: entry.episode,
                 marks: planned + entry.marks, today: entries.today)
-            result.customer.withLock { $0 = listed }
         }
         if metadata.respondingShards == 0 { throw .noShardsAvailable(shards) }
-        let listed = result.customer.withLock { $0 }
+        let listed = parts.compactMap(\.self).last
         if listed == nil, let unavailable = metadata.unavailableShards {
             throw Problem(503, unavailable, "one of them may hold this customer: try again when they are back")
         }
@@ -159,10 +152,6 @@ struct FollowUpEffect: Sendable {
     private(set) var done = Group()
     private(set) var others = Group()
 
-    private final class Totals: Sendable {
-        let groups = Mutex((done: Group(), others: Group()))
-    }
-
     /// Returns nil if too few customers were marked as done.
     init?(
         _ shards: FollowedShards, _ followUpStore: FollowUpStore, _ history: HistoryStore, now: Int64
@@ -184,8 +173,7 @@ struct FollowUpEffect: Sendable {
             // A customer who was marked as done for this warning does not belong to the comparison group.
             !(marksByCustomer[entry.customer] ?? []).contains { $0.episode == entry.at }
         }
-        let totals = Totals()
-        shards.query { shard in
+        let (parts, _) = shards.map { shard -> (done: Group, others: Group) in
             let reader = CustomerReader(shard.engine)
             func group(_ customers: [(customer: [UInt8], at: Int64)]) -> Group {
                 var group = Group()
@@ -204,15 +192,14 @@ struct FollowUpEffect: Sendable {
                 guard let ordinal = reader.ordinal(ofAnyID: entry.customer) else { return false }
                 return !reader.allIDs(of: ordinal).contains { $0 != entry.customer && marksByCustomer[$0] != nil }
             }
-            let (done, others) = (group(markedCustomers), group(comparisonCustomers))
-            totals.groups.withLock { groups in
-                groups.done.customers += done.customers
-                groups.done.ordered += done.ordered
-                groups.others.customers += others.customers
-                groups.others.ordered += others.ordered
-            }
+            return (group(markedCustomers), group(comparisonCustomers))
         }
-        (done, others) = totals.groups.withLock { $0 }
+        for part in parts {
+            done.customers += part.done.customers
+            done.ordered += part.done.ordered
+            others.customers += part.others.customers
+            others.ordered += part.others.ordered
+        }
     }
 
     func write(to json: JSONWriter) {

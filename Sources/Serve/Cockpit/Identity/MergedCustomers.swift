@@ -20,26 +20,22 @@ extension CustomerReader {
 }
 
 extension FollowedShards {
-    private final class Matches<Value: Sendable>: Sendable {
-        let values = Mutex<[[UInt8]: Value]>([:])
-    }
-
     /// Calls `read` for each id in every shard and returns the non-nil results. The ids are processed in batches, so
     /// that the shards can apply updates in between.
     private func lookUp<Value: Sendable>(
         _ ids: [[UInt8]], _ read: @escaping @Sendable ([UInt8], CustomerReader) -> Value?
     ) -> [[UInt8]: Value] {
-        let matches = Matches<Value>()
+        let matches = Mutex<[[UInt8]: Value]>([:])
         let batchSize = 10_000
         for first in stride(from: 0, to: ids.count, by: batchSize) {
             query { shard in
                 let reader = CustomerReader(shard.engine)
                 for id in ids[first...].prefix(batchSize) {
-                    if let value = read(id, reader) { matches.values.withLock { $0[id] = value } }
+                    if let value = read(id, reader) { matches.withLock { $0[id] = value } }
                 }
             }
         }
-        return matches.values.withLock { $0 }
+        return matches.withLock { $0 }
     }
 
     /// Maps each merged id in `ids` to the id that it was merged into.

@@ -11,8 +11,10 @@ extension Cockpit {
         // The cache holds the response, whose size is bounded, rather than the counts of every value.
         let members = try aggregatesCache.portraits.value(key, requiresFresh: true) { () throws(Problem) in
             let json = JSONWriter()
-            try PortraitScan(query, of: try candidates(movement), try displayFit(), request)
-                .run(shards, shop: try aggregatesCache.current()).write(to: json)
+            try PortraitScan(
+                criteria: query, candidates: try candidates(movement), display: try displayFit(), request: request,
+                shop: try aggregatesCache.current()
+            ).run(shards).write(to: json)
             return json.out.array
         }
         return json { $0.members(members) }

@@ -7,81 +7,46 @@ import Model
 import Rules
 import Worker
 
-final class PortraitScan: @unchecked Sendable {
-    private let criteria: CustomerQuery
-    private let candidates: Candidates
-    private let display: DisplayFit
-    private let parameters: [String: String]
-    private let isDisconnected: @Sendable () -> Bool
-    // The lock guards the properties below.
-    private let lock = ConditionLock()
-    private var counts: PortraitCounts?
-    private var currency = ""
-    private var incompleteCustomers = 0
-    private var problem: Problem?
+struct PortraitScan {
+    let criteria: CustomerQuery
+    let candidates: Candidates
+    let display: DisplayFit
+    let request: HTTPRequest
+    let shop: CustomerAggregates
 
-    init(_ criteria: CustomerQuery, of candidates: Candidates, _ display: DisplayFit, _ request: HTTPRequest) {
-        (self.criteria, self.candidates, self.display) = (criteria, candidates, display)
-        (parameters, isDisconnected) = (request.parameters, request.isDisconnected)
-    }
+    private typealias Part = (counts: PortraitCounts, incomplete: Int, currency: String)
 
-    func run(_ shards: FollowedShards, shop: CustomerAggregates) throws(Problem) -> PortraitsReport {
-        let metadata = shards.query { [self] shard in
-            do throws(Problem) { try scan(shard, shop) } catch { lock.withLock { problem = error } }
+    func run(_ shards: FollowedShards) throws(Problem) -> PortraitsReport {
+        let (total, metadata) = try shards.reduce(scan) { total, part throws(Problem) in
+            guard total.counts.layout == part.counts.layout else { throw .rulesAreChanging }
+            total.counts.add(part.counts)
+            total.incomplete += part.incomplete
         }
-        let (result, failure, currency, incomplete) = lock.withLock {
-            (counts, problem, self.currency, incompleteCustomers)
-        }
-        if let failure { throw failure }
-        guard let result else { throw .noShardsAvailable(shards) }
         return PortraitsReport(
-            metadata: metadata, caveats: Caveats(display, readsModel: true, incompleteCustomers: incomplete),
-            counts: result, currency: currency, filter: criteria.source.condition)
+            metadata: metadata, caveats: Caveats(display, readsModel: true, incompleteCustomers: total.incomplete),
+            counts: total.counts, currency: total.currency, filter: criteria.source.condition)
     }
 
-    /// Scans one shard. It runs on the thread that keeps the shard's replica up to date.
-    private func scan(_ shard: ShardView, _ shop: CustomerAggregates) throws(Problem) {
-        let layout = try PortraitLayout(parameters, shard.engine.rules)
+    private func scan(_ shard: ShardView) throws(Problem) -> Part {
+        let layout = try PortraitLayout(request.parameters, shard.engine.rules)
         var criteria = criteria
         // Adding this window to the query lets the reader detect customers whose orders in the window are incomplete.
         criteria.source.values = ["orders(\(layout.days)d)"]
-        let query = try criteria.compiled(for: shard, display)
-        let reader = CustomerReader(shard, query)
+        let selection = try Selection(criteria, shard, display)
+        let (reader, query) = (selection.reader, selection.reader.query)
         let scoringRules = display.rules(for: shard)
         let needsScorer = layout.region != nil && display.model != nil && scoringRules !== query.rules
         let scorer = needsScorer ? CustomerReader(shard, Query(against: scoringRules)) : nil
         let rungIndices = layout.ladder.map(query.rules.rungIndices) ?? []
         let onlyBuyers = layout.ladder.map(query.rules.basis) == .buyers
-        let matchesSearch = criteria.searchFilter(reader)
-        var (partial, incomplete) = (PortraitCounts(layout, shop: shop), 0)
-        for index in 0..<candidates.count(reader) {
-            if isAbandoned(at: index, isDisconnected) { throw .disconnected }
-            guard let ordinal = candidates.ordinal(index, reader) else { continue }
-            if matchesSearch?(ordinal) == false { continue }
-            if let orders = criteria.orders {
-                let verdict = orders.matches(ordinal, reader)
-                if verdict == nil { incomplete += 1 }
-                if verdict != true { continue }
-            }
-            if reader.hasIncompleteWindow(ordinal) { incomplete += 1 }
-            let features = reader.features(ordinal)
-            guard query.matches(features) else { continue }
+        var partial = PortraitCounts(layout, shop: shop)
+        let incomplete = try selection.forEach(of: candidates, request.isDisconnected) { ordinal, features in
             let isLeftOut = onlyBuyers && features.ordersTotal == 0
             if isLeftOut { partial.omitsProspects = true }
             let rungStringID = isLeftOut ? -1 : layout.ladder.map { Int(features.rungStringIDs[$0]) } ?? -1
             let risk = layout.region == nil ? nil : (scorer?.features(ordinal) ?? features).score(.churnRisk)
             partial.count(ordinal, reader, rung: rungStringID < 0 ? nil : rungIndices[rungStringID], risk: risk)
         }
-        lock.withLock {
-            incompleteCustomers += incomplete
-            currency = shard.version.money.currency
-            if counts == nil {
-                counts = partial
-            } else if counts?.layout == layout {
-                counts?.add(partial)
-            } else {
-                problem = Problem(503, "new rules are taking effect", "try again in a moment")
-            }
-        }
+        return (partial, incomplete, shard.version.money.currency)
     }
 }

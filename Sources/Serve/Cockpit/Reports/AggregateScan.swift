@@ -5,19 +5,15 @@ import Engine
 import History
 import Model
 import Rules
+import Synchronization
 import Worker
 
-final class AggregateScan: @unchecked Sendable {
+struct AggregateScan {
     /// The rule that decides who may appear on the follow-up list of at-risk customers.
     private let condition: String?
     private let display: DisplayFit
     /// The customers to count, or nil for all.
     private let selection: CustomerQuery?
-    // The lock guards the properties below.
-    private let lock = ConditionLock()
-    private var aggregates: CustomerAggregates?
-    private var omittedShards = 0
-    private var failure: Problem?
 
     init(followUp condition: String?, _ display: DisplayFit, of selection: CustomerQuery? = nil) {
         (self.condition, self.display, self.selection) = (condition, display, selection)
@@ -28,12 +24,20 @@ final class AggregateScan: @unchecked Sendable {
         // Each shard has its own clock, and a shard without customers has none. Daily totals can be added only if all
         // shards count back from the same day, so they all use the most advanced clock.
         let time = shards.query { _ in }.latestTime
-        let metadata = shards.query { [self] in scan($0, at: time ?? $0.asOf ?? 0) }
-        let (result, omitted, problem) = lock.withLock { (aggregates, omittedShards, failure) }
-        if let problem { throw problem }
-        guard var aggregates = result else { throw .noShardsAvailable(shards) }
+        let omitted = Atomic(0)
+        var (aggregates, metadata) = try shards.reduce { shard throws(Problem) in
+            try scan(shard, at: time ?? shard.asOf ?? 0)
+        } merge: { total, part in
+            // Shards can disagree while a new rules version takes effect. The first shard to finish determines the
+            // rules. Shards that differ from it are left out of this scan, which then reports them as unavailable.
+            if total.rules === part.rules || total.rules.hasSameShape(as: part.rules), total.today == part.today {
+                total.add(part)
+            } else {
+                omitted.add(1, ordering: .relaxed)
+            }
+        }
+        metadata.omit(shards: omitted.load(ordering: .relaxed))
         aggregates.metadata = metadata
-        aggregates.metadata.omit(shards: omitted)
         aggregates.days.finish()
         (aggregates.startedAt, aggregates.wallClockStart) = (startedAt, wallClockStart)
         aggregates.duration = TrustedClock.monotonic() - startedAt
@@ -41,20 +45,14 @@ final class AggregateScan: @unchecked Sendable {
     }
 
     /// Scans one shard. It runs on the thread that keeps the shard's replica up to date.
-    private func scan(_ shard: ShardView, at time: Int64) {
+    private func scan(_ shard: ShardView, at time: Int64) throws(Problem) -> CustomerAggregates {
         let rules = shard.engine.rules
-        let followUps: FollowUpEntries
-        let selector: CustomerReader?
-        do throws(Problem) {
-            followUps = try FollowUpEntries(shard, condition, display)
-            selector = try (selection?.compiled(for: shard, display)).map { CustomerReader(shard, $0) }
-        } catch {
-            return lock.withLock { failure = error }
-        }
+        let followUps = try FollowUpEntries(shard, condition, display)
+        let selector = try selection.map { criteria throws(Problem) in try Selection(criteria, shard, display) }
         var partial = CustomerAggregates(
             rules, currency: shard.version.money.currency, today: rules.zone.day(of: time),
             hasOrderArchive: followUps.reader.hasOrderArchive)
-        if let query = selector?.query, let condition = query.source.condition {
+        if let query = selector?.reader.query, let condition = query.source.condition {
             partial.filter = ReportFilter(condition: condition, caveats: Caveats(display, readsModel: query.readsModel))
         }
         partial.count(followUps, selectedBy: selector)
@@ -63,19 +61,7 @@ final class AggregateScan: @unchecked Sendable {
         partial.batches = [shard.index: shard.batch]
         partial.lag = shard.lagMilliseconds
         partial.emitFrom = shard.emitFrom
-        lock.withLock {
-            // Shards can disagree while a new rules version takes effect. The first shard to finish determines the
-            // rules. Shards that differ from it are left out of this scan, which then reports them as unavailable.
-            guard let combined = aggregates else {
-                aggregates = partial
-                return
-            }
-            if combined.rules === rules || combined.rules.hasSameShape(as: rules), combined.today == partial.today {
-                aggregates?.add(partial)
-            } else {
-                omittedShards += 1
-            }
-        }
+        return partial
     }
 }
 
@@ -99,7 +85,7 @@ extension Ruleset {
 }
 
 extension CustomerAggregates {
-    fileprivate mutating func count(_ followUps: FollowUpEntries, selectedBy selector: CustomerReader?) {
+    fileprivate mutating func count(_ followUps: FollowUpEntries, selectedBy selector: Selection?) {
         let reader = followUps.reader
         let rungIndices = ladders.indices.map(rules.rungIndices)
         let oneOrderShort = Alerts.oneOrderShortCondition(rules).flatMap {
@@ -114,8 +100,8 @@ extension CustomerAggregates {
         var (orders, positions): ([OrderDays.Order], [Int]) = ([], [])
         for ordinal in 0..<reader.customerCount where !reader.awaitsFirstDecision(ordinal) {
             if let selector {
-                if selector.hasIncompleteWindow(ordinal) { filter?.caveats.incompleteCustomers += 1 }
-                guard selector.query.matches(selector.features(ordinal)) else { continue }
+                if selector.reader.hasIncompleteWindow(ordinal) { filter?.caveats.incompleteCustomers += 1 }
+                guard selector.contains(ordinal) else { continue }
             }
             let features = reader.features(ordinal)
             customers += 1

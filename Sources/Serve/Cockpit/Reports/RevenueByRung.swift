@@ -24,18 +24,16 @@ struct RevenueByRung: Sendable {
         for part in parts { for (rung, row) in part.rows { rows[rung, default: Row()].add(row) } }
     }
 
-    /// Counts the customers of one shard who match the reader's query. `formerRungs` has those who have moved since the
-    /// period began.
-    init(_ reader: CustomerReader, ladder name: String, days: DayRange, formerRungs: [[UInt8]: String?]) {
-        let rules = reader.query.rules
+    /// Counts the selected customers of one shard. `formerRungs` has those who have moved since the period began.
+    init(_ selection: Selection, ladder name: String, days: DayRange, formerRungs: [[UInt8]: String?]) {
+        let (reader, rules) = (selection.reader, selection.reader.query.rules)
         guard let ladder = rules.ladders.firstIndex(where: { $0.source.name == name }) else { return }
-        let (onlyBuyers, isFiltered) = (rules.basis(of: ladder) == .buyers, reader.query.source.condition != nil)
+        let onlyBuyers = rules.basis(of: ladder) == .buyers
         var moved: [Int: String?] = [:]
         for (id, rung) in formerRungs {
             if let ordinal = id.withUnsafeBytes({ reader.ordinal(of: $0) }) { moved[ordinal] = rung }
         }
-        for ordinal in 0..<reader.customerCount where !reader.awaitsFirstDecision(ordinal) {
-            if isFiltered && !reader.query.matches(reader.features(ordinal)) { continue }
+        for ordinal in 0..<reader.customerCount where selection.contains(ordinal) {
             var row = Row(customers: 1)
             var firstDay = reader.rolledUpDays(of: ordinal)?.lowerBound ?? .max
             func count(day: Int64, net: Int64, isCounted: Bool) {
@@ -79,10 +77,10 @@ extension Cockpit {
             let former = try readHistory { () throws(DatabaseFailure) in
                 try history.store.formerRungs(on: ladder, at: rules.zone.bounds(of: days).after)
             }
-            let (selection, display) = (CustomerQuery(["where": condition]), try displayFit())
-            let (parts, metadata) = AllShards(shards).collect { shard in
-                (try? selection.compiled(for: shard, display)).map {
-                    RevenueByRung(CustomerReader(shard, $0), ladder: ladder, days: days, formerRungs: former)
+            let (criteria, display) = (CustomerQuery(["where": condition]), try displayFit())
+            let (parts, metadata) = shards.map { shard in
+                (try? Selection(criteria, shard, display)).map {
+                    RevenueByRung($0, ladder: ladder, days: days, formerRungs: former)
                 }
             }
             let counted = parts.compactMap(\.self)

@@ -7,7 +7,6 @@ import History
 import Intake
 import Model
 import Rules
-import Synchronization
 import Worker
 
 struct RulesReport {
@@ -118,18 +117,9 @@ struct RulesReport {
 }
 
 extension FollowedShards {
-    private final class TagCounts: Sendable {
-        let counts = Mutex<[String: Int]>([:])
-    }
-
     func tagCounts() -> [String: Int] {
-        let total = TagCounts()
-        query { shard in
-            if shard.engine.rules.tags.isEmpty { return }
-            let counts = CustomerReader(shard.engine).tagCounts()
-            total.counts.withLock { $0.merge(counts, uniquingKeysWith: +) }
-        }
-        return total.counts.withLock { $0 }
+        let (parts, _) = map { $0.engine.rules.tags.isEmpty ? [:] : CustomerReader($0.engine).tagCounts() }
+        return parts.reduce(into: [:]) { $0.merge($1, uniquingKeysWith: +) }
     }
 }
 

@@ -66,6 +66,39 @@ package final class FollowedShards: Sendable {
         return collector.wait()
     }
 
+    /// Returns the results of the shards that respond, in no particular order. Throws if `body` throws for any shard.
+    func map<Part: Sendable, Failure: Error>(
+        _ body: @escaping @Sendable (ShardView) throws(Failure) -> Part
+    ) throws(Failure) -> (parts: [Part], metadata: QueryMetadata) {
+        let results = Mutex<[Result<Part, Failure>]>([])
+        let metadata = query { shard in
+            let result = Result { () throws(Failure) in try body(shard) }
+            results.withLock { $0.append(result) }
+        }
+        return (try results.withLock { $0 }.map { result throws(Failure) in try result.get() }, metadata)
+    }
+
+    /// Works like `map`, but merges each result as it arrives, which saves memory. Throws if no shard responds.
+    func reduce<Part: Sendable>(
+        _ body: @escaping @Sendable (ShardView) throws(Problem) -> Part,
+        merge: @escaping @Sendable (inout Part, Part) throws(Problem) -> Void
+    ) throws(Problem) -> (total: Part, metadata: QueryMetadata) {
+        let merged = Mutex<Part?>(nil)
+        let (_, metadata) = try map { shard throws(Problem) in
+            let part = try body(shard)
+            try merged.withLock { merged throws(Problem) in
+                guard var total = merged.take() else {
+                    merged = part
+                    return
+                }
+                try merge(&total, part)
+                merged = total
+            }
+        }
+        guard let total = merged.withLock({ $0 }) else { throw .noShardsAvailable(self) }
+        return (total, metadata)
+    }
+
     /// Collects the followers' responses. `lock` guards the mutable state.
     private final class Collector: @unchecked Sendable {
         private let lock = ConditionLock()

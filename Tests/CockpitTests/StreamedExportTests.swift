@@ -1,0 +1,87 @@
+// Tests exports that are longer than a cached list: their order, and what happens if the shards change meanwhile.
+import HTTPServer
+import Rules
+import Synchronization
+import Testing
+import Worker
+
+@testable import Cockpit
+
+@Suite struct StreamedExportTests {
+    /// Presents a test shop as one shard. Without a shop, the shard is unavailable.
+    private final class Shard: ShardProvider {
+        let shop: Mutex<Cockpit?>
+        let index: Int32
+        let shardCount = 1
+        let status = FollowerStatus()
+
+        init(_ shop: Cockpit, index: Int32) {
+            self.shop = Mutex(shop)
+            self.index = index
+        }
+
+        func start() {}
+        func stop() {}
+        func queryShards(
+            _ visit: @escaping @Sendable (ShardView) -> Void, finally: @escaping @Sendable ([Int32]) -> Void
+        ) {
+            shop.withLock { $0 }?.shards.query { [index] in
+                visit(
+                    ShardView(
+                        index: index, engine: $0.engine, version: $0.version, digest: $0.digest, asOf: $0.asOf,
+                        lagMilliseconds: 0))
+            }
+            finally([])
+        }
+    }
+
+    private static let numbers = 10_000..<20_100
+    private static let byAmount = numbers.sorted { (amount($1), $0) < (amount($0), $1) }
+    private static let halves = Result { try [0, 1].map { half in try shop(numbers.filter { $0 % 2 == half }) } }
+    private let shards: [Shard]
+
+    private static func amount(_ number: Int) -> Int64 { Int64(100 + number % 97) }
+
+    private static func shop(_ numbers: [Int], daysAgo: Int64 = 50, ladders: [LadderSource] = []) throws -> Cockpit {
+        var orders = TestShop.Orders()
+        for number in numbers { orders["\(number)"] = [(daysAgo, amount(number))] }
+        return try TestShop(orders, ladders: ladders).cockpit
+    }
+
+    init() throws { shards = try Self.halves.get().enumerated().map { Shard($1, index: Int32($0)) } }
+
+    /// Returns the exported ids, or nil if the stream is aborted. `change` runs before the body is read.
+    private func export(_ list: String, _ parameters: [String: String], change: () -> Void = {}) throws -> [Int]? {
+        let response = try TestShop(shards: shards).cockpit.handle(HTTPRequest("/v1/\(list).csv", parameters))
+        guard case .parts(let next) = response.body else { throw CancellationError() }
+        change()
+        var ids: [Int] = []
+        while true {
+            switch next() {
+            case .bytes(let bytes):
+                ids += bytes.split(separator: 0x0A).compactMap { Int(String(decoding: $0.prefix(5), as: UTF8.self)) }
+            case .end: return ids
+            case .aborted: return nil
+            }
+        }
+    }
+
+    @Test func rowsAreSortedAcrossShardsAndChunks() throws {
+        #expect(try export("follow-up", [:]) == Self.byAmount)
+        let last = Array(Self.numbers.reversed().prefix(10_050))
+        #expect(try export("customers", ["sort": "-customer_id", "limit": "10050"]) == last)
+    }
+
+    @Test func customersWhoAreGoneOrNoLongerMatchAreLeftOut() throws {
+        let changed = try Self.shop([10_001], daysAgo: 1)
+        let ids = try export("customers", ["where": "recency > 9", "sort": "-spend_total"]) {
+            shards[1].shop.withLock { $0 = changed }
+        }
+        #expect(ids == Self.byAmount.filter { $0 % 2 == 0 })
+    }
+
+    @Test(arguments: [true, false]) func aLostShardOrNewColumnsAbortTheStream(isLost: Bool) throws {
+        let changed = isLost ? nil : try Self.shop([10_001], ladders: Presets.fourTierLadders)
+        #expect(try export("customers", [:]) { shards[1].shop.withLock { $0 = changed } } == nil)
+    }
+}
