@@ -20,6 +20,7 @@ import Testing
             for (name, measurement) in measurements { #expect((measurement["value"] as? Double ?? -1) >= 0, "\(name)") }
         }
         #expect(object["engine_customers"]?["value"] as? Int == 2_000)
+        #expect(object["export_rows"]?["value"] as? Int == 2_000 && object["export_follow_up_memory"] != nil)
         #expect(object["deadlines_due"]?["value"] as? Int == 2_000)
         #expect(object["deliver_webhooks"]?["value"] as? Int == 2_500)
         // The baseline is a copy whose result is never read. Check that it has not been optimised away, in which case

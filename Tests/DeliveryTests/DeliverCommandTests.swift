@@ -200,10 +200,12 @@ import Worker
             [#"{"next_offsets":{"known":[9],"new":[7],"other":[5]}}"#]
             + (1...2_001).map { #"{"customer_id":"c.\#($0)","tier":"gold","recency":4}"# }
         let sync = ProfileSync(ladders: ["tier"], topics: ["known", "new"], now: 1_767_268_800_000)
-        let truncated = Array(lines.joined(separator: "\n").utf8)
-        #expect(throws: CommandFailure.self) { try sync.add(truncated, to: queue) }
+        let (export, bytes) = (Spool(), Array((lines.joined(separator: "\n") + "\n").utf8))
+        for start in stride(from: 0, to: bytes.count, by: 37) { export.append(Array(bytes[start...].prefix(37))) }
+        #expect(throws: CommandFailure.self) { try sync.add(export, to: queue) }
         #expect(try queue.value(of: .syncedAt) == nil)
-        #expect(try sync.add(truncated + Array("\n{\"end\":true,\"customers\":2001}\n".utf8), to: queue) == (2_001, 0))
+        export.append(Array("{\"end\":true,\"customers\":2001}\n".utf8))
+        #expect(try sync.add(export, to: queue) == (2_001, 0))
         #expect(try queue.offsets() == [known: 3, new: 7])
         #expect(try queue.value(of: .syncedAt) == sync.now)
         #expect(try Set(messages(queue).map(\.id)).count == 2_001)

@@ -133,14 +133,16 @@ import Testing
             {"customer_id":"c2","consents":{"marketing":false},"tags":[]}
             {"end":true,"customers":2}
             """
+        let spool = Spool()
+        spool.append(Array((export + "\n").utf8))
         var sync = ProfileSync(ladders: [], topics: [], now: 1_767_268_800_000)
         (sync.policy, sync.looksUpContact) = (ContactPolicy(), true)
-        #expect(try sync.add(Array(export.utf8), to: queue) == (1, 1))
+        #expect(try sync.add(spool, to: queue) == (1, 1))
         let first = try #require(try queue.ready(now: 1, limit: 9, except: [:]).first)
         #expect(brazeBody(first.message).contains(#""external_id":"c1","rfm_tag_owl":false,"rfm_tag_vip":true"#))
 
         try queue.settle([(first.claim, .refused("no contact"))])
-        _ = try sync.add(Array(export.utf8), to: queue)
+        _ = try sync.add(spool, to: queue)
         let counts = try queue.counts()
         #expect([counts.read, counts.skipped, counts.discarded, counts.waiting, counts.refused] == [4, 2, 1, 1, 0])
         withExtendedLifetime(folder) {}

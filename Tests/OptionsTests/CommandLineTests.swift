@@ -232,8 +232,8 @@ private func usageError(_ arguments: String...) -> String {
             try bashCompletions("help", "r").sorted() == ["recount", "reload", "replay", "report", "resume", "run"])
         #expect(
             try bashCompletions("bench", "") == [
-                "engine", "decode", "workers", "snapshot", "restore", "deadlines", "questions", "fit", "deliver",
-                "end-to-end", "latency", "asked", "visitors",
+                "engine", "decode", "workers", "snapshot", "restore", "deadlines", "questions", "exports", "fit",
+                "deliver", "end-to-end", "latency", "asked", "visitors",
             ])
         #expect(try bashCompletions("dlq", "") == ["list", "show", "replay"])
         #expect(try bashCompletions("run", "") == [])

@@ -460,6 +460,7 @@ package enum OptionTable {
                 snapshot, restore: the longest pause, memory use and duration under load.
                 deadlines: one timer per customer, all firing at the same time.
                 questions: how long the cockpit takes to query all customers.
+                exports: the memory that exporting all customers adds, compared with a tenth of them.
                 fit: how long the cockpit takes to compute a fit, compared with a what-if query.
                 deliver: webhooks per second through the queue and the sender, compared with a plain libcurl loop.
                 end-to-end: the whole daemon versus a plain consumer, and the adaptive preset versus four-tier.
@@ -482,8 +483,8 @@ package enum OptionTable {
             ],
             operands: "[BENCHMARK...]", operandCount: 0...10_000,
             operandChoices: [
-                "engine", "decode", "workers", "snapshot", "restore", "deadlines", "questions", "fit", "deliver",
-                "end-to-end", "latency", "asked", "visitors",
+                "engine", "decode", "workers", "snapshot", "restore", "deadlines", "questions", "exports", "fit",
+                "deliver", "end-to-end", "latency", "asked", "visitors",
             ]),
         CommandSpec("version", "print the version", group: .other),
         CommandSpec(

@@ -6,12 +6,13 @@ package final class Spool: Sendable {
 
     package init() {}
 
-    /// Appends a block. If that fails, every later read throws, so a reader never gets only some of the blocks.
-    package func append(_ block: [UInt8]) {
-        if block.isEmpty { return }
-        try? access { database throws(DatabaseFailure) in
-            try database.run("INSERT INTO blocks VALUES (?)", .bytes(block))
+    /// Returns false if the block cannot be stored. Every later read then throws, so no reader misses a block.
+    @discardableResult
+    package func append(_ block: [UInt8]) -> Bool {
+        let stored: Void? = try? access { database throws(DatabaseFailure) in
+            if !block.isEmpty { try database.run("INSERT INTO blocks VALUES (?)", .bytes(block)) }
         }
+        return stored != nil
     }
 
     /// Returns a block, or nil if `index` is past the last one.

@@ -39,6 +39,8 @@ package final class WebClient {
     /// The body of the current request. It is kept here because libcurl does not copy it.
     private var requestBody = ByteBuffer()
     package private(set) var isRequestInFlight = false
+    private var isStreaming = false
+    private var hasPart: Bool { isStreaming && response.body.count > 0 && rfmd_curl_status(easyHandle) == 200 }
 
     /// The part of a response that has been received so far.
     private final class PartialResponse {
@@ -125,7 +127,7 @@ package final class WebClient {
                 if message.pointee.msg == CURLMSG_DONE { return finish(outcome(message.pointee.data.result)) }
             }
             let remaining = end - clock()
-            if remaining <= 0 { return .pending }
+            if remaining <= 0 || hasPart { return .pending }
             curl_multi_poll(multiHandle, nil, 0, CInt(clamping: remaining), nil)
         }
     }
@@ -153,17 +155,28 @@ extension WebClient {
 
     /// Sends one request and blocks until it ends, for callers that have nothing else to do in the meantime. The result
     /// includes the values of all response headers named `header`.
+    ///
+    /// With `onPart`, a body with status 200 is passed on as it arrives, until `onPart` returns false. The limits of size
+    /// and time then apply to each part. A body that is cut off still throws.
     package static func response(
-        to url: String, post body: [UInt8]? = nil, header: String? = nil, _ options: Options, clock: () -> Int64
+        to url: String, post body: [UInt8]? = nil, header: String? = nil, _ options: Options, clock: () -> Int64,
+        onPart: (([UInt8]) -> Bool)? = nil
     ) throws(Failure) -> (status: Int, body: [UInt8], headerValues: [String]) {
         let client = WebClient(options)
+        client.isStreaming = onPart != nil
+        if client.isStreaming { rfmd_curl_set_long(client.easyHandle, CURLOPT_TIMEOUT_MS, 0) }
         client.start(url, post: body)
-        // The request's own timeout expires a second before this wait does.
-        switch client.wait(Int64(options.timeoutMilliseconds) + 1_000, clock: clock) {
-        case .response(let status, let body): return (status, body.array, header.map(client.values(ofHeader:)) ?? [])
-        case .failure(let text): throw Failure(text: text)
-        case .pending: throw Failure(text: "the request timed out")
+        while true {
+            // The request's own timeout expires a second before this wait does.
+            let outcome = client.wait(Int64(options.timeoutMilliseconds) + 1_000, clock: clock)
+            if case .failure(let text) = outcome { throw Failure(text: text) }
+            if client.isRequestInFlight && !client.hasPart { throw Failure(text: "the request timed out") }
+            guard let onPart, client.hasPart else { break }
+            defer { client.response.body.removeAll() }
+            guard onPart(client.response.body.array), client.isRequestInFlight else { break }
         }
+        let values = header.map(client.values(ofHeader:)) ?? []
+        return (rfmd_curl_status(client.easyHandle), client.response.body.array, values)
     }
 
     private func values(ofHeader name: String) -> [String] {

@@ -4,7 +4,7 @@ import Model
 
 package struct Bench {
     package enum Part: String, CaseIterable, Sendable {
-        case engine, decode, workers, snapshot, restore, deadlines, questions, fit, deliver
+        case engine, decode, workers, snapshot, restore, deadlines, questions, exports, fit, deliver
         case endToEnd = "end-to-end"
         /// `asked` runs the latency benchmark while querying a cockpit (rfmd's web UI and query API).
         case latency, asked
@@ -52,6 +52,7 @@ package struct Bench {
                 .measure(writing: parts.contains(.snapshot), restoring: parts.contains(.restore))
         case .deadlines: return try DeadlineBench(customers: customers).measure()
         case .questions: return try QueryBench(customers: customers, events: events).measure()
+        case .exports: return try ExportBench.measure(customers: customers, events: events)
         case .fit:
             // A fit estimates rule parameters from the order history as of several past dates. The 330 days of orders
             // and the 60 idle days after them add up to more than a year, so the fit uses as many dates as it would for

@@ -27,23 +27,13 @@ extension DeliverCommand {
                     now: TrustedClock.systemClocks().real)
                 sync.policy = kind.isMarketing ? configuration.version.contact : nil
                 sync.looksUpContact = written.contact != nil
-                return try sync.add(try DeliverCommand.export(runner), to: queue)
+                let request = HTTPRequest("/v1/customers.ndjson", ["offsets": "1", "end": "1", "as": "text"])
+                return try sync.add(try runner.download(request), to: queue)
             }
         }
         runner.printWarnings()
         printOut("Queued \(count.queued.counted("profile")) for \(name).\n")
         if count.skipped > 0 { printOut("Left out \(count.skipped.counted("customer")) who may not be contacted.\n") }
         senderStep.show()
-    }
-
-    private static func export(_ runner: CustomerQueryRunner) throws(CommandFailure) -> [UInt8] {
-        let response: CockpitClient.Response
-        do throws(CockpitFailure) {
-            response = try runner.send(HTTPRequest("/v1/customers.ndjson", ["offsets": "1", "end": "1", "as": "text"]))
-        } catch { throw CommandFailure(message: error.text) }
-        guard response.status == 200 else {
-            throw CommandFailure(message: response.text.split(separator: "\n").joined(separator: " "))
-        }
-        return response.body
     }
 }

@@ -33,10 +33,15 @@ struct ProfileSync {
     /// Queues the profiles, and returns how many were queued and skipped. `export` starts with an offsets line and ends
     /// with an end marker line. The caller must pause reading from Kafka into the queue before starting the export, and
     /// keep it paused during this call.
-    func add(_ export: [UInt8], to queue: DeliveryQueue) throws(CommandFailure) -> (queued: Int, skipped: Int) {
-        let lines = export.split(separator: 0x0A)
-        guard let first = lines.first, let offsets = offsets(in: first),
-            lines.last?.elementsEqual(#"{"end":true,"customers":\#(lines.count - 2)}"#.utf8) == true
+    func add(_ export: Spool, to queue: DeliveryQueue) throws(CommandFailure) -> (queued: Int, skipped: Int) {
+        var offsets: [TopicPartition: Int64]?
+        var last = (number: 0, line: ArraySlice<UInt8>())
+        try forEachLine(of: export) { number, line in
+            if number == 0 { offsets = self.offsets(in: line) }
+            last = (number, line)
+        }
+        let customers = last.number - 1
+        guard let offsets, last.line.elementsEqual(#"{"end":true,"customers":\#(customers)}"#.utf8)
         else { throw CommandFailure(message: "the export of the customers is incomplete: try again") }
         try queue.explainingFailure { () throws(DatabaseFailure) in
             // Store the offsets first, so that later events update the profiles even if the sync is interrupted.
@@ -44,8 +49,9 @@ struct ProfileSync {
         }
         if looksUpContact { try discardRefusedProfiles(in: queue) }
         var (entries, queued, skipped) = ([DeliveryQueue.Entry](), 0, 0)
-        for number in 1..<lines.count - 1 {
-            guard let (event, body) = event(lines[number], number: number) else {
+        try forEachLine(of: export) { number, line throws(TextFailure) in
+            if number == 0 || number > customers { return }
+            guard let (event, body) = event(line, number: number) else {
                 throw CommandFailure(
                     message: "line \(number + 1) of the export is not a customer: please report this bug")
             }
@@ -54,16 +60,26 @@ struct ProfileSync {
             } else {
                 entries.append(DeliveryQueue.Entry(event, body: body, sendsEvent: false, updatesProfile: true))
             }
-            guard entries.count + skipped == ProfileSync.profilesPerTransaction || number == lines.count - 2 else {
-                continue
-            }
+            guard entries.count + skipped == ProfileSync.profilesPerTransaction || number == customers else { return }
             try queue.explainingFailure { () throws(DatabaseFailure) in
                 try queue.append(entries, skipped: skipped, now: now)
             }
             (queued, skipped) = (queued + entries.count, 0)
             entries.removeAll(keepingCapacity: true)
         }
-        return (queued, lines.count - 2 - queued)
+        return (queued, customers - queued)
+    }
+
+    private func forEachLine(of export: Spool, _ body: (Int, ArraySlice<UInt8>) throws(TextFailure) -> Void)
+        throws(TextFailure)
+    {
+        var (number, rest) = (0, [UInt8]())
+        try export.forEachBlock { block throws(TextFailure) in
+            var lines = (rest + block).split(separator: 0x0A, omittingEmptySubsequences: false)
+            rest = Array(lines.removeLast())
+            for (index, line) in lines.enumerated() { try body(number + index, line) }
+            number += lines.count
+        }
     }
 
     /// Discards the profiles that were refused in earlier syncs, because the new profiles replace them. Otherwise each

@@ -26,7 +26,7 @@ final class RecipientStream: @unchecked Sendable {
         (self.shards, self.display, self.format) = (shards, display, format)
         do throws(DatabaseFailure) {
             sent = try Database(temporary: "sent (id PRIMARY KEY) WITHOUT ROWID")
-            try store.forEachCustomer(of: name, arm: PlaybookSource.Arm.defaultName, ids.append)
+            try store.forEachCustomer(of: name, arm: PlaybookSource.Arm.defaultName) { [ids] in ids.append($0) }
         } catch { throw .campaignStore(error) }
     }
 

@@ -11,7 +11,7 @@ import Rules
 /// customers after two months without a sale, so nearly every customer is overdue and on the follow-up list.
 struct QueryBench {
     private let shards = FollowedShards()
-    private let cockpit: Cockpit
+    let cockpit: Cockpit
     private let customers: Int
     private let stateBytes: Int
 

@@ -10,6 +10,9 @@ import Worker
 typealias CockpitFailure = TextFailure
 
 struct CockpitClient {
+    /// Receives a successful response's body in parts, instead of `Response.body`. It returns false to stop reading.
+    typealias Sink = ([UInt8]) -> Bool
+
     struct Response {
         var status: Int
         var body: [UInt8]
@@ -27,7 +30,7 @@ struct CockpitClient {
 
     private let configuration: Configuration
     private static let maxResponseBytes = 1 << 30
-    /// The per-request timeout, in milliseconds.
+    /// The timeout for a request, or for each part of a streamed response, in milliseconds.
     private static let timeoutMilliseconds = 120_000
 
     init(_ configuration: Configuration) { self.configuration = configuration }
@@ -43,7 +46,7 @@ struct CockpitClient {
             ? "this user does not have permission to open \(socket)" : "no cockpit is running on this machine"
     }
 
-    func send(_ request: HTTPRequest) throws(CockpitFailure) -> Response {
+    func send(_ request: HTTPRequest, to sink: Sink? = nil) throws(CockpitFailure) -> Response {
         guard isReachable else {
             throw CockpitFailure(
                 text:
@@ -61,7 +64,7 @@ struct CockpitClient {
         do throws(WebClient.Failure) {
             let response = try WebClient.response(
                 to: url, post: request.method == "POST" ? request.body : nil, header: Cockpit.caveatHeader, options,
-                clock: TrustedClock.monotonic)
+                clock: TrustedClock.monotonic, onPart: sink)
             return Response(status: response.status, body: response.body, caveats: response.headerValues)
         } catch { throw CockpitFailure(text: "the request to the cockpit at \(socket) failed: \(error.text)") }
     }

@@ -4,6 +4,7 @@ import Cockpit
 import Codec
 import Glibc
 import HTTPServer
+import History
 import KafkaTransport
 import Model
 import Settings
@@ -44,28 +45,43 @@ final class CustomerQueryRunner {
 
     deinit { local?.shards.stop() }
 
-    func send(_ request: HTTPRequest) throws(CockpitFailure) -> CockpitClient.Response {
-        let response = try response(to: request)
+    func send(_ request: HTTPRequest, to sink: CockpitClient.Sink? = nil) throws(CockpitFailure)
+        -> CockpitClient.Response
+    {
+        let response = try response(to: request, sink)
         caveats += response.caveats.filter { !caveats.contains($0) }
         return response
     }
 
-    private func response(to request: HTTPRequest) throws(CockpitFailure) -> CockpitClient.Response {
-        if local == nil, let live, live.client.isReachable { return try live.client.send(request) }
+    /// Collects an export in a temporary file, for commands that must not act on a part of it.
+    func download(_ request: HTTPRequest) throws(CockpitFailure) -> Spool {
+        let spool = Spool()
+        _ = try send(request, to: spool.append).successText()
+        return spool
+    }
+
+    private func response(to request: HTTPRequest, _ sink: CockpitClient.Sink?) throws(CockpitFailure)
+        -> CockpitClient.Response
+    {
+        if local == nil, let live, live.client.isReachable { return try live.client.send(request, to: sink) }
         let response = try loadLocalState().handle(request)
         let caveats = response.headers.filter { $0.name == Cockpit.caveatHeader }.map(\.value)
+        var result = CockpitClient.Response(status: Int(response.status), body: [], caveats: caveats)
+        func receive(_ bytes: [UInt8]) -> Bool {
+            if let sink, response.status == 200 { return sink(bytes) }
+            result.body += bytes
+            return true
+        }
         switch response.body {
-        case .whole(let bytes): return .init(status: Int(response.status), body: bytes, caveats: caveats)
+        case .whole(let bytes): _ = receive(bytes)
         case .parts(let next):
-            var all: [UInt8] = []
-            while true {
-                switch next() {
-                case .bytes(let bytes): all += bytes
-                case .end: return .init(status: Int(response.status), body: all, caveats: caveats)
-                case .aborted: throw CockpitFailure(text: "a shard became unavailable during the query: try again")
-                }
+            var part = next()
+            while case .bytes(let bytes) = part, receive(bytes) { part = next() }
+            if case .aborted = part {
+                throw CockpitFailure(text: "a shard became unavailable or the rules changed: try again")
             }
         }
+        return result
     }
 
     /// Warns if the results are stale, or if shards, orders or the model are missing. Without a warning, the results
@@ -117,6 +133,17 @@ final class CustomerQueryRunner {
             printError("\(shards.statusLine)\n")
         }
         return cockpit
+    }
+}
+
+extension Spool {
+    func forEachBlock(_ body: ([UInt8]) throws(TextFailure) -> Void) throws(TextFailure) {
+        for index in 0... {
+            let bytes: [UInt8]?
+            do { bytes = try block(index) } catch { throw TextFailure(text: error.temporaryFileText) }
+            guard let bytes else { return }
+            try body(bytes)
+        }
     }
 }
 

@@ -8,7 +8,7 @@ import Worker
 
 struct ListDelivery {
     let list: ListSettings
-    let table: [UInt8]
+    let table: Spool
     let customers: Int
 
     /// Delivers the list and returns its destinations.
@@ -17,7 +17,7 @@ struct ListDelivery {
         if let folder = list.folder?.value { destinations.append(try write(into: folder)) }
         if !list.mail.isEmpty {
             let addresses = list.mail.map(\.value)
-            try Sendmail.send(message(to: addresses), to: addresses)
+            try Sendmail.send(to: addresses) { output throws(TextFailure) in try writeMessage(to: addresses, output) }
             destinations.append(addresses.joined(separator: ", "))
         }
         return destinations
@@ -34,18 +34,27 @@ struct ListDelivery {
 
     private func write(into folder: String) throws(TextFailure) -> String {
         let path = "\(folder)/\(fileName)"
-        if let reason = FileReplacement.write(table, to: path, via: "\(folder)/.\(fileName).new", mode: 0o640) {
-            throw TextFailure(text: "\(path): \(reason)")
+        let temporary = "\(folder)/.\(fileName).new"
+        let descriptor = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o640)
+        guard descriptor >= 0 else { throw TextFailure(text: "\(path): \(String(cString: strerror(errno)))") }
+        let output = Output(descriptor: descriptor, name: path)
+        let copied: Void? = try? table.forEachBlock { block in
+            output.buffer.append(contentsOf: block)
+            output.flush()
+        }
+        let isComplete = copied != nil && output.failure == nil
+        if let reason = FileReplacement.commit(descriptor, of: temporary, to: path, isComplete: isComplete) {
+            throw TextFailure(text: output.failure ?? "\(path): \(reason)")
         }
         return path
     }
 
     // MARK: Mail
 
-    /// Builds the MIME message. Its headers contain no customer data, only the list name and the addresses. Both were
+    /// Writes the MIME message. Its headers contain no customer data, only the list name and the addresses. Both were
     /// validated when the configuration was loaded.
-    private func message(to addresses: [String]) -> [UInt8] {
-        let boundary = "rfmd-\(Digest(of: table).description)"
+    private func writeMessage(to addresses: [String], _ output: Output) throws(TextFailure) {
+        let boundary = "rfmd-\(Digest(of: Array(fileName.utf8)).description)"
         let head = [
             "To: \(addresses.joined(separator: ", "))", "Subject: \(list.name): \(customers.counted("customer"))",
             "MIME-Version: 1.0", "Content-Type: multipart/mixed; boundary=\"\(boundary)\"", "", "--\(boundary)",
@@ -55,6 +64,15 @@ struct ListDelivery {
             "Content-Type: text/csv; charset=utf-8", "Content-Transfer-Encoding: base64",
             "Content-Disposition: attachment; filename=\"\(fileName)\"", "", "",
         ]
-        return Array((head.joined(separator: "\n") + Base64.lines(table) + "--\(boundary)--\n").utf8)
+        output.buffer.append(text: head.joined(separator: "\n"))
+        var rest: [UInt8] = []
+        try table.forEachBlock { block in
+            // Only the last line may be padded, so encode whole lines of 57 bytes.
+            let bytes = rest + block
+            rest = bytes.suffix(bytes.count % 57)
+            output.buffer.append(text: Base64.lines(bytes.dropLast(rest.count)))
+            output.flush()
+        }
+        output.buffer.append(text: Base64.lines(rest) + "--\(boundary)--\n")
     }
 }

@@ -1,5 +1,6 @@
 // `rfmd query --list NAME` runs a query that is saved in the configuration, and can deliver its result.
 import HTTPServer
+import History
 import Model
 import Settings
 
@@ -37,30 +38,26 @@ struct NamedList {
             return ExitCode.configuration
         }
         defer { runner.printWarnings() }
-        let table: CockpitClient.Response
-        do throws(CockpitFailure) {
-            table = try runner.send(HTTPRequest("/v1/customers.csv", parameters))
-        } catch { return fail(error.text) }
-        guard table.status == 200 else { return fail(table.text) }
-        let customers = max(0, NamedList.rows(of: table.body) - 1)
         do throws(TextFailure) {
-            let destinations = try ListDelivery(list: list, table: table.body, customers: customers).run()
+            let table = try runner.download(HTTPRequest("/v1/customers.csv", parameters))
+            let customers = max(0, try NamedList.rows(of: table) - 1)
+            let destinations = try ListDelivery(list: list, table: table, customers: customers).run()
             printOut("\(customers.counted("customer")): \(destinations.joined(separator: ", "))\n")
             return ExitCode.success
-        } catch { return fail(error.text) }
-    }
-
-    private func fail(_ text: String) -> Int32 {
-        printError("rfmd query: \(text)\n")
-        return ExitCode.failure
+        } catch {
+            printError("rfmd query: \(error.text)\n")
+            return ExitCode.failure
+        }
     }
 
     /// Counts the rows of a CSV file. A line break inside a quoted field, such as a customer id, does not end a row.
-    private static func rows(of table: [UInt8]) -> Int {
+    private static func rows(of table: Spool) throws(TextFailure) -> Int {
         var (rows, isQuoted) = (0, false)
-        for byte in table {
-            if byte == 0x22 { isQuoted.toggle() }
-            if byte == 0x0A && !isQuoted { rows += 1 }
+        try table.forEachBlock { block in
+            for byte in block {
+                if byte == 0x22 { isQuoted.toggle() }
+                if byte == 0x0A && !isQuoted { rows += 1 }
+            }
         }
         return rows
     }

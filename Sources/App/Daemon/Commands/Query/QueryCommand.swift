@@ -73,8 +73,8 @@ enum QueryCommand {
             ?? send(invocation, to: runner) { () throws(CockpitFailure) -> Int32 in
                 switch formats.first {
                 case "count": return show(try runner.send(HTTPRequest("/v1/count.txt", parameters)))
-                case "csv", "excel": return show(try runner.send(HTTPRequest("/v1/customers.csv", parameters)))
-                case "json": return show(try runner.send(HTTPRequest("/v1/customers.ndjson", parameters)))
+                case "csv", "excel": return try export(HTTPRequest("/v1/customers.csv", parameters), from: runner)
+                case "json": return try export(HTTPRequest("/v1/customers.ndjson", parameters), from: runner)
                 default: break
                 }
                 parameters["limit"] = parameters["limit"] ?? "20"
@@ -99,6 +99,18 @@ enum QueryCommand {
         }
         step.show(afterMachineOutput: !isTable)
         return code
+    }
+
+    /// Prints an export as it arrives, and returns the exit code.
+    private static func export(_ request: HTTPRequest, from runner: CustomerQueryRunner) throws(CockpitFailure) -> Int32
+    {
+        do {
+            let response = try runner.send(request) { part in
+                printOut(bytes: part)
+                return !hasOutputFailed
+            }
+            return show(response)
+        } catch { throw CockpitFailure(text: "\(error.text)\nThe export is incomplete. Discard any output.") }
     }
 
     private static func stepAfterTable(_ invocation: Invocation, ids: [String]) -> NextStep {

@@ -49,7 +49,7 @@ struct ReportCommand {
             }
             guard isDelivering else { return }
             let recipients = settings.mail.map(\.value)
-            try Sendmail.send(report.mail(to: recipients), to: recipients)
+            try Sendmail.send(to: recipients) { $0.buffer.append(contentsOf: report.mail(to: recipients)) }
             printError("Mailed \(report.name) to \(recipients.count.counted("recipient")).\n")
         }
     }

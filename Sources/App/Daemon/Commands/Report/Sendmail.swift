@@ -5,7 +5,7 @@ import Model
 enum Sendmail {
     private static let programs = ["/usr/sbin/sendmail", "/usr/lib/sendmail"]
 
-    static func send(_ message: [UInt8], to addresses: [String]) throws(CommandFailure) {
+    static func send(to addresses: [String], _ write: (Output) throws(TextFailure) -> Void) throws(CommandFailure) {
         guard
             let program = findInPath("sendmail")
                 ?? programs.first(where: { access($0, X_OK) == 0 })
@@ -34,7 +34,11 @@ enum Sendmail {
         }
         signal(SIGPIPE, SIG_IGN)
         let output = Output(descriptor: pipeEnds[1], name: program)
-        output.buffer.append(contentsOf: message)
+        do { try write(output) } catch {
+            // sendmail would take the end of its input for the end of the message.
+            kill(child, SIGKILL)
+            throw error
+        }
         output.flush()
         close(pipeEnds[1])
         var status: Int32 = 0

@@ -58,9 +58,11 @@ func printError(_ text: String) {
 /// failure status even if everything else succeeded.
 private let outputFailure = Mutex<String?>(nil)
 
-func printOut(_ text: String) {
+func printOut(_ text: String) { printOut(bytes: Array(text.utf8)) }
+
+func printOut(bytes: [UInt8]) {
     let output = Output.standard()
-    output.buffer.append(text: text)
+    output.buffer.append(contentsOf: bytes)
     output.flush()
     if let failure = output.failure { outputFailure.withLock { $0 = $0 ?? failure } }
 }
