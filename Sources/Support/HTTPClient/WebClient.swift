@@ -146,13 +146,6 @@ package final class WebClient {
 }
 
 extension WebClient {
-    /// The reason why a request got no response.
-    package struct Failure: Error {
-        package var text: String
-
-        package init(text: String) { self.text = text }
-    }
-
     /// Sends one request and blocks until it ends, for callers that have nothing else to do in the meantime. The result
     /// includes the values of all response headers named `header`.
     ///
@@ -161,7 +154,7 @@ extension WebClient {
     package static func response(
         to url: String, post body: [UInt8]? = nil, header: String? = nil, _ options: Options, clock: () -> Int64,
         onPart: (([UInt8]) -> Bool)? = nil
-    ) throws(Failure) -> (status: Int, body: [UInt8], headerValues: [String]) {
+    ) throws(TextFailure) -> (status: Int, body: [UInt8], headerValues: [String]) {
         let client = WebClient(options)
         client.isStreaming = onPart != nil
         if client.isStreaming { rfmd_curl_set_long(client.easyHandle, CURLOPT_TIMEOUT_MS, 0) }
@@ -169,8 +162,8 @@ extension WebClient {
         while true {
             // The request's own timeout expires a second before this wait does.
             let outcome = client.wait(Int64(options.timeoutMilliseconds) + 1_000, clock: clock)
-            if case .failure(let text) = outcome { throw Failure(text: text) }
-            if client.isRequestInFlight && !client.hasPart { throw Failure(text: "the request timed out") }
+            if case .failure(let text) = outcome { throw TextFailure(text: text) }
+            if client.isRequestInFlight && !client.hasPart { throw TextFailure(text: "the request timed out") }
             guard let onPart, client.hasPart else { break }
             defer { client.response.body.removeAll() }
             guard onPart(client.response.body.array), client.isRequestInFlight else { break }

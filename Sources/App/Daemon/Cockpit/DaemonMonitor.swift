@@ -3,6 +3,7 @@
 import Cockpit
 import HTTPClient
 import HTTPServer
+import Model
 import Synchronization
 import Worker
 
@@ -15,7 +16,7 @@ final class DaemonMonitor: Sendable {
     }
 
     /// Fetches a path, such as /metrics, from the daemon.
-    private let fetch: @Sendable (String) throws(WebClient.Failure) -> String
+    private let fetch: @Sendable (String) throws(TextFailure) -> String
     private let address: String
     private let state = Mutex(State())
     /// The sampling interval in milliseconds.
@@ -26,7 +27,7 @@ final class DaemonMonitor: Sendable {
     /// Monitors the daemon at `address`, which is nil if the configuration has no `http.listen`.
     convenience init(_ address: ListenAddress?) {
         let text = address.map { $0.text(port: $0.port) }
-        self.init(at: text ?? "") { (path: String) throws(WebClient.Failure) in
+        self.init(at: text ?? "") { (path: String) throws(TextFailure) in
             guard let text else { throw .init(text: "the daemon's configuration has no http.listen") }
             var options = WebClient.Options(maxResponseBytes: DaemonMonitor.maxResponseBytes)
             options.timeoutMilliseconds = DaemonMonitor.timeoutMilliseconds
@@ -35,14 +36,14 @@ final class DaemonMonitor: Sendable {
         }
     }
 
-    init(at address: String, _ fetch: @escaping @Sendable (String) throws(WebClient.Failure) -> String) {
+    init(at address: String, _ fetch: @escaping @Sendable (String) throws(TextFailure) -> String) {
         (self.address, self.fetch) = (address, fetch)
     }
 
     var report: DaemonReport {
         var report = DaemonReport()
         report.minutes = state.withLock { $0.minutes }
-        do throws(WebClient.Failure) {
+        do throws(TextFailure) {
             let metrics = ScrapedMetrics(try fetch("/metrics"))
             let failedChecks = try fetch("/readyz?verbose").split(separator: "\n").filter { $0.hasPrefix("[-]") }
             report.address = address

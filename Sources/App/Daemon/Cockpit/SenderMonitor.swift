@@ -18,10 +18,10 @@ enum SenderMonitor {
         return {
             var options = WebClient.Options(maxResponseBytes: 4 << 20)
             options.timeoutMilliseconds = 2_000
-            do throws(WebClient.Failure) {
+            do throws(TextFailure) {
                 let response = try WebClient.response(to: url, options, clock: TrustedClock.monotonic)
                 return .success(String(decoding: response.body, as: UTF8.self))
-            } catch { return .failure(.init(text: error.text)) }
+            } catch { return .failure(error) }
         }
     }
 }

@@ -35,7 +35,8 @@ extension Cockpit {
             }
             reportExport(request, principal, rows: count)
             if count <= list.rows.count {
-                return export(.whole(list.header + list.rows.prefix(count).joined()), format, list.caveats, "customers")
+                return export(
+                    .whole(list.header + list.rows.prefix(count).flatMap(\.text)), format, list.caveats, "customers")
             }
             let (search, queue) = (try customerSearch(query, format, request), ExportQueue())
             let all = try search.run(shards, keeping: .all(queue))
@@ -49,7 +50,8 @@ extension Cockpit {
             list.caveats.write(to: json)
             json.number("total", Int64(list.total))
             json.decimal("sum", list.sum, digits: list.sumDigits)
-            page.write(total: list.total, list.rows, omitting: removedRows(on: page, list.ids, list.metadata), to: json)
+            page.write(
+                total: list.total, list.rows, omitting: removedRows(on: page, list.rows, list.metadata), to: json)
         }
     }
 
@@ -64,13 +66,15 @@ extension Cockpit {
     /// Returns the indices of the rows to omit from a page because their customers were merged or erased after the list
     /// was cached. The remaining rows stay on their pages, so that no customer appears twice. The first page always
     /// comes from a fresh list. `checksConsent` also omits those who have refused contact since.
-    private func removedRows(on page: Page, _ ids: [[UInt8]], _ metadata: QueryMetadata, checksConsent: Bool = false)
+    private func removedRows(
+        on page: Page, _ rows: [Ranking.Row], _ metadata: QueryMetadata, checksConsent: Bool = false
+    )
         -> Set<Int>
     {
         guard page.number > 1, metadata.removesCustomers || checksConsent else { return [] }
-        let indices = page.indices(among: ids.count)
-        let existing = shards.existing(Array(ids[indices]), onlyContactable: checksConsent)
-        return Set(indices.filter { !existing.contains(ids[$0]) })
+        let indices = page.indices(among: rows.count)
+        let existing = shards.existing(rows[indices].map(\.id), onlyContactable: checksConsent)
+        return Set(indices.filter { !existing.contains(rows[$0].id) })
     }
 
     /// Exports customers as NDJSON. The `offsets` parameter turns the export into an initial load: all customers,
@@ -139,11 +143,11 @@ extension Cockpit {
             reportExport(request, principal, rows: min(limit, all.shown.customers))
             let body = try queue?.body(shards, order: .ascending, limit: limit, header: all.header, search().rows)
             return export(
-                body ?? .whole(all.header + all.rows.prefix(limit).joined()), format, all.caveats, "follow-up")
+                body ?? .whole(all.header + all.rows.prefix(limit).flatMap(\.text)), format, all.caveats, "follow-up")
         }
         let effect = followUpEffect()
         let hasModel = list.caveats.display.model != nil
-        let removed = removedRows(on: page, list.ids, list.metadata, checksConsent: list.withoutConsent != nil)
+        let removed = removedRows(on: page, list.rows, list.metadata, checksConsent: list.withoutConsent != nil)
         func write(_ name: String, _ sum: FollowUpSum, to json: JSONWriter) {
             json.object(name) {
                 json.number("customers", Int64(sum.customers))
@@ -242,13 +246,13 @@ private struct Page {
         return first..<min(count, first + limit)
     }
 
-    func write(total: Int, _ rows: [[UInt8]], omitting omitted: Set<Int>, to json: JSONWriter) {
+    func write(total: Int, _ rows: [Ranking.Row], omitting omitted: Set<Int>, to json: JSONWriter) {
         json.number("page", Int64(number))
         json.number("pages", Int64((total + limit - 1) / limit))
         // To see the rows beyond `pages_kept`, a client must change the sort order or export the list.
         json.number("pages_kept", Int64((rows.count + limit - 1) / limit))
         json.array("rows") {
-            for index in indices(among: rows.count) where !omitted.contains(index) { json.raw(nil, rows[index]) }
+            for index in indices(among: rows.count) where !omitted.contains(index) { json.raw(nil, rows[index].text) }
         }
     }
 }

@@ -162,7 +162,7 @@ extension Cockpit {
         // the edited rules without one as well. Otherwise the customers whom the fit moves to other rungs would drown
         // out those whom the edit moves.
         if active.version.fit != nil || !active.rules.needsFit { (rules, fit) = try fitted((draft.version, rules)) }
-        let search = WhatIfSearch(rules, isDisconnected: request.isDisconnected)
+        var search = WhatIfSearch(rules, isDisconnected: request.isDisconnected)
         let metadata = try search.run(shards)
         return json { json in
             metadata.write(to: json)
@@ -175,7 +175,7 @@ extension Cockpit {
     func whatIf(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
         let candidate = try candidate(request)
         let (rules, fit) = try fitted(candidate)
-        let search = WhatIfSearch(
+        var search = WhatIfSearch(
             rules, currency: candidate.version.money.currency, isDisconnected: request.isDisconnected)
         let metadata = try search.run(shards)
         let reach = try reach(of: candidate.version.with(rules.fit))

@@ -127,7 +127,7 @@ extension Cockpit {
         let search = try followUpSearch(try FollowUpQuery(parameters, principal), .json) { false }
         let followUps = try search.run(shards, keeping: .first(max(1, AllShards(shards).customerCount)))
         try requireAllShards(followUps.metadata)
-        return .listed(followUps.ids)
+        return .listed(followUps.rows.map(\.id))
     }
 
     func exportRecipients(of name: String, _ request: HTTPRequest, _ principal: Principal) throws(Problem)

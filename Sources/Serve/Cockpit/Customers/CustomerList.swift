@@ -13,9 +13,7 @@ struct CustomerList: Sendable {
     var sum: Int128?
     /// The number of decimal places in the sum.
     var sumDigits = 0
-    var rows: [[UInt8]] = []
-    /// The customer id for each row.
-    var ids: [[UInt8]] = []
+    var rows: [Ranking.Row] = []
     var header: [UInt8] = []
 }
 
@@ -42,8 +40,7 @@ struct CustomerSearch {
             list.caveats.incompleteCustomers += part.caveats.incompleteCustomers
         }
         list.metadata = metadata
-        list.rows = ranking.rows.map(\.text)
-        list.ids = ranking.rows.map(\.id)
+        list.rows = ranking.rows
         return list
     }
 

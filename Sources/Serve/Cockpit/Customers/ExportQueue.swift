@@ -65,7 +65,7 @@ struct ExportQueue {
             if let order { queue = try sorted(order) }
             // Report a full disk now, while the response can still explain it.
             _ = try queue.spool.block(0)
-        } catch { throw .temporaryFile(error) }
+        } catch { throw Problem(503, "the export cannot be prepared", error.temporaryFileText) }
         let progress = Mutex((chunk: 0, rows: 0, unsent: firstLine + header))
         return .parts { [queue] in
             let part = try? progress.withLock { progress -> HTTPResponse.Part in
@@ -103,8 +103,4 @@ struct ExportQueue {
 
 extension Problem {
     static let incompleteExport = Problem(503, "the export would be incomplete", "a shard is unavailable: try again")
-
-    static func temporaryFile(_ failure: DatabaseFailure) -> Problem {
-        Problem(503, "the export cannot be prepared", failure.temporaryFileText)
-    }
 }

@@ -2,7 +2,7 @@
 // number of rows that it keeps.
 import Engine
 import Model
-import Worker
+import Synchronization
 
 /// The order of customers whose sort keys are equal.
 enum IDOrder: Sendable {
@@ -72,7 +72,7 @@ struct ShardRanking {
 }
 
 /// The combined ranking of all shards. Each thread that scans a shard merges its rows into it.
-final class Ranking: @unchecked Sendable {
+final class Ranking: Sendable {
     enum Kept {
         /// The rows of this many customers, in memory.
         case first(Int)
@@ -87,9 +87,7 @@ final class Ranking: @unchecked Sendable {
         var text: [UInt8]
     }
 
-    // The lock guards `topRows`.
-    private let lock = ConditionLock()
-    private var topRows: [Row] = []
+    private let topRows = Mutex<[Row]>([])
     let kept: Kept
     let idOrder: IDOrder
 
@@ -99,10 +97,10 @@ final class Ranking: @unchecked Sendable {
     var limit: Int { if case .first(let count) = kept { count } else { ExportQueue.chunkSize / 2 } }
 
     /// The largest key that can still qualify for the top rows.
-    var cutoff: Int64 { lock.withLock { topRows.count < limit ? .max : topRows.last?.key ?? .max } }
+    var cutoff: Int64 { topRows.withLock { $0.count < limit ? .max : $0.last?.key ?? .max } }
 
     func merge(_ rows: [Row]) {
-        lock.withLock {
+        topRows.withLock { topRows in
             topRows += rows
             topRows.sort { a, b in a.key != b.key ? a.key < b.key : idOrder.sorts(a.id, before: b.id) }
             if topRows.count > limit { topRows.removeSubrange(limit...) }
@@ -110,5 +108,5 @@ final class Ranking: @unchecked Sendable {
     }
 
     /// The top rows. Read them after all shards have responded.
-    var rows: [Row] { lock.withLock { topRows } }
+    var rows: [Row] { topRows.withLock { $0 } }
 }

@@ -7,7 +7,7 @@ import Model
 import Rules
 import Worker
 
-final class WhatIfSearch: @unchecked Sendable {
+struct WhatIfSearch {
     private struct Move: Hashable {
         var ladder: Int
         /// The current rung, or nil if the ladder is new.
@@ -20,32 +20,34 @@ final class WhatIfSearch: @unchecked Sendable {
     private let query: Query
     private let currency: String?
     private let isDisconnected: @Sendable () -> Bool
-    // The lock guards the properties below while the shards are scanned.
-    private let lock = ConditionLock()
-    /// The number of customers who would make each move.
-    private var moves: [Move: Int] = [:]
-    /// For each move, its customers' total spend in the last year, in minor units.
-    private var yearlySpend: [Move: Int128] = [:]
-    /// The moves that are delayed or prevented for at least one customer, for example by a grace period before a
-    /// downgrade. The result normally gives each move a filter that lists its customers. These moves get none, because
-    /// a filter cannot express the delay.
-    private var delayedMoves: Set<Move> = []
-    /// The number of customers for whom the result may be wrong. A size limit has reduced their older orders to totals,
-    /// but the rules look back far enough to need those orders.
-    private var incompleteCustomers = 0
-    private var samples: [Move: [[UInt8]]] = [:]
-    /// The number of customers without an order, and how many of them would move on a ladder that counts only buyers.
-    private var prospects = (all: 0, moved: 0)
-    /// The number of customers whom at least one ladder counts.
-    private var customers = 0
-    /// The number of customers who would change rung on at least one ladder.
-    private var movedCustomers = 0
-    /// The number of customers whom `visitors.clear` would make visitors, or nil unless the new rules turn it on.
-    private var cleared: Int?
-    /// The number of events that the new rules would emit.
-    private var events = 0
-    /// The number of customers who would gain or lose each tag, and the declarations that would change.
-    private var portraitChanges = PortraitChanges()
+    private var total = Counts()
+
+    private struct Counts {
+        /// The number of customers who would make each move.
+        var moves: [Move: Int] = [:]
+        /// For each move, its customers' total spend in the last year, in minor units.
+        var yearlySpend: [Move: Int128] = [:]
+        /// The moves that are delayed or prevented for at least one customer, for example by a grace period before a
+        /// downgrade. The result normally gives each move a filter that lists its customers. These moves get none, because
+        /// a filter cannot express the delay.
+        var delayedMoves: Set<Move> = []
+        /// The number of customers for whom the result may be wrong. A size limit has reduced their older orders to totals,
+        /// but the rules look back far enough to need those orders.
+        var incompleteCustomers = 0
+        var samples: [Move: [[UInt8]]] = [:]
+        /// The number of customers without an order, and how many of them would move on a ladder that counts only buyers.
+        var prospects = (all: 0, moved: 0)
+        /// The number of customers whom at least one ladder counts.
+        var customers = 0
+        /// The number of customers who would change rung on at least one ladder.
+        var movedCustomers = 0
+        /// The number of customers whom `visitors.clear` would make visitors, or nil unless the new rules turn it on.
+        var cleared: Int?
+        /// The number of events that the new rules would emit.
+        var events = 0
+        /// The number of customers who would gain or lose each tag, and the declarations that would change.
+        var portraitChanges = PortraitChanges()
+    }
 
     /// Creates a search. Pass `currency` when the rules come from a complete configuration.
     init(_ rules: Ruleset, currency: String? = nil, isDisconnected: @escaping @Sendable () -> Bool) {
@@ -54,13 +56,26 @@ final class WhatIfSearch: @unchecked Sendable {
         self.isDisconnected = isDisconnected
     }
 
-    func run(_ shards: FollowedShards) throws(Problem) -> QueryMetadata {
-        let (_, metadata) = try shards.map(search)
-        if metadata.respondingShards == 0 { throw .noShardsAvailable(shards) }
-        return metadata
+    mutating func run(_ shards: FollowedShards) throws(Problem) -> QueryMetadata {
+        let result = try shards.reduce(search) { total, part in
+            total.moves.merge(part.moves, uniquingKeysWith: +)
+            total.yearlySpend.merge(part.yearlySpend, uniquingKeysWith: +)
+            total.delayedMoves.formUnion(part.delayedMoves)
+            total.incompleteCustomers += part.incompleteCustomers
+            total.samples.merge(part.samples) { Array(($0 + $1).prefix(WhatIfSearch.maxSamples)) }
+            total.customers += part.customers
+            total.prospects.all += part.prospects.all
+            total.prospects.moved += part.prospects.moved
+            if let cleared = part.cleared { total.cleared = (total.cleared ?? 0) + cleared }
+            total.movedCustomers += part.movedCustomers
+            total.events += part.events
+            total.portraitChanges.merge(part.portraitChanges)
+        }
+        total = result.total
+        return result.metadata
     }
 
-    private func search(_ shard: ShardView) throws(Problem) {
+    private func search(_ shard: ShardView) throws(Problem) -> Counts {
         let reader = CustomerReader(shard.engine, query, at: shard.asOf ?? 0)
         let currentCurrency = shard.version.money.currency
         let reason =
@@ -69,69 +84,51 @@ final class WhatIfSearch: @unchecked Sendable {
             : reader.refusal.map(WhatIfSearch.text)
         if let reason { throw Problem(422, "these rules cannot be applied", reason) }
         let texts = query.rules.texts
-        var (shardMoves, shardSamples): ([Move: Int], [Move: [[UInt8]]]) = ([:], [:])
-        var (customerCount, movedCount, eventCount, incompleteCount) = (0, 0, 0, 0)
-        var shardSpend: [Move: Int128] = [:]
-        var shardDelayed: Set<Move> = []
-        var shardPortraits = PortraitChanges(shard.engine, to: query.rules)
         let clears = query.rules.clearsCustomers(after: shard.engine.rules)
-        var clearedCount = 0
+        var part = Counts(cleared: clears ? 0 : nil, portraitChanges: PortraitChanges(shard.engine, to: query.rules))
         let bases = query.rules.ladders.indices.map(query.rules.basis)
         let countsProspects = bases.isEmpty || bases.contains(.everyone)
-        var shardProspects = (all: 0, moved: 0)
         for ordinal in 0..<reader.customerCount {
             if isAbandoned(at: ordinal, isDisconnected) { throw .disconnected }
             if reader.awaitsFirstDecision(ordinal) { continue }
             let change = reader.change(of: ordinal)
-            if change.hasOrder || countsProspects { customerCount += 1 }
-            if !change.hasOrder { shardProspects.all += 1 }
+            if change.hasOrder || countsProspects { part.customers += 1 }
+            if !change.hasOrder { part.prospects.all += 1 }
             if clears && shard.engine.hasOnlyClicks(ordinal) {
-                clearedCount += 1
+                part.cleared? += 1
                 continue
             }
-            eventCount += change.warnings
-            shardPortraits.add(ordinal, change, reader)
+            part.events += change.warnings
+            part.portraitChanges.add(ordinal, change, reader)
             var (hasMoved, hasMovedAsProspect) = (false, false)
-            if reader.hasIncompleteWindow(ordinal) { incompleteCount += 1 }
+            if reader.hasIncompleteWindow(ordinal) { part.incompleteCustomers += 1 }
             for (ladder, rungs) in change.rungs.enumerated() where rungs.before != rungs.selected {
                 // If the customer's current rung does not exist in the new rules, take its name from the current rules.
                 let before = rungs.before < 0 ? reader.rung(of: ordinal, on: ladder) : texts[Int(rungs.before)]
                 let move = Move(ladder: ladder, before: before, after: texts[Int(rungs.after)])
                 if rungs.after != rungs.selected {
-                    shardDelayed.formUnion([
+                    part.delayedMoves.formUnion([
                         move, Move(ladder: ladder, before: before, after: texts[Int(rungs.selected)]),
                     ])
                     if rungs.after == rungs.before { continue }
                 }
-                eventCount += 1
+                part.events += 1
                 if !change.hasOrder && bases[ladder] == .buyers {
                     hasMovedAsProspect = true
                     continue
                 }
-                shardMoves[move, default: 0] += 1
-                shardSpend[move, default: 0] += Int128(reader.yearlySpend(of: ordinal))
-                if shardMoves[move, default: 0] <= WhatIfSearch.maxSamples {
-                    shardSamples[move, default: []].append(reader.withID(ordinal) { [UInt8]($0) })
+                part.moves[move, default: 0] += 1
+                part.yearlySpend[move, default: 0] += Int128(reader.yearlySpend(of: ordinal))
+                if part.moves[move, default: 0] <= WhatIfSearch.maxSamples {
+                    part.samples[move, default: []].append(reader.withID(ordinal) { [UInt8]($0) })
                 }
                 hasMoved = true
             }
-            if hasMoved { movedCount += 1 }
-            if hasMovedAsProspect { shardProspects.moved += 1 }
+            if hasMoved { part.movedCustomers += 1 }
+            if hasMovedAsProspect { part.prospects.moved += 1 }
         }
-        lock.withLock {
-            moves.merge(shardMoves) { $0 + $1 }
-            yearlySpend.merge(shardSpend) { $0 + $1 }
-            delayedMoves.formUnion(shardDelayed)
-            incompleteCustomers += incompleteCount
-            samples.merge(shardSamples) { Array(($0 + $1).prefix(WhatIfSearch.maxSamples)) }
-            customers += customerCount
-            prospects.all += shardProspects.all
-            prospects.moved += shardProspects.moved
-            if clears { cleared = (cleared ?? 0) + clearedCount }
-            movedCustomers += movedCount
-            events += eventCount + shardPortraits.events
-            portraitChanges.merge(shardPortraits)
-        }
+        part.events += part.portraitChanges.events
+        return part
     }
 
     private static func text(_ failure: Engine.VersionRefusal) -> String {
@@ -142,10 +139,8 @@ final class WhatIfSearch: @unchecked Sendable {
         }
     }
 
-    // The members below may only be used after all shards have responded.
-
     private var sortedMoves: [(key: Move, value: Int)] {
-        moves.sorted {
+        total.moves.sorted {
             ($0.key.ladder, -$0.value, $0.key.before ?? "") < ($1.key.ladder, -$1.value, $1.key.before ?? "")
         }
     }
@@ -157,13 +152,13 @@ final class WhatIfSearch: @unchecked Sendable {
     /// `usesActiveModel` says whether the new rules were previewed with that same model. If they read a different one,
     /// the filters would list the wrong customers, so they are left out.
     func write(to json: JSONWriter, includesConditions: Bool = false, usesActiveModel: Bool = false) {
-        json.number("customers", Int64(customers))
-        json.number("moved", Int64(movedCustomers))
-        json.number("prospects_moved", Int64(prospects.moved))
-        json.number("events", Int64(events))
-        if let cleared { json.number("cleared", Int64(cleared)) }
-        json.number("incomplete_customers", Int64(incompleteCustomers))
-        portraitChanges.write(to: json)
+        json.number("customers", Int64(total.customers))
+        json.number("moved", Int64(total.movedCustomers))
+        json.number("prospects_moved", Int64(total.prospects.moved))
+        json.number("events", Int64(total.events))
+        if let cleared = total.cleared { json.number("cleared", Int64(cleared)) }
+        json.number("incomplete_customers", Int64(total.incompleteCustomers))
+        total.portraitChanges.write(to: json)
         json.array("moves") {
             for (move, count) in sortedMoves {
                 json.object {
@@ -171,12 +166,12 @@ final class WhatIfSearch: @unchecked Sendable {
                     json.string("from", move.before)
                     json.string("to", move.after)
                     json.number("customers", Int64(count))
-                    json.decimal("yearly_spend", yearlySpend[move] ?? 0, digits: query.rules.currencyExponent)
+                    json.decimal("yearly_spend", total.yearlySpend[move] ?? 0, digits: query.rules.currencyExponent)
                     if includesConditions {
                         json.string("where", usesActiveModel || !query.rules.needsFit ? condition(move) : nil)
                     }
                     json.array("sample") {
-                        for id in samples[move] ?? [] { json.string(nil, String(decoding: id, as: UTF8.self)) }
+                        for id in total.samples[move] ?? [] { json.string(nil, String(decoding: id, as: UTF8.self)) }
                     }
                 }
             }
@@ -187,7 +182,7 @@ final class WhatIfSearch: @unchecked Sendable {
     /// ladder, because the customer's rung on that ladder may change too. Also returns nil if the ladder delays this
     /// move for any customer, because the rung rules do not capture delays.
     private func condition(_ move: Move) -> String? {
-        if delayedMoves.contains(move) { return nil }
+        if total.delayedMoves.contains(move) { return nil }
         let ladder = query.rules.ladders[move.ladder].source
         guard let index = ladder.rungs.firstIndex(where: { $0.name == move.after }) else { return nil }
         let ladders = Set(query.rules.ladders.map(\.source.name))
@@ -199,7 +194,7 @@ final class WhatIfSearch: @unchecked Sendable {
             return nil
         }
         let currentRung = move.before.map { RuleExpression.isOn(ladder.name, $0) }
-        let omitsProspects = prospects.all > 0 && query.rules.basis(of: move.ladder) == .buyers
+        let omitsProspects = total.prospects.all > 0 && query.rules.basis(of: move.ladder) == .buyers
         let members = [currentRung, omitsProspects ? RuleExpression.hasOrder : nil]
         return (members + higherRules.map { "!(\($0))" } + [ownRule.map { "(\($0))" }]).compactMap(\.self).joined(
             separator: " && ")
@@ -211,15 +206,17 @@ final class WhatIfSearch: @unchecked Sendable {
             let ladder = query.rules.ladders[move.ladder].source.name
             return "\(ladder)\t\(move.before ?? "none") -> \(move.after)\t\(count)\n"
         }
-        if let cleared {
+        if let cleared = total.cleared {
             lines.append("visitors.clear would remove \(cleared.counted("customer")) with nothing but clicks\n")
         }
-        if prospects.moved > 0 {
-            lines.append("\(prospects.moved) of \(prospects.all.counted("prospect")) without an order would move too\n")
+        if total.prospects.moved > 0 {
+            lines.append(
+                "\(total.prospects.moved) of \(total.prospects.all.counted("prospect")) without an order would move too\n"
+            )
         }
-        let caveat = Caveats.sentence(incompleteCustomers: incompleteCustomers).map { $0 + "\n" } ?? ""
-        return (lines + portraitChanges.lines).joined() + caveat
-            + "\(movedCustomers) of \(customers.counted("customer")) would move, and \(events.counted("event")) would be sent\n"
+        let caveat = Caveats.sentence(incompleteCustomers: total.incompleteCustomers).map { $0 + "\n" } ?? ""
+        return (lines + total.portraitChanges.lines).joined() + caveat
+            + "\(total.movedCustomers) of \(total.customers.counted("customer")) would move, and \(total.events.counted("event")) would be sent\n"
     }
 }
 

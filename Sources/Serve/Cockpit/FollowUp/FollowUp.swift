@@ -83,9 +83,7 @@ struct FollowUpList: Sendable {
     /// The totals by reason, in the order of `FollowUpEntries.groups`.
     var reasons: [(name: String, sum: FollowUpSum)] = []
     var exponent = 2
-    var rows: [[UInt8]] = []
-    /// The customer id for each row.
-    var ids: [[UInt8]] = []
+    var rows: [Ranking.Row] = []
     var header: [UInt8] = []
 }
 
@@ -113,8 +111,7 @@ struct FollowUpSearch {
             for (index, reason) in zip(list.reasons.indices, part.reasons) { list.reasons[index].sum.add(reason.sum) }
         }
         list.metadata = metadata
-        list.rows = ranking.rows.map(\.text)
-        list.ids = ranking.rows.map(\.id)
+        list.rows = ranking.rows
         return list
     }
 

@@ -55,15 +55,20 @@ package final class FollowedShards: Sendable {
     @discardableResult
     package func query(_ body: @escaping @Sendable (ShardView) -> Void) -> QueryMetadata {
         let followers = followers
-        let collector = Collector(followers)
+        let metadata = Mutex(QueryMetadata(shardCount: followers.reduce(0) { $0 + $1.shardCount }))
+        let pending = Atomic(followers.count)
+        let finished = ConditionLock()
         for follower in followers {
-            let visit = { @Sendable (shard: ShardView) in
+            follower.queryShards { shard in
                 body(shard)
-                collector.add(shard)
+                metadata.withLock { $0.add(shard) }
+            } finally: { _ in
+                pending.subtract(1, ordering: .releasing)
+                finished.withLock { finished.broadcast() }
             }
-            follower.queryShards(visit) { _ in collector.followerFinished() }
         }
-        return collector.wait()
+        finished.withLock { while pending.load(ordering: .acquiring) > 0 { finished.wait() } }
+        return metadata.withLock { $0 }
     }
 
     /// Returns the results of the shards that respond, in no particular order. Throws if `body` throws for any shard.
@@ -97,34 +102,6 @@ package final class FollowedShards: Sendable {
         }
         guard let total = merged.withLock({ $0 }) else { throw .noShardsAvailable(self) }
         return (total, metadata)
-    }
-
-    /// Collects the followers' responses. `lock` guards the mutable state.
-    private final class Collector: @unchecked Sendable {
-        private let lock = ConditionLock()
-        private var metadata: QueryMetadata
-        private var pendingFollowers: Int
-
-        init(_ followers: [any ShardProvider]) {
-            metadata = QueryMetadata(shardCount: followers.reduce(0) { $0 + $1.shardCount })
-            pendingFollowers = followers.count
-        }
-
-        func add(_ shard: ShardView) { lock.withLock { metadata.add(shard) } }
-
-        func followerFinished() {
-            lock.withLock {
-                pendingFollowers -= 1
-                lock.broadcast()
-            }
-        }
-
-        func wait() -> QueryMetadata {
-            lock.withLock {
-                while pendingFollowers > 0 { lock.wait() }
-                return metadata
-            }
-        }
     }
 }
 

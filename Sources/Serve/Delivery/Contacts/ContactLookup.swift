@@ -76,7 +76,7 @@ extension ContactLookup {
         var options = WebClient.Options(maxResponseBytes: 1 << 26)
         (options.socket, options.timeoutMilliseconds) = (contact.socket, ContactLookup.timeout)
         self.init(attribute: contact.attribute) { [options] body throws(TextFailure) in
-            do throws(WebClient.Failure) {
+            do throws(TextFailure) {
                 let response = try WebClient.response(
                     to: "http://localhost/v1/contacts", post: body, header: nil, options, clock: TrustedClock.monotonic)
                 return (response.status, response.body)

@@ -2,6 +2,7 @@
 // and queries all customers once per second.
 import Glibc
 import HTTPClient
+import Model
 import Synchronization
 import Worker
 
@@ -49,7 +50,7 @@ final class CockpitQueryLoad: @unchecked Sendable {
             let url =
                 "http://localhost/v1/customers?where=recency+%3C+\(1_000 + number)&sort=-spend_total&sum=spend_total"
             let start = Machine.seconds()
-            do throws(WebClient.Failure) {
+            do throws(TextFailure) {
                 let response = try WebClient.response(to: url, options, clock: TrustedClock.monotonic)
                 let elapsed = Machine.seconds() - start
                 if response.status == 200 && !isPriorityLowered {

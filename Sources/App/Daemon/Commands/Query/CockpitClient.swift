@@ -61,7 +61,7 @@ struct CockpitClient {
         }
         let path = request.path.split(separator: "/").map { String($0).percentEncoded }.joined(separator: "/")
         let url = "http://localhost/\(path)?\(parameters.joined(separator: "&"))"
-        do throws(WebClient.Failure) {
+        do throws(TextFailure) {
             let response = try WebClient.response(
                 to: url, post: request.method == "POST" ? request.body : nil, header: Cockpit.caveatHeader, options,
                 clock: TrustedClock.monotonic, onPart: sink)

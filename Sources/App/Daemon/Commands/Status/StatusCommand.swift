@@ -2,6 +2,7 @@
 import Glibc
 import HTTPClient
 import HTTPServer
+import Model
 import Options
 import Settings
 import Worker
@@ -51,10 +52,10 @@ struct StatusCommand {
     private static let timeoutMilliseconds = 5_000
 
     private func fetch() throws(CommandFailure) -> DaemonStatus {
-        do throws(WebClient.Failure) {
+        do throws(TextFailure) {
             let metrics = try fetch("/metrics")
             guard metrics.contains("rfmd_build_info") else {
-                throw WebClient.Failure(text: "the server at this address is not rfmd")
+                throw TextFailure(text: "the server at this address is not rfmd")
             }
             return DaemonStatus(
                 scrapedAt: Double(TrustedClock.monotonic()) / 1_000, metrics: metrics,
@@ -67,7 +68,7 @@ struct StatusCommand {
         }
     }
 
-    private func fetch(_ path: String) throws(WebClient.Failure) -> String {
+    private func fetch(_ path: String) throws(TextFailure) -> String {
         var options = WebClient.Options(maxResponseBytes: StatusCommand.maxResponseBytes)
         options.timeoutMilliseconds = StatusCommand.timeoutMilliseconds
         let response = try WebClient.response(to: url + path, options, clock: TrustedClock.monotonic)
