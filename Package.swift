@@ -79,17 +79,18 @@ let package = Package(
 
         // Serve: answers queries about customers, and delivers their events.
         library("Serve/Analysis", ["Model", "Rules", "Engine", "Codec"], optimised),
+        library("Serve/Feed", ["Model", "Codec", "Intake", "Worker"], optimised),
         library("Serve/History", ["CSQLite"]),
         library(
             "Serve/Cockpit",
             [
                 "CSodium", "Model", "Rules", "Engine", "Codec", "Intake", "Worker", "HTTPServer", "History", "Assets",
-                "Analysis",
+                "Analysis", "Feed",
             ],
             assets: ["Page", "openapi.json"]),
         library(
             "Serve/Delivery",
-            ["CCrypto", "CSodium", "Model", "Rules", "Codec", "Intake", "Worker", "HTTPClient", "History"],
+            ["CCrypto", "CSodium", "Model", "Rules", "Codec", "Intake", "Worker", "HTTPClient", "History", "Feed"],
             optimised),
 
         // Support: logs, metrics, HTTP and embedded files. This layer knows nothing about customers.
@@ -107,7 +108,7 @@ let package = Package(
             [
                 "CMemory", "Model", "Rules", "Engine", "Codec", "Intake", "Import", "Worker", "KafkaTransport",
                 "SnapshotStore", "Registry", "Telemetry", "HTTPServer", "HTTPClient", "History", "Cockpit", "Settings",
-                "Options", "Demo", "Bench", "Analysis", "Delivery",
+                "Options", "Demo", "Bench", "Analysis", "Delivery", "Feed",
             ]),
         executable("App/rfmd", ["Daemon"]),
 
@@ -116,7 +117,7 @@ let package = Package(
             "Tools/Bench",
             [
                 "CCurl", "CMemory", "CRDKafka", "Model", "Rules", "Engine", "Codec", "Worker", "KafkaTransport",
-                "SnapshotStore", "HTTPServer", "HTTPClient", "Cockpit", "Analysis", "History", "Delivery",
+                "SnapshotStore", "HTTPServer", "HTTPClient", "Cockpit", "Analysis", "History", "Delivery", "Feed",
             ]),
         library(
             "Tools/Simulator", ["CFiber", "Model", "Rules", "Engine", "Codec", "Intake", "Worker", "SnapshotStore"]),
@@ -178,7 +179,7 @@ let package = Package(
             "CockpitTests",
             [
                 "Analysis", "Cockpit", "Codec", "Engine", "History", "HTTPServer", "Intake", "Model", "Rules",
-                "TestSupport", "Worker",
+                "TestSupport", "Worker", "Feed",
             ]),
         tests("SystemdTests", ["TestSupport"]),
         tests("DemoTests", ["CRDKafka", "Demo", "TestSupport"]),
@@ -205,7 +206,7 @@ let package = Package(
             "DeliveryTests",
             [
                 "Delivery", "Daemon", "History", "HTTPClient", "HTTPServer", "Intake", "Model", "Rules", "Settings",
-                "Telemetry", "Worker", "TestSupport",
+                "Telemetry", "Worker", "Feed", "TestSupport",
             ]),
         tests("OptionsTests", ["Options", "TestSupport"]),
         tests("TidyTests", ["Daemon", "Settings", "Codec", "Rules", "Model", "TestSupport"]),

@@ -154,9 +154,4 @@ extension Node {
         }
         return answers
     }
-
-    /// Returns the member called `name` if it is a string.
-    func string(_ name: StaticString) -> String? {
-        member(name).flatMap { $0.isString ? String(decoding: $0.bytes, as: UTF8.self) : nil }
-    }
 }

@@ -84,6 +84,11 @@ package struct Node: BitwiseCopyable {
         return found
     }
 
+    /// Returns the member called `name` if it is a string.
+    package func string(_ name: StaticString) -> String? {
+        member(name).flatMap { $0.isString ? String(decoding: $0.bytes, as: UTF8.self) : nil }
+    }
+
     package func element(_ index: Int) -> Node? {
         var rest = index
         for child in children {

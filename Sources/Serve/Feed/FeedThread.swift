@@ -1,0 +1,39 @@
+// A thread that repeats its work, such as an attempt to follow a topic, until another thread stops it.
+import Glibc
+import Synchronization
+import Worker
+
+package final class FeedThread: Sendable {
+    private let isStopping = Atomic(false)
+    private let isActive = Atomic(false)
+
+    package init() {}
+
+    package var shouldRun: Bool { !isStopping.load(ordering: .relaxed) }
+    package var isRunning: Bool { isActive.load(ordering: .acquiring) }
+
+    /// Runs `body` on a new thread, unless the thread is already running.
+    package func start(_ name: String, _ body: @escaping @Sendable () -> Void) {
+        if isActive.exchange(true, ordering: .acquiring) { return }
+        SystemThread.detached(name) { [self] in
+            body()
+            isActive.store(false, ordering: .releasing)
+        }
+    }
+
+    /// Waits for `pause` ms after each call of `work`. A request to stop cuts the pause short.
+    package func repeatUntilStopped<Failure>(pause: Int, _ work: () throws(Failure) -> Void) throws(Failure) {
+        while shouldRun {
+            try work()
+            for _ in 0..<pause / 100 where shouldRun { usleep(100_000) }
+        }
+    }
+
+    package func requestStop() { isStopping.store(true, ordering: .relaxed) }
+
+    /// Blocks until the thread has finished its work, which may be waiting for a broker.
+    package func stop() {
+        requestStop()
+        while isRunning { usleep(1_000) }
+    }
+}
