@@ -102,7 +102,7 @@ let package = Package(
         // App: the configuration, the commands and the executable.
         library("App/Settings", ["CYAML", "Model", "Assets"], assets: ["Formats", "Presets"]),
         library("App/Options", ["CGetopt", "Model"]),
-        library("App/Demo", ["CRDKafka", "Model"]),
+        library("App/Demo", ["CRDKafka", "Model", "KafkaTransport"]),
         library(
             "App/Daemon",
             [

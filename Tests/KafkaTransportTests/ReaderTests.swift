@@ -45,6 +45,22 @@ import Worker
         }
     }
 
+    @Test(arguments: [(0, 0..<3), (2, 2..<3), (3, nil), (9, nil)] as [(Int64, Range<Int64>?)])
+    func lagIsWhatTheGroupHasNotCommitted(committed: Int64, unread: Range<Int64>?) throws {
+        rd_kafka_mock_topic_create(cluster, "orders", 2, 1)
+        let brokers: any Brokers = ClientOptions(bootstrap: bootstrap, group: "shop", instance: "a")
+        try brokers.write([([1], [1]), ([2], [2]), ([3], [3])], to: "orders")
+        let member = try brokers.rawClient(RD_KAFKA_CONSUMER, [("group.id", "shop")], onDelivery: nil)
+        defer { withExtendedLifetime(member) {} }
+        let list = rd_kafka_topic_partition_list_new(1)
+        defer { rd_kafka_topic_partition_list_destroy(list) }
+        rd_kafka_topic_partition_list_add(list, "orders", 0).pointee.offset = committed
+        if committed > 0 { try #require(rd_kafka_commit(member.pointer, list, 0) == RD_KAFKA_RESP_ERR_NO_ERROR) }
+        let partitions = try brokers.topics().partitions(of: "orders")
+        let lag = try brokers.reader().lag(in: partitions, timeout: 0)
+        #expect(partitions.map { lag[$0] } == [unread, nil])
+    }
+
     /// librdkafka retries a corrupt record batch forever, and reports every attempt.
     @Test func aRepeatingFetchErrorEndsTheRead() throws {
         rd_kafka_mock_topic_create(cluster, "journal", 1, 1)

@@ -41,6 +41,19 @@ import Testing
         }
     }
 
+    @Test func kafkaClientsAreCreatedOnlyThroughBrokers() throws {
+        let types = ["KafkaAdmin", "PartitionReader", "GroupConsumer", "PlainProducer", "TransactionalProducer"]
+        let creations = Set(types + ["rd_kafka_new"])
+        var used: Set<String> = []
+        for (path, text) in try sources() where text.contains("Kafka") {
+            for name in creations where text.contains("\(name)(") || text.contains("\(name).init") {
+                used.insert(name)
+                #expect(path.hasPrefix("Sources/Runtime/KafkaTransport/"), "\(path) calls \(name): use Brokers")
+            }
+        }
+        #expect(used == creations, "a client was renamed")
+    }
+
     @Test func everyFileStatesItsPurposeAndIsShort() throws {
         let files =
             try Repository.files("Sources", suffixes: [".swift"]) + Repository.files("Tests", suffixes: [".swift"])

@@ -1,5 +1,6 @@
 // The producer for `rfmd demo`. It sends the simulated shop's records to librdkafka's in-process mock cluster.
 import CRDKafka
+import KafkaTransport
 import Model
 
 /// Counts of the records sent. The demo uses them for its summary and to wait until rfmd has read everything.
@@ -18,26 +19,35 @@ package struct DemoSentCounts: Equatable, Sendable {
 }
 
 package final class DemoProducer {
+    private final class Delivery {
+        var delivered = 0
+        var failure: TextFailure?
+
+        func receive(_ message: UnsafePointer<rd_kafka_message_t>) {
+            let code = message.pointee.err
+            if code == RD_KAFKA_RESP_ERR_NO_ERROR { delivered += 1 } else { failure = TextFailure(code, "send") }
+        }
+    }
+
     private let topic: String
     private let partitions: Int32
-    private let delivery: DemoClient.Delivery
-    private let handle: DemoClient
+    private let delivery = Delivery()
+    private let handle: RawClient
     private var customers: Set<[UInt8]> = []
     private var counts: DemoSentCounts
 
     /// Creates a producer for `topic`, which must be empty and have no other producers.
-    package init(_ cluster: MockCluster, topic: String, partitions: Int32) throws(DemoFailure) {
+    package init(_ cluster: MockCluster, topic: String, partitions: Int32) throws(TextFailure) {
         self.topic = topic
         self.partitions = partitions
-        delivery = DemoClient.Delivery()
         counts = DemoSentCounts(endOffsets: [Int64](repeating: 0, count: Int(partitions)))
         // Compression keeps each partition far below the mock cluster's size limits.
-        handle = try DemoClient(
+        handle = try cluster.client(
             RD_KAFKA_PRODUCER,
             [
                 ("client.id", "rfmd-demo-shop"), ("linger.ms", "20"),
                 ("compression.codec", "lz4"), ("acks", "all"), ("max.in.flight", "1"),
-            ], of: cluster, onDelivery: delivery)
+            ], onDelivery: delivery.receive)
     }
 
     package var sent: DemoSentCounts {
@@ -47,7 +57,7 @@ package final class DemoProducer {
     }
 
     /// Queues the records for sending, without waiting for their delivery.
-    package func send(_ records: [DemoRecord]) throws(DemoFailure) {
+    package func send(_ records: [DemoRecord]) throws(TextFailure) {
         for record in records {
             let partition = record.partition(of: partitions)
             try produce(record, partition)
@@ -67,7 +77,7 @@ package final class DemoProducer {
         if let failure = delivery.failure { throw failure }
     }
 
-    private func produce(_ record: DemoRecord, _ partition: Int32) throws(DemoFailure) {
+    private func produce(_ record: DemoRecord, _ partition: Int32) throws(TextFailure) {
         while true {
             let error = record.key.withUnsafeBytes { key in
                 record.value.withUnsafeBytes { value in
@@ -80,18 +90,18 @@ package final class DemoProducer {
             switch error {
             case RD_KAFKA_RESP_ERR_NO_ERROR: return
             case RD_KAFKA_RESP_ERR__QUEUE_FULL: rd_kafka_poll(handle.pointer, 50)
-            default: throw DemoFailure(error, "send to \(topic)")
+            default: throw TextFailure(error, "send to \(topic)")
             }
         }
     }
 
     /// Waits until all records have been delivered.
-    package func finish() throws(DemoFailure) {
+    package func finish() throws(TextFailure) {
         let error = rd_kafka_flush(handle.pointer, 10_000)
         if let failure = delivery.failure { throw failure }
-        if error != RD_KAFKA_RESP_ERR_NO_ERROR { throw DemoFailure(error, "send to \(topic)") }
+        if error != RD_KAFKA_RESP_ERR_NO_ERROR { throw TextFailure(error, "send to \(topic)") }
         if delivery.delivered != counts.events {
-            throw DemoFailure("\(counts.events - delivery.delivered) of \(counts.events) records did not arrive")
+            throw TextFailure(text: "\(counts.events - delivery.delivered) of \(counts.events) records did not arrive")
         }
     }
 }

@@ -34,7 +34,7 @@ package final class DemoShop {
         duration: Int64, partitions: Int32 = 4, inputTopic: String, eventTopics: [String],
         otherTopics: [(name: String, partitions: Int32)],
         seed: UInt64 = 1
-    ) throws(DemoFailure) {
+    ) throws(TextFailure) {
         days = max(1, duration / DemoShop.dayMilliseconds)
         self.partitions = partitions
         self.inputTopic = inputTopic
@@ -57,7 +57,7 @@ package final class DemoShop {
     /// records. All records have been delivered when it returns.
     package func run(
         isCancelled: () -> Bool, show: (String) -> Void, afterDay: ([DemoRecord]) -> Void = { _ in }
-    ) throws(DemoFailure) {
+    ) throws(TextFailure) {
         let startedAt = Clock.milliseconds
         for day in 1...days {
             if isCancelled() { break }
@@ -78,7 +78,7 @@ package final class DemoShop {
     package func mail(_ shopper: String, from playbook: String) { generator.mail(shopper, from: playbook) }
 
     /// Sends a few visits stamped with the current time. After `run`, they advance event time to match the wall clock.
-    package func sendVisits() throws(DemoFailure) {
+    package func sendVisits() throws(TextFailure) {
         try producer.send(generator.visits(at: Clock.wall, partitions: partitions))
     }
 

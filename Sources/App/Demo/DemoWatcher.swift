@@ -1,5 +1,6 @@
 // Consumes rfmd's output topics for `rfmd demo`. It counts all events and picks a few to print.
 import CRDKafka
+import KafkaTransport
 import Model
 
 package struct DemoChanges: Equatable, Sendable {
@@ -14,22 +15,22 @@ package struct DemoChanges: Equatable, Sendable {
 }
 
 package final class DemoWatcher {
-    private let handle: DemoClient
+    private let handle: RawClient
     package private(set) var changes = DemoChanges()
     private var limiter = LineRateLimiter()
 
     /// Creates a consumer that reads every partition of `topics` from the beginning.
-    package init(_ cluster: MockCluster, topics: [String], partitions: Int32) throws(DemoFailure) {
-        handle = try DemoClient(
+    package init(_ cluster: MockCluster, topics: [String], partitions: Int32) throws(TextFailure) {
+        handle = try cluster.client(
             RD_KAFKA_CONSUMER,
             [
                 ("client.id", "rfmd-demo-watcher"), ("group.id", "rfmd-demo-watcher"),
                 ("enable.auto.commit", "false"), ("auto.offset.reset", "earliest"), ("fetch.wait.max.ms", "50"),
                 ("allow.auto.create.topics", "false"),
-            ], of: cluster)
+            ])
         rd_kafka_poll_set_consumer(handle.pointer)
         guard let list = rd_kafka_topic_partition_list_new(Int32(topics.count) * partitions) else {
-            throw DemoFailure("librdkafka is out of memory")
+            throw TextFailure(text: "librdkafka is out of memory")
         }
         defer { rd_kafka_topic_partition_list_destroy(list) }
         for topic in topics {
@@ -39,7 +40,7 @@ package final class DemoWatcher {
             }
         }
         let error = rd_kafka_assign(handle.pointer, list)
-        if error != RD_KAFKA_RESP_ERR_NO_ERROR { throw DemoFailure(error, "read the changes") }
+        if error != RD_KAFKA_RESP_ERR_NO_ERROR { throw TextFailure(error, "read the changes") }
     }
 
     /// Reads for about `milliseconds` and returns the lines to print. Only a small sample is returned, no matter how

@@ -1,4 +1,6 @@
 // The only way for other targets to create a Kafka client, and the requests that need a client only briefly.
+import CRDKafka
+import Model
 import Worker
 
 /// A cluster, as one instance of a consumer group sees it. Admin clients, readers and plain producers close when they are
@@ -15,6 +17,8 @@ package protocol Brokers: Sendable {
     ) throws(TransportFailure) -> GroupConsumer
     func producer(name: String) throws(TransportFailure) -> PlainProducer
     func transactionalProducer(name: String, messageBytes: Int) throws(TransportFailure) -> TransactionalProducer
+    func rawClient(_ kind: rd_kafka_type_t, _ properties: [(String, String)], onDelivery: RawClient.OnDelivery?)
+        throws(TextFailure) -> RawClient
     /// A stopped daemon remains a member until its session times out.
     func groupHasMembers() throws(TransportFailure) -> Bool
 }
@@ -69,6 +73,15 @@ extension ClientOptions: Brokers {
         -> TransactionalProducer
     {
         try TransactionalProducer(self, name: name, messageBytes: messageBytes)
+    }
+
+    package func rawClient(_ kind: rd_kafka_type_t, _ properties: [(String, String)], onDelivery: RawClient.OnDelivery?)
+        throws(TextFailure) -> RawClient
+    {
+        let address = bootstrap.isEmpty ? [] : [("bootstrap.servers", bootstrap)]
+        do { return try RawClient(kind, address + properties, onDelivery: onDelivery) } catch {
+            throw TextFailure(text: error.text)
+        }
     }
 }
 

@@ -46,15 +46,7 @@ final class Client {
         throws(TransportFailure)
     {
         let callbacks = ClientCallbacks(onLog: options.onLog)
-        let conf = rd_kafka_conf_new()!
-        for (name, value) in Client.settings(options, kind, clientID) + extra {
-            var text = [CChar](repeating: 0, count: 512)
-            if rd_kafka_conf_set(conf, name, value, &text, text.count) != RD_KAFKA_CONF_OK {
-                rd_kafka_conf_destroy(conf)
-                throw .fatal("\(name): \(stringFromCBuffer(text))")
-            }
-        }
-        rd_kafka_conf_set_opaque(conf, Unmanaged.passUnretained(callbacks).toOpaque())
+        let conf = try Client.configuration(Client.settings(options, kind, clientID) + extra, callbacks)
         rd_kafka_conf_set_log_cb(conf, Client.logCallback)
         rd_kafka_conf_set_error_cb(conf, Client.errorCallback)
         var isConsumer = false
@@ -67,19 +59,41 @@ final class Client {
         case .producer: rd_kafka_conf_set_dr_msg_cb(conf, Client.deliveryCallback)
         case .admin: break
         }
+        let pointer = try Client.makeHandle(isConsumer ? RD_KAFKA_CONSUMER : RD_KAFKA_PRODUCER, conf, callbacks)
+        rd_kafka_set_log_queue(pointer, nil)
+        if isConsumer { rd_kafka_poll_set_consumer(pointer) }
+        self.pointer = pointer
+        self.callbacks = callbacks
+    }
+
+    static func configuration(_ properties: [(String, String)], _ callbacks: ClientCallbacks) throws(TransportFailure)
+        -> OpaquePointer
+    {
+        let conf = rd_kafka_conf_new()!
+        for (name, value) in properties {
+            var text = [CChar](repeating: 0, count: 512)
+            if rd_kafka_conf_set(conf, name, value, &text, text.count) != RD_KAFKA_CONF_OK {
+                rd_kafka_conf_destroy(conf)
+                throw .fatal("\(name): \(stringFromCBuffer(text))")
+            }
+        }
+        rd_kafka_conf_set_opaque(conf, Unmanaged.passUnretained(callbacks).toOpaque())
+        return conf
+    }
+
+    /// Takes ownership of `conf`.
+    static func makeHandle(_ type: rd_kafka_type_t, _ conf: OpaquePointer, _ callbacks: ClientCallbacks)
+        throws(TransportFailure) -> OpaquePointer
+    {
         var text = [CChar](repeating: 0, count: 512)
-        guard let pointer = rd_kafka_new(isConsumer ? RD_KAFKA_CONSUMER : RD_KAFKA_PRODUCER, conf, &text, text.count)
-        else {
+        guard let pointer = rd_kafka_new(type, conf, &text, text.count) else {
             // If `rd_kafka_new` fails after calling the interceptors, it has already freed the configuration's
             // interceptors. Before librdkafka 2.13, `rd_kafka_conf_destroy` would free them again (librdkafka's issue
             // 4142), so we leak the small remainder of the configuration instead.
             if !callbacks.freeQueue.wasInterceptorCalled { rd_kafka_conf_destroy(conf) }
             throw .fatal(stringFromCBuffer(text))
         }
-        rd_kafka_set_log_queue(pointer, nil)
-        if isConsumer { rd_kafka_poll_set_consumer(pointer) }
-        self.pointer = pointer
-        self.callbacks = callbacks
+        return pointer
     }
 
     /// Creates a client for querying high watermarks. It must be `read_uncommitted`, because a `read_committed` client
@@ -298,7 +312,7 @@ final class Client {
             ClientCallbacks.of(opaque).onRebalance?(error, client, partitions)
         }
 
-    private static let deliveryCallback:
+    static let deliveryCallback:
         @convention(c) (OpaquePointer?, UnsafePointer<rd_kafka_message_t>?, UnsafeMutableRawPointer?) -> Void = {
             _, message, opaque in
             if let message { ClientCallbacks.of(opaque).onDelivery?(message) }

@@ -48,8 +48,7 @@ final class BenchBroker {
     /// now.
     private func deleteTopics() {
         do throws(TransportFailure) {
-            let admin = try KafkaAdmin(ClientOptions(bootstrap: bootstrap, group: "rfmd-bench", instance: "bench"))
-            defer { admin.close() }
+            let admin = try ClientOptions(bench: bootstrap).admin()
             try admin.delete(try admin.topics().keys.filter { name in topicPrefixes.contains { name.hasPrefix($0) } })
         } catch {}
     }

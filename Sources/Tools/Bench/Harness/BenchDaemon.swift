@@ -71,9 +71,7 @@ final class BenchDaemon {
         let deadline = Machine.seconds() + 60
         while true {
             do throws(TransportFailure) {
-                let admin = try KafkaAdmin(
-                    ClientOptions(bootstrap: broker.bootstrap, group: "rfmd-bench", instance: "bench"))
-                defer { admin.close() }
+                let admin = try ClientOptions(bench: broker.bootstrap).admin()
                 try admin.create(
                     ([topic] + suffixes.map { "\(topic).\($0)" }).map {
                         TopicSpecification(

@@ -3,38 +3,22 @@
 import CRDKafka
 import Glibc
 import KafkaTransport
+import Model
 import Worker
 
-/// Owns a librdkafka client and destroys it on deinit.
-final class KafkaClient {
-    let pointer: OpaquePointer
-    /// Retained because the delivery callback writes to it, even while the client is being destroyed.
-    private let reports: DeliveryReports?
-
-    init(_ kind: rd_kafka_type_t, _ properties: [(String, String)], reports: DeliveryReports? = nil)
-        throws(BenchFailure)
-    {
-        self.reports = reports
-        let configuration: OpaquePointer = rd_kafka_conf_new()
-        var text = [CChar](repeating: 0, count: 512)
-        // Log only errors. Automatic retries, for example against a broker that has just started, are not worth
-        // reporting.
-        for (name, value) in [("log_level", "3")] + properties {
-            guard rd_kafka_conf_set(configuration, name, value, &text, text.count) == RD_KAFKA_CONF_OK else {
-                throw BenchFailure(message: "\(name): \(KafkaClient.string(text))")
-            }
-        }
-        reports?.installCallback(configuration)
-        guard let client = rd_kafka_new(kind, configuration, &text, text.count) else {
-            throw BenchFailure(message: KafkaClient.string(text))
-        }
-        pointer = client
+extension ClientOptions {
+    init(bench bootstrap: String, group: String = "rfmd-bench") {
+        self.init(bootstrap: bootstrap, group: group, instance: "bench")
     }
+}
 
-    deinit { ClientHandle.destroy(pointer) }
-
-    private static func string(_ text: [CChar]) -> String {
-        String(decoding: text.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
+/// Creates a client with librdkafka's defaults, so that rfmd's own settings cannot change a baseline or the load.
+func rawClient(
+    _ kind: rd_kafka_type_t, _ bootstrap: String, _ properties: [(String, String)],
+    onDelivery: RawClient.OnDelivery? = nil
+) throws(BenchFailure) -> RawClient {
+    do { return try ClientOptions(bench: bootstrap).rawClient(kind, properties, onDelivery: onDelivery) } catch {
+        throw BenchFailure(message: error.text)
     }
 }
 
@@ -43,7 +27,7 @@ final class WorkloadProducer {
     private let workload: Workload
     private let partitions: Int
     private let reports: DeliveryReports
-    private let client: KafkaClient
+    private let client: RawClient
     private let topic: OpaquePointer?
     private let name: String
     private let writer = RecordWriter()
@@ -60,13 +44,13 @@ final class WorkloadProducer {
         self.partitions = partitions
         name = topic
         reports = DeliveryReports(times: times)
-        client = try KafkaClient(
-            RD_KAFKA_PRODUCER,
+        client = try rawClient(
+            RD_KAFKA_PRODUCER, bootstrap,
             [
-                ("bootstrap.servers", bootstrap), ("compression.codec", compression), ("linger.ms", String(linger)),
+                ("compression.codec", compression), ("linger.ms", String(linger)),
                 ("acks", "1"), ("batch.size", "1000000"), ("queue.buffering.max.messages", "500000"),
                 ("delivery.report.only.error", times == nil ? "true" : "false"),
-            ], reports: reports)
+            ], onDelivery: reports.receive)
         self.topic = rd_kafka_topic_new(client.pointer, topic, nil)
     }
 
@@ -123,15 +107,7 @@ final class DeliveryReports {
 
     init(times: AppendTimes?) { self.times = times }
 
-    fileprivate func installCallback(_ configuration: OpaquePointer) {
-        rd_kafka_conf_set_opaque(configuration, Unmanaged.passUnretained(self).toOpaque())
-        rd_kafka_conf_set_dr_msg_cb(configuration) { _, message, opaque in
-            guard let message, let opaque else { return }
-            Unmanaged<DeliveryReports>.fromOpaque(opaque).takeUnretainedValue().receive(message)
-        }
-    }
-
-    private func receive(_ message: UnsafePointer<rd_kafka_message_t>) {
+    fileprivate func receive(_ message: UnsafePointer<rd_kafka_message_t>) {
         if message.pointee.err == RD_KAFKA_RESP_ERR_NO_ERROR {
             times?.record(message)
         } else {
@@ -172,7 +148,7 @@ final class AppendTimes: @unchecked Sendable {
 
 /// Consumes with `rd_kafka_consume_batch_queue`, to show the highest rate that librdkafka itself can reach.
 final class RawReader {
-    private let client: KafkaClient
+    private let client: RawClient
     private let queue: OpaquePointer?
     private static let maxBatchSize = 1_000
     private let messages = UnsafeMutablePointer<UnsafeMutablePointer<rd_kafka_message_t>?>.allocate(
@@ -180,10 +156,10 @@ final class RawReader {
 
     /// Reads every partition from the beginning.
     init(_ topic: String, partitions: Int, _ bootstrap: String) throws(BenchFailure) {
-        client = try KafkaClient(
-            RD_KAFKA_CONSUMER,
+        client = try rawClient(
+            RD_KAFKA_CONSUMER, bootstrap,
             [
-                ("bootstrap.servers", bootstrap), ("group.id", "\(topic)-raw"), ("enable.auto.commit", "false"),
+                ("group.id", "\(topic)-raw"), ("enable.auto.commit", "false"),
                 ("isolation.level", "read_committed"),
             ] + PrefetchLimits.queueBackoffProperties)
         let list = rd_kafka_topic_partition_list_new(Int32(partitions))
@@ -236,12 +212,12 @@ final class RawReader {
 
 /// Reads a consumer group's committed offsets without joining the group.
 final class GroupOffsets {
-    private let client: KafkaClient
+    private let client: RawClient
     private let topic: String
     private let partitions: Int32
 
     init(_ bootstrap: String, group: String, topic: String, partitions: Int) throws(BenchFailure) {
-        client = try KafkaClient(RD_KAFKA_CONSUMER, [("bootstrap.servers", bootstrap), ("group.id", group)])
+        client = try rawClient(RD_KAFKA_CONSUMER, bootstrap, [("group.id", group)])
         self.topic = topic
         self.partitions = Int32(partitions)
     }

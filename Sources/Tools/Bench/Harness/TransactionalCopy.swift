@@ -10,8 +10,8 @@ import Worker
 ///
 /// It is `Sendable` because only that thread uses the clients once it has started.
 final class TransactionalCopy: @unchecked Sendable {
-    private let consumer: KafkaClient
-    private let producer: KafkaClient
+    private let consumer: RawClient
+    private let producer: RawClient
     private let output: String
     private let partitions: Int
     private let stopRequested = Atomic(false)
@@ -21,16 +21,16 @@ final class TransactionalCopy: @unchecked Sendable {
     init(_ topic: String, to output: String, partitions: Int, _ bootstrap: String) throws(BenchFailure) {
         self.output = output
         self.partitions = partitions
-        consumer = try KafkaClient(
-            RD_KAFKA_CONSUMER,
+        consumer = try rawClient(
+            RD_KAFKA_CONSUMER, bootstrap,
             [
-                ("bootstrap.servers", bootstrap), ("group.id", "\(topic)-copy"), ("enable.auto.commit", "false"),
+                ("group.id", "\(topic)-copy"), ("enable.auto.commit", "false"),
                 ("isolation.level", "read_committed"), ("auto.offset.reset", "earliest"),
             ] + PrefetchLimits.queueBackoffProperties)
-        producer = try KafkaClient(
-            RD_KAFKA_PRODUCER,
+        producer = try rawClient(
+            RD_KAFKA_PRODUCER, bootstrap,
             [
-                ("bootstrap.servers", bootstrap), ("transactional.id", "\(topic)-copy"), ("linger.ms", "0"),
+                ("transactional.id", "\(topic)-copy"), ("linger.ms", "0"),
                 ("batch.size", "1000000"), ("queue.buffering.max.messages", "500000"),
             ])
         let list = rd_kafka_topic_partition_list_new(1)

@@ -35,21 +35,11 @@ struct WorkloadFit {
 
     /// Creates the consumer group's rules versions topic, and writes the fit as the topic's only record.
     func publish(to topic: String, group: String, _ broker: BenchBroker) throws(BenchFailure) {
-        let client = ClientOptions(bootstrap: broker.bootstrap, group: group, instance: "bench")
-        let value = ByteBuffer()
-        value.append(contentsOf: record.encoded)
-        defer { withExtendedLifetime(value) {} }
+        let client = ClientOptions(bench: broker.bootstrap, group: group)
         do throws(TransportFailure) {
-            let admin = try KafkaAdmin(client)
-            defer { admin.close() }
             let settings = [("message.timestamp.type", "LogAppendTime"), ("cleanup.policy", "compact")]
-            try admin.create([TopicSpecification(name: topic, partitions: 1, configuration: settings)])
-            let producer = try PlainProducer(client, name: "bench-fit")
-            defer { producer.close() }
-            try producer.send(
-                to: TopicPartition(topic: topic, partition: 0), key: Array(record.key(group: group).utf8),
-                value: value.bytes, header: nil, timestamp: nil)
-            try producer.flush()
+            try client.admin().create([TopicSpecification(name: topic, partitions: 1, configuration: settings)])
+            try client.write([(Array(record.key(group: group).utf8), record.encoded)], to: topic)
         } catch { throw BenchFailure(message: "publishing the fit: \(error.text)") }
     }
 }

@@ -100,14 +100,11 @@ final class DemoCommand {
         do throws(SnapshotFailure) { folder = try ScratchFolder() } catch { throw TextFailure(text: error.text) }
         let ladders = Configuration.adaptive.version.ladders
         let outputs = OutputTopics([:], ladders: ladders.map(\.name))
-        let shop: DemoShop
-        do throws(DemoFailure) {
-            shop = try DemoShop(
-                duration: duration, inputTopic: DemoCommand.input,
-                eventTopics: outputs.eventTopics(ladders: ladders, using: []),
-                otherTopics: [outputs.deadLetters, outputs.journal, outputs.actions, outputs.trials].map { ($0, 4) }
-                    + [(outputs.versions, 1)])
-        } catch { throw TextFailure(text: error.description) }
+        let shop = try DemoShop(
+            duration: duration, inputTopic: DemoCommand.input,
+            eventTopics: outputs.eventTopics(ladders: ladders, using: []),
+            otherTopics: [outputs.deadLetters, outputs.journal, outputs.actions, outputs.trials].map { ($0, 4) }
+                + [(outputs.versions, 1)])
         show(
             """
             The demo simulates one day every \(DemoShop.dayMilliseconds) ms for \(duration / 1_000) s, once rfmd has joined its group (about 4 s).
@@ -152,17 +149,15 @@ final class DemoCommand {
         let lag = try feed(shop, service, configuration, client, cockpit: cockpit)
         if stopRequested { return (lag, false) }
         try summarize(shop, service, lag)
-        do throws(DemoFailure) {
-            try cockpit.run(
-                shop, shouldStop: { isCancelled() || service.hasFailed }, show: show,
-                onReady: {
-                    show(
-                        "\nThe simulation has reached today. Reopen the cockpit to see the shop's history: \(page.link)"
-                    )
-                    show("Press Ctrl-C to stop.")
-                    NextStep.print(DemoCommand.nextStep)
-                })
-        } catch { throw TextFailure(text: error.description) }
+        try cockpit.run(
+            shop, shouldStop: { isCancelled() || service.hasFailed }, show: show,
+            onReady: {
+                show(
+                    "\nThe simulation has reached today. Reopen the cockpit to see the shop's history: \(page.link)"
+                )
+                show("Press Ctrl-C to stop.")
+                NextStep.print(DemoCommand.nextStep)
+            })
         return (lag, true)
     }
 
@@ -241,22 +236,20 @@ final class DemoCommand {
         // The fitter keeps its own copy of the customers' state, and periodically fits the churn model to it.
         let fitter = DemoFitter(configuration)
         var fitFailure: CommandFailure?
-        do throws(DemoFailure) {
-            try shop.run(
-                isCancelled: { service.hasFailed || fitFailure != nil || isCancelled() }, show: show,
-                afterDay: { records in
-                    // Start following the daemon only once it has committed something. If the cockpit finds the
-                    // daemon's journal topic empty, it waits several seconds before retrying.
-                    if shop.changes.tierChanges > 0 { cockpit?.follow() }
-                    cockpit?.pollSender(show: show)
-                    do throws(CommandFailure) { try fitter.endDay(records).map(show) } catch { fitFailure = error }
-                    // Take the due actions from the fitter's copy of the state. The actions topic can lag by several
-                    // simulated days, so reading it would make the result depend on the machine's speed.
-                    for action in fitter.dueActions where action.playbook == DemoCommand.reminder {
-                        shop.mail(action.customer, from: action.playbook)
-                    }
-                })
-        } catch { throw TextFailure(text: error.description) }
+        try shop.run(
+            isCancelled: { service.hasFailed || fitFailure != nil || isCancelled() }, show: show,
+            afterDay: { records in
+                // Start following the daemon only once it has committed something. If the cockpit finds the
+                // daemon's journal topic empty, it waits several seconds before retrying.
+                if shop.changes.tierChanges > 0 { cockpit?.follow() }
+                cockpit?.pollSender(show: show)
+                do throws(CommandFailure) { try fitter.endDay(records).map(show) } catch { fitFailure = error }
+                // Take the due actions from the fitter's copy of the state. The actions topic can lag by several
+                // simulated days, so reading it would make the result depend on the machine's speed.
+                for action in fitter.dueActions where action.playbook == DemoCommand.reminder {
+                    shop.mail(action.customer, from: action.playbook)
+                }
+            })
         if let fitFailure { throw fitFailure }
         if shop.sent.events == 0 { return 0 }
         let reader: PartitionReader
