@@ -27,7 +27,7 @@ struct CockpitCommand {
     }
 
     private static func link(_ invocation: Invocation, _ configuration: Configuration) -> Int32 {
-        do throws(CockpitFailure) {
+        do throws(TextFailure) {
             let response = try CockpitClient(configuration).send(HTTPRequest("/link"))
             printOut(try response.successText())
             NextStep(
@@ -69,7 +69,7 @@ struct CockpitCommand {
             ProcessSetup.isSystemdService
             ? nil : CockpitPathAdvice.text(configuration.settings, configuration: invocation.configPath)
         let service: CockpitService
-        do throws(CockpitFailure) {
+        do throws(TextFailure) {
             service = try CockpitService(
                 configuration, monitor, logger, senderStatus: SenderMonitor.fetcher(configuration))
         } catch {

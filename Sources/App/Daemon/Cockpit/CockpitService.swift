@@ -45,7 +45,7 @@ final class CockpitService {
     init(
         _ configuration: Configuration, _ monitor: DaemonMonitor, _ logger: Logger, source: DataSource = .daemon,
         page: PageServer? = nil, senderStatus: Cockpit.Options.SenderStatusFetcher? = nil
-    ) throws(CockpitFailure) {
+    ) throws(TextFailure) {
         let settings = configuration.settings.cockpit
         (self.logger, self.monitor) = (logger, monitor)
         stores = try CockpitStores(settings, configuration.campaigns, logger)
@@ -76,7 +76,7 @@ final class CockpitService {
         }
         starter = FollowerStarter(configuration, reportFolder: CockpitService.reportFolder, FollowerLog(logger: logger))
         history = HistorySetup(configuration: configuration, logger: logger)
-        do throws(HTTPFailure) { try listeners?.start() } catch { throw CockpitFailure(text: error.text) }
+        do throws(HTTPFailure) { try listeners?.start() } catch { throw TextFailure(text: error.text) }
         if settings.publishesAlerts {
             let needsFit = configuration.rules.needsFit
             alerts = AlertPublisher(cockpit, configuration, logger) { !needsFit || fits.current != nil }

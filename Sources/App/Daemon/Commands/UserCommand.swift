@@ -9,7 +9,7 @@ import Options
 enum UserCommand {
     static func run(_ invocation: Invocation, _ configuration: Configuration) -> Int32 {
         let client = CockpitClient(configuration)
-        do throws(CockpitFailure) {
+        do throws(TextFailure) {
             guard invocation.operands.count > 1 else {
                 let list = try client.send(HTTPRequest("/people")).successText()
                 let rows = list.split(separator: "\n").map { $0.split(separator: "\t").map { String($0) } }

@@ -16,10 +16,6 @@ struct DLQCommand {
     private let client: any Brokers
     private let output = Output.standard()
 
-    private struct Failure: Error {
-        var message: String
-    }
-
     /// The options that each action accepts in addition to --config and --json.
     private static let options: [String: Set<String>] = [
         "list": ["reason", "input"], "show": ["value"], "replay": ["reason", "input", "all", "dry-run", "force"],
@@ -69,7 +65,7 @@ struct DLQCommand {
         if action == "replay", let input = invocation.value("input"), !command.isInput(input) {
             return usage("--input: '\(input)' is not a configured input")
         }
-        do throws(Failure) {
+        do throws(CommandFailure) {
             let step =
                 switch action {
                 case "list": try command.list()
@@ -77,7 +73,9 @@ struct DLQCommand {
                 default: try command.replay()
                 }
             command.output.flush()
-            if let failure = command.output.failure, !command.output.isBrokenPipe { throw Failure(message: failure) }
+            if let failure = command.output.failure, !command.output.isBrokenPipe {
+                throw CommandFailure(message: failure)
+            }
             if !command.output.isBrokenPipe {
                 step.show(afterMachineOutput: command.isJSON || invocation.flags.contains("value"))
             }
@@ -114,7 +112,8 @@ struct DLQCommand {
     // MARK: Kafka
 
     /// Opens the dead-letter queue, and calls `body` with the queue and every topic's partition count.
-    private func withQueue(_ body: (DeadLetterQueue, [String: Int32]) throws(TransportFailure) -> Void) throws(Failure)
+    private func withQueue(_ body: (DeadLetterQueue, [String: Int32]) throws(TransportFailure) -> Void)
+        throws(CommandFailure)
     {
         let topic = configuration.outputs.deadLetters
         do throws(TransportFailure) {
@@ -130,20 +129,19 @@ struct DLQCommand {
         } catch { throw failure(error) }
     }
 
-    private func failure(_ failure: TransportFailure) -> Failure {
+    private func failure(_ failure: TransportFailure) -> CommandFailure {
         switch failure {
-        case .fenced: Failure(message: "another replay for the group '\(client.group)' started and fenced this one")
-        default: Failure(message: client.failure(failure).message)
+        case .fenced:
+            CommandFailure(message: "another replay for the group '\(client.group)' started and fenced this one")
+        default: CommandFailure(message: client.failure(failure).message)
         }
     }
 
-    private func erasedDeadLetters() throws(Failure) -> ErasedDeadLetters {
+    private func erasedDeadLetters() throws(CommandFailure) -> ErasedDeadLetters {
         if configuration.erasure == nil { return ErasedDeadLetters(ErasedList(), configuration.outputs) }
-        do throws(CommandFailure) {
-            let topics = try LiveTopics(configuration, forIdentity: true)
-            defer { topics.close() }
-            return ErasedDeadLetters(try topics.erased(), configuration.outputs, sources: configuration.sources)
-        } catch { throw Failure(message: error.message) }
+        let topics = try LiveTopics(configuration, forIdentity: true)
+        defer { topics.close() }
+        return ErasedDeadLetters(try topics.erased(), configuration.outputs, sources: configuration.sources)
     }
 
     /// Calls `body` with each selected dead letter, in order.
@@ -167,7 +165,7 @@ struct DLQCommand {
 
     // MARK: Actions
 
-    private func list() throws(Failure) -> NextStep {
+    private func list() throws(CommandFailure) -> NextStep {
         var latest: DeadLetterID?
         var counts: [String: Int] = [:]
         var (replayed, hidden) = (0, 0)
@@ -198,7 +196,7 @@ struct DLQCommand {
         return NextStep("look at a dead letter", invocation.suggestedCommand(["dlq", "show", "\(latest)"]))
     }
 
-    private func show() throws(Failure) -> NextStep {
+    private func show() throws(CommandFailure) -> NextStep {
         let wantsValue = invocation.flags.contains("value")
         let erased = try erasedDeadLetters()
         try withQueue { (queue, _) throws(TransportFailure) in
@@ -221,7 +219,7 @@ struct DLQCommand {
             invocation.suggestedCommand(["dlq", "replay"] + ids.map { "\($0)" }))
     }
 
-    private func replay() throws(Failure) -> NextStep {
+    private func replay() throws(CommandFailure) -> NextStep {
         let isDryRun = invocation.flags.contains("dry-run")
         let known = configuration.topicsRead
         let erased = try erasedDeadLetters()
@@ -233,7 +231,7 @@ struct DLQCommand {
         // Open the queue and create the replay only after the producer has fenced any earlier replay. Otherwise, dead
         // letters that the earlier replay is still sending would be sent twice.
         var startedReplay: DeadLetterReplay?
-        do throws(Failure) {
+        do throws(CommandFailure) {
             try withQueue { (queue, topics) throws(TransportFailure) in
                 let replay = DeadLetterReplay(
                     producer, queue, inputs: topics.filter { known.contains($0.key) },
@@ -252,7 +250,7 @@ struct DLQCommand {
             }
         } catch {
             guard let startedReplay, !isDryRun else { throw error }
-            throw Failure(
+            throw CommandFailure(
                 message:
                     "\(error.message)\n\(DeadLetterText.countText(startedReplay.replayed)) replayed before the error. Run the same command again: no dead letter is sent twice."
             )

@@ -27,7 +27,7 @@ struct DemoCockpit {
     /// Starts a cockpit for `daemon`, which keeps running. `configuration` is the daemon's configuration, and must list
     /// `receiver` as a destination.
     init(_ configuration: Configuration, _ daemon: Service, _ page: PageServer, _ receiver: DemoReceiver)
-        throws(CockpitFailure)
+        throws(TextFailure)
     {
         let health = HealthEndpoints(stallLimitMilliseconds: RunCommand.stallLimitMilliseconds, configuration)
         health.attach(daemon)
@@ -39,7 +39,7 @@ struct DemoCockpit {
         }
         let logger = Logger(minimum: .error)
         let sender = try DeliveryService(configuration, logger)
-        do throws(CockpitFailure) {
+        do throws(TextFailure) {
             service = try CockpitService(
                 configuration, monitor, logger, source: .demo, page: page,
                 senderStatus: { .success(sender.statusJSON) })

@@ -20,7 +20,7 @@ struct LiveCustomer: Equatable {
     /// Finds a customer by their current id or a former one.
     static func find(_ id: String, _ cockpit: CockpitClient) -> Lookup {
         guard cockpit.isReachable else { return .unknown(reason: cockpit.unreachableReason) }
-        do throws(CockpitFailure) {
+        do throws(TextFailure) {
             let response = try cockpit.send(HTTPRequest("/v1/customer", ["id": id]))
             if response.status == 200 { return lookup(of: id, in: response.body) }
             let kind: String? = Document.reading(response.body) { $0["kind"] ?? "" }

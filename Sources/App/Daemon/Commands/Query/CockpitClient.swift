@@ -7,8 +7,6 @@ import Settings
 import Telemetry
 import Worker
 
-typealias CockpitFailure = TextFailure
-
 struct CockpitClient {
     /// Receives a successful response's body in parts, instead of `Response.body`. It returns false to stop reading.
     typealias Sink = ([UInt8]) -> Bool
@@ -22,9 +20,9 @@ struct CockpitClient {
         var text: String { String(decoding: body, as: UTF8.self) }
 
         /// Returns the text of a successful response. Any other response is thrown as an error message.
-        func successText() throws(CockpitFailure) -> String {
+        func successText() throws(TextFailure) -> String {
             if status == 200 { return text }
-            throw CockpitFailure(text: text.hasSuffix("\n") ? String(text.dropLast()) : text)
+            throw TextFailure(text: text.hasSuffix("\n") ? String(text.dropLast()) : text)
         }
     }
 
@@ -46,9 +44,9 @@ struct CockpitClient {
             ? "this user does not have permission to open \(socket)" : "no cockpit is running on this machine"
     }
 
-    func send(_ request: HTTPRequest, to sink: Sink? = nil) throws(CockpitFailure) -> Response {
+    func send(_ request: HTTPRequest, to sink: Sink? = nil) throws(TextFailure) -> Response {
         guard isReachable else {
-            throw CockpitFailure(
+            throw TextFailure(
                 text:
                     "cannot reach the cockpit at \(socket): start it (systemctl start rfmd-cockpit, or rfmd cockpit), or run this command as a user with permission to open the socket"
             )
@@ -66,6 +64,6 @@ struct CockpitClient {
                 to: url, post: request.method == "POST" ? request.body : nil, header: Cockpit.caveatHeader, options,
                 clock: TrustedClock.monotonic, onPart: sink)
             return Response(status: response.status, body: response.body, caveats: response.headerValues)
-        } catch { throw CockpitFailure(text: "the request to the cockpit at \(socket) failed: \(error.text)") }
+        } catch { throw TextFailure(text: "the request to the cockpit at \(socket) failed: \(error.text)") }
     }
 }

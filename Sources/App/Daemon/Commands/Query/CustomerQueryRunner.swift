@@ -45,7 +45,7 @@ final class CustomerQueryRunner {
 
     deinit { local?.shards.stop() }
 
-    func send(_ request: HTTPRequest, to sink: CockpitClient.Sink? = nil) throws(CockpitFailure)
+    func send(_ request: HTTPRequest, to sink: CockpitClient.Sink? = nil) throws(TextFailure)
         -> CockpitClient.Response
     {
         let response = try response(to: request, sink)
@@ -54,13 +54,13 @@ final class CustomerQueryRunner {
     }
 
     /// Collects an export in a temporary file, for commands that must not act on a part of it.
-    func download(_ request: HTTPRequest) throws(CockpitFailure) -> Spool {
+    func download(_ request: HTTPRequest) throws(TextFailure) -> Spool {
         let spool = Spool()
         _ = try send(request, to: spool.append).successText()
         return spool
     }
 
-    private func response(to request: HTTPRequest, _ sink: CockpitClient.Sink?) throws(CockpitFailure)
+    private func response(to request: HTTPRequest, _ sink: CockpitClient.Sink?) throws(TextFailure)
         -> CockpitClient.Response
     {
         if local == nil, let live, live.client.isReachable { return try live.client.send(request, to: sink) }
@@ -78,7 +78,7 @@ final class CustomerQueryRunner {
             var part = next()
             while case .bytes(let bytes) = part, receive(bytes) { part = next() }
             if case .aborted = part {
-                throw CockpitFailure(text: "a shard became unavailable or the rules changed: try again")
+                throw TextFailure(text: "a shard became unavailable or the rules changed: try again")
             }
         }
         return result
@@ -103,7 +103,7 @@ final class CustomerQueryRunner {
         )
     }
 
-    private func loadLocalState() throws(CockpitFailure) -> Cockpit {
+    private func loadLocalState() throws(TextFailure) -> Cockpit {
         if let local { return local.cockpit }
         guard let live else { preconditionFailure("a state file is loaded in the initialiser") }
         let configuration = live.configuration
@@ -124,7 +124,7 @@ final class CustomerQueryRunner {
             if let problem = shards.blockingProblem {
                 let since = blockedSince ?? now
                 blockedSince = since
-                if now - since > CustomerQueryRunner.blockedLimitMilliseconds { throw CockpitFailure(text: problem) }
+                if now - since > CustomerQueryRunner.blockedLimitMilliseconds { throw TextFailure(text: problem) }
             } else {
                 blockedSince = nil
             }

@@ -70,7 +70,7 @@ enum QueryCommand {
         let isTable = formats.isEmpty && listToDeliver == nil
         let code =
             listToDeliver?.deliver(parameters, from: runner)
-            ?? send(invocation, to: runner) { () throws(CockpitFailure) -> Int32 in
+            ?? send(invocation, to: runner) { () throws(TextFailure) -> Int32 in
                 switch formats.first {
                 case "count": return show(try runner.send(HTTPRequest("/v1/count.txt", parameters)))
                 case "csv", "excel": return try export(HTTPRequest("/v1/customers.csv", parameters), from: runner)
@@ -102,15 +102,14 @@ enum QueryCommand {
     }
 
     /// Prints an export as it arrives, and returns the exit code.
-    private static func export(_ request: HTTPRequest, from runner: CustomerQueryRunner) throws(CockpitFailure) -> Int32
-    {
+    private static func export(_ request: HTTPRequest, from runner: CustomerQueryRunner) throws(TextFailure) -> Int32 {
         do {
             let response = try runner.send(request) { part in
                 printOut(bytes: part)
                 return !hasOutputFailed
             }
             return show(response)
-        } catch { throw CockpitFailure(text: "\(error.text)\nThe export is incomplete. Discard any output.") }
+        } catch { throw TextFailure(text: "\(error.text)\nThe export is incomplete. Discard any output.") }
     }
 
     private static func stepAfterTable(_ invocation: Invocation, ids: [String]) -> NextStep {
@@ -123,7 +122,7 @@ enum QueryCommand {
 
     /// Runs `requests`, then prints any error and the runner's warnings. Returns the exit code.
     private static func send(
-        _ invocation: Invocation, to runner: CustomerQueryRunner, _ requests: () throws(CockpitFailure) -> Int32
+        _ invocation: Invocation, to runner: CustomerQueryRunner, _ requests: () throws(TextFailure) -> Int32
     ) -> Int32 {
         defer { runner.printWarnings() }
         do { return try requests() } catch {
@@ -140,7 +139,7 @@ enum QueryCommand {
         var parameters = ["id": invocation.operands[0]]
         if !isJSON { parameters["as"] = "text" }
         var step: NextStep?
-        let code = send(invocation, to: runner) { () throws(CockpitFailure) -> Int32 in
+        let code = send(invocation, to: runner) { () throws(TextFailure) -> Int32 in
             let response = try runner.send(HTTPRequest("/v1/customer", parameters))
             if response.status == 200 { step = invocation.topCustomersStep }
             if response.status == 404 {
@@ -160,7 +159,7 @@ enum QueryCommand {
         let runner: CustomerQueryRunner
         do throws(CommandExit) { runner = try self.makeRunner(invocation) } catch { return error.code }
         let isJSON = invocation.flags.contains("json")
-        let code = send(invocation, to: runner) { () throws(CockpitFailure) -> Int32 in
+        let code = send(invocation, to: runner) { () throws(TextFailure) -> Int32 in
             let request = HTTPRequest(
                 "/v1/whatif", isJSON ? [:] : ["as": "text"], post: candidate.version.encoded)
             let response = try runner.send(request)
