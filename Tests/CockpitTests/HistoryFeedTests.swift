@@ -1,4 +1,5 @@
 // Tests where the dashboard's history of changes begins if Kafka has deleted events before they were read.
+import Feed
 import FoundationEssentials
 import History
 import Model
@@ -10,15 +11,9 @@ import Worker
 @testable import Cockpit
 
 /// A partition that once had 500 records, all of which have expired. Assigning it fails, which ends the feed's attempt.
-private final class ExpiredPartition: LogReader, RecordSource {
-    func range(of partition: TopicPartition) -> (first: Int64, end: Int64) { (500, 500) }
+private final class ExpiredPartition: RecordSource {
     func assign(_ offsets: [TopicPartition: Int64]) throws(TransportFailure) { throw .retriable("assigned") }
 
-    func openTransactions(in partitions: [TopicPartition]) -> [TopicPartition] { [] }
-    func read(
-        _ partition: TopicPartition, from: Int64, end: Int64, progress: () throws(TransportFailure) -> Void,
-        body: (RawRecord) throws(TransportFailure) -> Void
-    ) {}
     func poll(timeout: Int32) -> GroupEvent? { nil }
     func unassign() {}
     func close() {}
@@ -34,11 +29,14 @@ private final class ExpiredPartition: LogReader, RecordSource {
 
 @Suite struct HistoryFeedTests {
     /// Starts a feed on the given day, and returns the first day of the history once the feed has chosen its offsets.
-    private func firstDay(afterStartingOn day: Int64, _ store: HistoryStore) throws -> Int64? {
+    private func firstDay(afterStartingOn day: Int64, _ store: HistoryStore, end: Int64 = 500) throws -> Int64? {
         let lock = ConditionLock()
         let hasStarted = Atomic(false)
-        let ports = HistoryFeed.Ports(
-            source: { ExpiredPartition() }, reader: { ExpiredPartition() },
+        let partition = TopicPartition(topic: "rfm.tier-changes", partition: 0)
+        let feed = HistoryFeed(
+            .init(events: [partition.topic], deadLetters: "rfm.dlq", zone: .utc),
+            FeedPorts(source: { _ in ExpiredPartition() }, ranges: { _ in [partition: (end, end)] }), store,
+            erased: nil,
             clock: TrustedClock(sources: { (day * TestShop.day, 0) }),
             reportProblem: { _ in
                 lock.withLock {
@@ -46,9 +44,6 @@ private final class ExpiredPartition: LogReader, RecordSource {
                     lock.broadcast()
                 }
             })
-        let events = [TopicPartition(topic: "rfm.tier-changes", partition: 0)]
-        let feed = HistoryFeed(.init(events: events, deadLetters: [], zone: .utc), ports, store)
-        feed.start()
         lock.withLock { while !hasStarted.load(ordering: .relaxed) { lock.wait() } }
         feed.stop()
         return try store.metadataValue(HistoryFeed.firstDayKey)
@@ -60,5 +55,8 @@ private final class ExpiredPartition: LogReader, RecordSource {
         #expect(try firstDay(afterStartingOn: 20_000, store) == 20_001)
         // Nothing more has been lost, so a later start leaves the day as it is.
         #expect(try firstDay(afterStartingOn: 20_010, store) == 20_001)
+        // The offset in a recreated topic must not stay, because it would skip records once the topic has grown.
+        #expect(try firstDay(afterStartingOn: 20_020, store, end: 0) == 20_001)
+        #expect(try Array(store.offsets().values) == [0])
     }
 }

@@ -92,7 +92,7 @@ private final class ErasureFixture {
         fixture.erase()
         try fixture.simulation.run(for: 2_000)
         try fixture.add(1, marker)
-        try fixture.add(2, marker, type: OutputEvent.erasedType)
+        try fixture.add(2, marker, type: EventType.erased.rawValue)
         try fixture.add(3, "other")
         try fixture.simulation.run(for: 2_000)
         #expect(fixture.sent == [3, 2])
@@ -131,7 +131,7 @@ private final class ErasureFixture {
         let fixture = try ErasureFixture()
         fixture.answer { $0 == 1 ? 422 : 200 }
         fixture.erase()
-        try fixture.add(1, marker, type: OutputEvent.erasedType)
+        try fixture.add(1, marker, type: EventType.erased.rawValue)
         try fixture.simulation.run(for: 2_000)
         fixture.simulation.now += 26 * day
         try fixture.simulation.run(for: 2_000)

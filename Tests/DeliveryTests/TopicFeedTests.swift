@@ -1,4 +1,5 @@
 // Tests where a destination starts to read a topic, and that it reports the same starting point.
+import Feed
 import FoundationEssentials
 import TestSupport
 import Testing
@@ -26,7 +27,7 @@ import Worker
             let feed = TopicFeed(destination, topics, queue, ports, clock: TrustedClock()) { event in
                 if case .beginsTopic(let topic, let atEnd) = event { reported.append("\(topic) \(atEnd)") }
             }
-            #expect(throws: TopicFeed.Failure.self) { try feed.step() }
+            #expect(throws: TransportFailure.retriable("no consumer is needed")) { try feed.step() }
         }
         let offsets = try queue.offsets()
         #expect(["tiers", "actions"].map { offsets[TopicPartition(topic: $0, partition: 0)] } == [0, 7])

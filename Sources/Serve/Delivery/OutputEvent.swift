@@ -1,21 +1,10 @@
 // Parses one of rfmd's own CloudEvents in structured mode (docs/events.md), for use by filters and destination kinds. A
 // ladder is a segmentation of the customers, and a rung is one of its segments.
+import Feed
 import Intake
 import Model
 
 package struct OutputEvent: Sendable {
-    package enum Kind: Sendable {
-        case rungChanged, warningRaised, warningResolved, downgradePending, downgradeWithdrawn
-        case tagEntered, tagLeft
-        case alertRaised, alertResolved
-        case actionDue, actionWithdrawn
-        case merged, erased
-        /// A customer's current state, from `rfmd deliver sync`. Its data is a line of `rfmd query --json`.
-        case profile
-        /// The sample event that `rfmd deliver test` sends.
-        case test
-    }
-
     package enum Scalar: Sendable, Equatable {
         case null
         case bool(Bool)
@@ -36,14 +25,9 @@ package struct OutputEvent: Sendable {
         var isErased = false
     }
 
-    package static let actionType = "rfm.action.due.v1"
-    static let erasedType = "rfm.customer.erased.v1"
-    package static let profileType = "rfm.customer.profile.v1"
-    package static let testType = "rfm.test.v1"
-
     package let id: String
     package let type: String
-    package let kind: Kind
+    package let kind: EventType
     /// The time of the decision, in ms.
     package let time: Int64
     /// The customer's id. It is nil for an alert, which is about the whole customer base.
@@ -62,26 +46,16 @@ package struct OutputEvent: Sendable {
     /// an array all have the array's path. `distance` and `prevention` are left out.
     package private(set) var fields: [(path: [String], value: Scalar)] = []
 
-    private static let kinds: [String: Kind] = [
-        "rfm.churn.warning.raised.v1": .warningRaised, "rfm.churn.warning.resolved.v1": .warningResolved,
-        "rfm.downgrade.pending.v1": .downgradePending, "rfm.downgrade.withdrawn.v1": .downgradeWithdrawn,
-        "rfm.alert.raised.v1": .alertRaised, "rfm.alert.resolved.v1": .alertResolved, profileType: .profile,
-        testType: .test, "rfm.tag.entered.v1": .tagEntered, "rfm.tag.left.v1": .tagLeft,
-        actionType: .actionDue, "rfm.action.withdrawn.v1": .actionWithdrawn,
-        "rfm.customer.merged.v1": .merged, erasedType: .erased,
-    ]
-
-    /// Returns nil if the JSON is not one of rfmd's events. Passing false for `readsFields` is faster, but leaves
+    /// Returns nil if the JSON is not a deliverable event. Passing false for `readsFields` is faster, but leaves
     /// `fields` empty.
     package init?(_ json: UnsafeRawBufferPointer, _ document: Document, readsFields: Bool = true) {
-        guard let root = document.read(json), let data = root.member("data"), let id = root.string("id"),
-            let type = root.string("type"), let time = root.member("time").flatMap({ CivilTime.parse($0.bytes) }),
-            let kind = OutputEvent.kinds[type]
-                ?? (type.hasPrefix("rfm.") && type.hasSuffix(".changed.v1") ? .rungChanged : nil),
+        guard let event = EventEnvelope(json, document), let time = event.root.time("time"),
+            ![.trialEntered, .trialSkipped, .feedback].contains(event.kind),
             // The id goes into a header and is signed, so it must not contain dots or control characters.
-            !id.isEmpty, id.utf8.allSatisfy({ (0x21...0x7E).contains($0) && $0 != UInt8(ascii: ".") })
+            !event.id.isEmpty, event.id.utf8.allSatisfy({ (0x21...0x7E).contains($0) && $0 != UInt8(ascii: ".") })
         else { return nil }
-        (self.id, self.type, self.kind, self.time) = (id, type, kind, time)
+        let (data, kind) = (event.data, event.kind)
+        (id, type, self.kind, self.time) = (event.id, event.type, kind, time)
         (customer, cause) = (data.string("customer_id"), data.member("cause")?.string("kind"))
         let hasRungs = [.rungChanged, .downgradePending, .downgradeWithdrawn].contains(kind)
         ladder = hasRungs ? data.string("ladder") ?? data.member("rule")?.string("ladder") : nil
@@ -97,8 +71,7 @@ package struct OutputEvent: Sendable {
             action?.isErased = kind == .actionWithdrawn && data.string("reason") == "erased"
         }
         if kind == .actionDue {
-            guard let phase = data.string("phase"), let end = data.string("expires_at").flatMap({ CivilTime.parse($0) })
-            else { return nil }
+            guard let phase = data.string("phase"), let end = data.time("expires_at") else { return nil }
             action?.due = (phase, end)
         }
         if readsFields { addFields(of: data, path: []) }

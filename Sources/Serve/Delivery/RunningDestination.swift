@@ -1,6 +1,7 @@
 // Runs one destination (a webhook, chat or marketing system) on two threads. The feed reads its Kafka topics into its
 // queue, and the sender delivers the queued messages. Destinations share nothing, so a slow or dead receiver does not
 // hold up the others.
+import Feed
 import HTTPClient
 import History
 import Model
@@ -59,9 +60,8 @@ package final class RunningDestination: Sendable {
     /// The time up to which the feed has read the actions topic. The feed sets it, and the sender reads it.
     private let actionsReadAt = Mutex<Int64?>(nil)
     private let wakeSender = Mutex<@Sendable () -> Void>({})
-    private let isStopping = Atomic(false)
-    private let isFeedDone = Atomic(false)
-    private let isSenderDone = Atomic(false)
+    private let feedThread = FeedThread()
+    private let senderThread = FeedThread()
 
     /// How long to wait for in-flight requests when stopping, in ms.
     private static let drainTime: Int64 = 5_000
@@ -75,14 +75,8 @@ package final class RunningDestination: Sendable {
     ) {
         (self.destination, self.topics, self.queue, self.report) = (destination, topics, queue, report)
         (self.erasures, self.refusals) = (erasures, refusals)
-        SystemThread.detached("feed") { [self] in
-            repeatUntilStopped { read(ports) }
-            isFeedDone.store(true, ordering: .releasing)
-        }
-        SystemThread.detached("sender") { [self] in
-            repeatUntilStopped(send)
-            isSenderDone.store(true, ordering: .releasing)
-        }
+        feedThread.start("feed") { [self] in feedThread.repeatUntilStopped(pause: 1_000) { read(ports) } }
+        senderThread.start("sender") { [self] in senderThread.repeatUntilStopped(pause: 1_000, send) }
     }
 
     package var status: Status {
@@ -98,30 +92,22 @@ package final class RunningDestination: Sendable {
     /// Asks both threads to stop. The sender first waits a few seconds for in-flight requests, and the feed may be
     /// blocked on a broker for up to a minute.
     package func requestStop() {
-        isStopping.store(true, ordering: .relaxed)
+        feedThread.requestStop()
+        senderThread.requestStop()
         wakeSender.withLock { $0 }()
     }
 
     /// Whether both threads have ended. Only then may the destination be started again in this process.
-    package var hasStopped: Bool { hasStoppedSending && isFeedDone.load(ordering: .acquiring) }
+    package var hasStopped: Bool { hasStoppedSending && !feedThread.isRunning }
 
     /// Whether the sender has stored its last outcomes. The process may then exit, even if the feed is still waiting.
-    package var hasStoppedSending: Bool { isSenderDone.load(ordering: .acquiring) }
-
-    private var shouldRun: Bool { !isStopping.load(ordering: .relaxed) }
-
-    private func repeatUntilStopped(_ work: () -> Void) {
-        while shouldRun {
-            work()
-            for _ in 0..<10 where shouldRun { clock.sleep(100) }
-        }
-    }
+    package var hasStoppedSending: Bool { !senderThread.isRunning }
 
     /// Reads until the destination stops or something fails.
     private func read(_ ports: FeedPorts) {
         let feed = TopicFeed(destination, topics, queue, ports, clock: clock, report: report)
-        do throws(TopicFeed.Failure) {
-            while shouldRun {
+        do {
+            while feedThread.shouldRun {
                 if try feed.step() { wakeSender.withLock { $0 }() }
                 let (lag, isHealthy, readAt) = (feed.lag, feed.isHealthy, feed.actionsReadAt)
                 actionsReadAt.withLock { $0 = readAt }
@@ -131,13 +117,10 @@ package final class RunningDestination: Sendable {
                 }
             }
         } catch {
-            let text =
-                switch error {
-                case .kafka(let failure): "Kafka cannot be read: \(failure.text)"
-                case .queue(let failure): "the queue cannot be written: \(failure.text)"
-                }
+            let queueProblem = (error as? DatabaseFailure).map { "the queue cannot be written: \($0.text)" }
+            let text = queueProblem ?? "Kafka cannot be read: \(TransportFailure.text(of: error))"
             state.withLock { $0.readingProblem = text }
-            if shouldRun { report(.stalled(text)) }
+            if feedThread.shouldRun { report(.stalled(text)) }
         }
     }
 
@@ -151,7 +134,7 @@ package final class RunningDestination: Sendable {
                 destination, queue, pool, lookup: ContactLookup(for: destination), erasures: erasures,
                 refusals: refusals,
                 now: clock.now, actionsReadAt: { [self] in actionsReadAt.withLock { $0 } }, report: report)
-            while shouldRun {
+            while senderThread.shouldRun {
                 try sender.step()
                 let (pause, reason, problem) = (sender.pause, sender.retryReason, sender.lookupProblem)
                 state.withLock {

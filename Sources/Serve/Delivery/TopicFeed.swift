@@ -3,7 +3,7 @@
 //
 // An action is an event from a playbook (an automated campaign), and a later record can withdraw it. A sync sends the
 // current profile of every customer to the destination.
-import Codec
+import Feed
 import History
 import Intake
 import Model
@@ -23,26 +23,8 @@ package struct DestinationTopics: Sendable, Equatable {
     }
 }
 
-package struct FeedPorts: Sendable {
-    /// Creates a consumer for this many partitions.
-    package var source: @Sendable (Int) throws(TransportFailure) -> any RecordSource
-    /// Returns the log start offset and last stable offset of every partition of the given topics. Topics that do not
-    /// exist are omitted.
-    package var ranges: @Sendable ([String]) throws(TransportFailure) -> [TopicPartition: (first: Int64, end: Int64)]
-
-    package init(
-        source: @escaping @Sendable (Int) throws(TransportFailure) -> any RecordSource,
-        ranges: @escaping @Sendable ([String]) throws(TransportFailure) -> [TopicPartition: (first: Int64, end: Int64)]
-    ) { (self.source, self.ranges) = (source, ranges) }
-}
-
 /// Only one thread may use a feed. After an error, the feed must be replaced, and the new one resumes from the queue.
 final class TopicFeed {
-    enum Failure: Error {
-        case kafka(TransportFailure)
-        case queue(DatabaseFailure)
-    }
-
     private let destination: Destination
     private let topics: DestinationTopics
     private let queue: DeliveryQueue
@@ -52,9 +34,9 @@ final class TopicFeed {
     private let document = Document()
     /// The consumer, or nil until there is something to read. While the queue is full, the consumer buffers only its
     /// prefetched records.
-    private var source: (any RecordSource)?
+    private var tail: TopicTail?
     /// The next offset to read in each partition, as stored in the queue.
-    private var offsets: [TopicPartition: Int64] = [:]
+    private var offsets: TopicTail.Offsets { tail?.offsets ?? [:] }
     private var ends: [TopicPartition: Int64] = [:]
     /// For each partition of the actions topic, when the most recently reached end offset was requested from the
     /// broker.
@@ -69,8 +51,6 @@ final class TopicFeed {
     /// Whether the feed has read a record yet, or found that there is none. While it is still connecting, an earlier
     /// problem cannot be considered solved.
     private(set) var isHealthy = false
-    /// Rotates which partition is read first in each step, so that no partition starves when the queue is full.
-    private var rotation = 0
 
     /// The maximum number of records queued per read. A larger transaction would keep the sender waiting for the queue.
     private static let recordsPerStep = 500
@@ -88,11 +68,9 @@ final class TopicFeed {
         (self.clock, self.report, progressAt) = (clock, report, clock.elapsed())
     }
 
-    deinit { source?.close() }
-
     /// The number of offsets that have not been read yet.
     var lag: Int64 {
-        offsets.reduce(0) { $0 + max(0, (source?.endOffset(of: $1.key)?.offset ?? ends[$1.key] ?? 0) - $1.value) }
+        offsets.reduce(0) { $0 + max(0, (tail?.endOffset(of: $1.key) ?? ends[$1.key] ?? 0) - $1.value) }
     }
 
     /// The time up to which the actions topic has been fully read, or nil until every partition has been read to the
@@ -102,44 +80,29 @@ final class TopicFeed {
         return times.contains(nil) ? nil : times.compactMap(\.self).min()
     }
 
-    private func kafka<Result>(_ body: () throws(TransportFailure) -> Result) throws(Failure) -> Result {
-        do { return try body() } catch { throw .kafka(error) }
-    }
-
-    private func stored<Result>(_ body: () throws(DatabaseFailure) -> Result) throws(Failure) -> Result {
-        do { return try body() } catch { throw .queue(error) }
-    }
-
     /// Queues the records that have arrived, or waits a short while for some. Returns true if it queued a message.
-    func step() throws(Failure) -> Bool {
+    func step() throws -> Bool {
         var result: (queued: Int, isIdle: Bool)?
-        _ = try queue.unlessPaused { () throws(Failure) in
-            let (syncedAt, counts) = try stored { () throws(DatabaseFailure) in
-                (try queue.value(of: .syncedAt), try queue.counts())
-            }
+        _ = try queue.unlessPaused {
+            let (syncedAt, counts) = (try queue.value(of: .syncedAt), try queue.counts())
             if syncedAt != sync?.at, let syncedAt, destination.kind.implementation.traits.keepsProfiles {
-                sync = (syncedAt, try stored { () throws(DatabaseFailure) in try queue.syncedOffsets() })
+                sync = (syncedAt, try queue.syncedOffsets())
                 try checkTopics()
             } else if clock.elapsed() - (topicsCheckedAt ?? .min / 2) >= TopicFeed.topicCheckInterval {
                 try checkTopics()
             }
-            guard let source else { return }
-            try kafka { () throws(TransportFailure) in
-                while let event = source.poll(timeout: 0) { if case .failed(let failure) = event { throw failure } }
-            }
+            guard let tail else { return }
+            try tail.poll()
             let room = destination.queueLimit - Int(destination.fill(counts))
             // Actions are read even if the queue is full. Otherwise, the actions in a full queue could never be sent,
             // because a withdrawal might be among the unread records.
-            rotation += 1
-            let actions = try read(source, isActions: true, limit: TopicFeed.recordsPerStep)
-            let events = try read(source, isActions: false, limit: min(room, TopicFeed.recordsPerStep))
+            let actions = try read(tail, isActions: true, limit: TopicFeed.recordsPerStep)
+            let events = try read(tail, isActions: false, limit: min(room, TopicFeed.recordsPerStep))
             if room > 0 || !actions.isIdle {
                 result = (actions.queued + events.queued, actions.isIdle && events.isIdle)
             }
-            for (partition, offset) in offsets where partition.topic == topics.actions {
-                if let end = source.endOffset(of: partition), end.offset <= offset {
-                    endsReadAt[partition] = end.requestedAt
-                }
+            for partition in offsets.keys where partition.topic == topics.actions {
+                if let time = tail.caughtUpAt(partition) { endsReadAt[partition] = time }
             }
         }
         guard let result else {
@@ -151,18 +114,18 @@ final class TopicFeed {
         if !result.isIdle || lag == 0 {
             (progressAt, isHealthy) = (clock.elapsed(), true)
         } else if clock.elapsed() - progressAt > TopicFeed.stallLimit {
-            throw .kafka(
-                .retriable("a topic has unread records, but none are arriving: check that this user may read it"))
+            throw TransportFailure.retriable(
+                "a topic has unread records, but none are arriving: check that this user may read it")
         }
-        if result.isIdle { source?.wait(timeout: 200) }
+        if result.isIdle { tail?.wait() }
         return result.queued > 0
     }
 
     /// Decides where each partition is read from, and counts what retention has deleted.
-    private func checkTopics() throws(Failure) {
+    private func checkTopics() throws {
         let wanted = Set(topics.events + (sync == nil ? [] : topics.ladders) + [topics.actions].compactMap(\.self))
-        let ranges = try kafka { () throws(TransportFailure) in try ports.ranges(wanted.sorted()) }
-        let known = try stored { () throws(DatabaseFailure) in try queue.offsets() }
+        let ranges = try ports.ranges(wanted.sorted())
+        let known = try queue.offsets()
         let knownTopics = Set(known.keys.map(\.topic))
         var (next, lost, topicsStartedAtEnd) = ([TopicPartition: Int64](), Int64(0), Set<String>())
         for (partition, range) in ranges {
@@ -184,7 +147,7 @@ final class TopicFeed {
                 if offset > range.first { report(.lost(partition, count: offset - range.first)) }
                 lost += offset - range.first
                 sync?.offsets[partition] = nil
-                try stored { () throws(DatabaseFailure) in try queue.forgetSyncedOffset(of: partition) }
+                try queue.forgetSyncedOffset(of: partition)
             }
             next[partition] = offset
         }
@@ -194,63 +157,38 @@ final class TopicFeed {
             changed[TopicPartition(topic: topic, partition: -1)] = 0
             report(.beginsTopic(topic, atEnd: topicsStartedAtEnd.contains(topic)))
         }
-        try stored { () throws(DatabaseFailure) in
-            // An action must not be sent if its withdrawal may be among records that the feed skips.
-            if changed.contains(where: { $0.key.topic == topics.actions && $0.value != known[$0.key] ?? 0 }) {
-                try queue.expireActions()
-            }
-            if lost > 0 { try queue.set(.lostAt, to: clock.now()) }
-            if !changed.isEmpty { try queue.append([], lost: lost, offsets: changed, now: clock.now()) }
-            if topicsCheckedAt == nil { try queue.keepOffsets(of: wanted) }
+        // An action must not be sent if its withdrawal may be among records that the feed skips.
+        if changed.contains(where: { $0.key.topic == topics.actions && $0.value != known[$0.key] ?? 0 }) {
+            try queue.expireActions()
         }
+        if lost > 0 { try queue.set(.lostAt, to: clock.now()) }
+        if !changed.isEmpty { try queue.append([], lost: lost, offsets: changed, now: clock.now()) }
+        if topicsCheckedAt == nil { try queue.keepOffsets(of: wanted) }
         (ends, topicsCheckedAt) = (ranges.mapValues(\.end), clock.elapsed())
         guard next != offsets else { return }
-        source?.close()
-        (source, offsets) = (nil, next)
-        guard !next.isEmpty else { return }
-        try kafka { () throws(TransportFailure) in
-            source = try ports.source(next.count)
-            try source?.assign(next)
-        }
+        // Close the old consumer before the new one connects.
+        tail = nil
+        if !next.isEmpty { tail = try TopicTail(ports, from: next) }
     }
 
-    private func read(_ source: any RecordSource, isActions: Bool, limit: Int) throws(Failure) -> (
-        queued: Int, isIdle: Bool
-    ) {
-        var (entries, count, reached) = ([DeliveryQueue.Entry](), 0, [TopicPartition: Int64]())
-        let partitions = offsets.keys.filter { ($0.topic == topics.actions) == isActions }
-            .sorted { ($0.topic, $0.partition) < ($1.topic, $1.partition) }
-        let first = rotation % max(1, partitions.count)
+    private func read(_ tail: TopicTail, isActions: Bool, limit: Int) throws -> (queued: Int, isIdle: Bool) {
+        var (entries, skipped) = ([DeliveryQueue.Entry](), 0)
         hasLateRecord = false
-        for partition in partitions[first...] + partitions[..<first] where count < limit {
-            var records: [RawRecord] = []
-            defer { source.release(records[...]) }
-            let end = try kafka { () throws(TransportFailure) in
-                try source.take(partition, limit: limit - count, into: &records)
-            }
-            count += records.count
-            entries += records.compactMap { entry($0, of: partition, source) }
-            if let offset = end ?? records.last.map({ $0.offset + 1 }), offset != offsets[partition] {
-                reached[partition] = offset
-            }
-        }
+        let reached = try tail.read(
+            limit: limit, where: { ($0.topic == topics.actions) == isActions },
+            body: { if let entry = entry($0, of: $1, tail) { entries.append(entry) } else { skipped += 1 } })
         if reached.isEmpty { return (0, true) }
-        try stored { () throws(DatabaseFailure) in
-            if hasLateRecord { try queue.trackLateRecord(now: clock.now()) }
-            try queue.append(entries, skipped: count - entries.count, offsets: reached, now: clock.now())
-        }
-        offsets.merge(reached) { $1 }
+        if hasLateRecord { try queue.trackLateRecord(now: clock.now()) }
+        try queue.append(entries, skipped: skipped, offsets: reached, now: clock.now())
         return (entries.count, false)
     }
 
-    private func entry(_ record: RawRecord, of partition: TopicPartition, _ source: any RecordSource) -> DeliveryQueue
-        .Entry?
-    {
+    private func entry(_ record: RawRecord, of partition: TopicPartition, _ tail: TopicTail) -> DeliveryQueue.Entry? {
         guard let value = record.value else { return nil }
         var body = Array(value)
         var parsed = OutputEvent(value, document, readsFields: false)
         if parsed == nil {
-            body = TopicFeed.structured(data: value, headers: source.headers(of: record))
+            body = EventEnvelope.structured(data: value, headers: tail.headers(of: record))
             parsed = body.withUnsafeBytes { OutputEvent($0, document, readsFields: false) }
         }
         guard let event = parsed else {
@@ -270,22 +208,5 @@ final class TopicFeed {
         let changesProfile = event.kind == .rungChanged || event.tag != nil
         guard sendsEvent || sync != nil && updatesProfile && changesProfile else { return nil }
         return DeliveryQueue.Entry(event, body: body, sendsEvent: sendsEvent, updatesProfile: updatesProfile)
-    }
-
-    /// Converts a binary-mode CloudEvent into the bytes that it would have in structured mode.
-    static func structured(data: UnsafeRawBufferPointer, headers: [RecordHeader]) -> [UInt8] {
-        let json = ByteBuffer(capacity: data.count + 512)
-        json.append(contentsOf: "{")
-        for name in ["specversion", "id", "source", "type", "subject", "time", "datacontenttype", "partitionkey"] {
-            let header = name == "datacontenttype" ? "content-type" : "ce_\(name)"
-            guard let value = headers.last(where: { $0.name == header })?.value else { continue }
-            json.append(text: "\"\(name)\":")
-            value.withUnsafeBytes { json.appendJSON($0) }
-            json.append(contentsOf: ",")
-        }
-        json.append(contentsOf: "\"data\":")
-        json.append(contentsOf: data)
-        json.append(contentsOf: "}")
-        return json.array
     }
 }

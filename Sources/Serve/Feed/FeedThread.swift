@@ -22,9 +22,9 @@ package final class FeedThread: Sendable {
     }
 
     /// Waits for `pause` ms after each call of `work`. A request to stop cuts the pause short.
-    package func repeatUntilStopped<Failure>(pause: Int, _ work: () throws(Failure) -> Void) throws(Failure) {
+    package func repeatUntilStopped(pause: Int64, _ work: () -> Void) {
         while shouldRun {
-            try work()
+            work()
             for _ in 0..<pause / 100 where shouldRun { usleep(100_000) }
         }
     }

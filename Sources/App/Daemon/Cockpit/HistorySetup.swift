@@ -2,8 +2,8 @@
 // shows.
 import Cockpit
 import Codec
+import Feed
 import History
-import KafkaTransport
 import Rules
 import Telemetry
 import Worker
@@ -24,36 +24,17 @@ struct HistorySetup {
         feed: HistoryFeed, queries: HistoryQueries
     ) {
         let outputs = configuration.outputs
-        func allPartitions(_ topic: String) -> [TopicPartition] {
-            (0..<partitions[topic, default: 0]).map { TopicPartition(topic: topic, partition: $0) }
-        }
-        var events = HistorySetup.eventTopics(configuration).flatMap(allPartitions)
+        var (events, counts) = (HistorySetup.eventTopics(configuration), partitions)
         if configuration.identity != nil || configuration.erasure != nil {
             // The identity topic has as many partitions as the daemon's journal topic. If the daemon has not created it
             // yet, the feed waits for it.
-            events += allPartitions(outputs.journal).map {
-                TopicPartition(topic: outputs.identity, partition: $0.partition)
-            }
+            events.append(outputs.identity)
+            counts[outputs.identity] = partitions[outputs.journal]
         }
-        let options = HistoryFeed.Options(
-            events: events, deadLetters: allPartitions(outputs.deadLetters),
-            zone: configuration.version.zone)
-        var client = ClientOptions(configuration, instance: "\(configuration.instance)-history")
-        client.onLog = FollowerLog(logger: logger).librdkafkaHandler
-        let clock = TrustedClock()
-        let count = options.events.count + options.deadLetters.count
-        let name = client.instance
-        var ports = HistoryFeed.Ports(
-            source: { [client] () throws(TransportFailure) in
-                try GroupConsumer(
-                    client, name: name, topics: nil, prefetch: PrefetchLimits(followedPartitions: count),
-                    now: { clock.now() })
-            },
-            reader: { [client] () throws(TransportFailure) in try PartitionReader(client, name: "\(name)-reader") },
-            clock: clock, reportProblem: logProblem)
-        ports.erased = erased
-        let feed = HistoryFeed(options, ports, store)
-        feed.start()
+        let feed = HistoryFeed(
+            .init(events: events, deadLetters: outputs.deadLetters, zone: configuration.version.zone),
+            FeedPorts(configuration, cockpitFeed: "history", logger, counts: counts), store, erased: erased,
+            reportProblem: logProblem)
         return (feed, HistoryQueries(store, feed, reportProblem: logProblem))
     }
 

@@ -2,8 +2,8 @@
 // customer's entry into a playbook (an automated campaign).
 import Cockpit
 import Codec
+import Feed
 import History
-import KafkaTransport
 import Rules
 import Telemetry
 import Worker
@@ -29,26 +29,13 @@ struct TrialFeedSetup {
 
     func start(_ erased: ErasedIDs?) -> TrialFeed {
         let topic = configuration.outputs.trials
-        var client = ClientOptions(configuration, instance: "\(configuration.instance)-trials")
-        client.onLog = FollowerLog(logger: logger).librdkafkaHandler
-        let (clock, name, counter) = (TrustedClock(), client.instance, TopicPartitionCounter(client))
-        var ports = TrialFeed.Ports(
-            partitionCount: { () throws(TransportFailure) in try counter.fetch()[topic] ?? 0 },
-            source: { [client] count throws(TransportFailure) in
-                try GroupConsumer(
-                    client, name: name, topics: nil, prefetch: PrefetchLimits(followedPartitions: Int(count)),
-                    now: { clock.now() })
-            },
-            reader: { [client] () throws(TransportFailure) in try PartitionReader(client, name: "\(name)-reader") },
+        return TrialFeed(
+            topic: topic, FeedPorts(configuration, cockpitFeed: "trials", logger), recorder, erased: erased,
             reportLoss: { [logger] partition, count in
                 logger.log(
                     .warning, .campaignEventsLost, "campaign events were deleted before the cockpit read them",
                     [("topic", topic), ("partition", String(partition.partition)), ("records", String(count))],
                     id: "trials \(partition.partition)")
             })
-        ports.erased = erased
-        let feed = TrialFeed(topic: topic, ports, recorder)
-        feed.start()
-        return feed
     }
 }

@@ -1,6 +1,7 @@
 // Runs every configured destination, and replaces those that a reload changes. A destination is a webhook, chat or
 // marketing system to which the sender (`rfmd deliver`) passes events. This class opens no listening socket.
 import Delivery
+import Feed
 import History
 import Intake
 import KafkaTransport
@@ -152,7 +153,7 @@ final class DeliveryService: Sendable {
         do throws(DatabaseFailure) {
             slot.running = RunningDestination(
                 destination, slot.configured.topics, try DeliveryQueue(path, overwritesDeleted: watch != nil),
-                FeedPorts(client, name: "\(client.instance)-\(slot.name)"), erasures: erasures,
+                FeedPorts(client, destination: slot.name), erasures: erasures,
                 refusals: destination.watchedConsents.isEmpty ? nil : refusalWatch.start()
             ) { log.record($0) }
             slot.openingProblem = nil

@@ -1,6 +1,7 @@
 // Follows the topic of erased customer ids for the sender (`rfmd deliver`). It also sweeps idle delivery queues, which
 // no running destination has open. A sweep removes the erased customers' data from a queue.
 import Delivery
+import Feed
 import History
 import Intake
 import KafkaTransport
@@ -15,7 +16,8 @@ final class ErasureWatch: Sendable {
     private let state: Mutex<KnownErasures>
     /// The running destinations, which sweep their own queues. The lock is held while an idle queue is being swept.
     private let running = Mutex<Set<String>>([])
-    private let isStopping = Atomic(false)
+    private let follower = FeedThread()
+    private let sweeper = FeedThread()
 
     /// The polling interval in ms.
     private static let pollInterval: Int64 = 500
@@ -29,51 +31,43 @@ final class ErasureWatch: Sendable {
 
     /// Starts two threads, so that a large sweep does not delay updates to the list of erased ids.
     func start(_ client: ClientOptions, topic: String) {
-        SystemThread.detached("erased") { [self] in follow(client, topic: topic) }
-        SystemThread.detached("sweeper") { [self] in
+        follower.start("erased") { [self] in follow(client, topic: topic) }
+        sweeper.start("sweeper") { [self] in
             var (revision, sweptAt) = (0, Int64(0))
-            while shouldRun {
+            sweeper.repeatUntilStopped(pause: ErasureWatch.pollInterval) {
                 let (known, elapsed) = (self.known, clock.elapsed())
                 if elapsed - sweptAt >= min(known.sweepInterval, known.revision == revision ? .max : 5_000) {
                     sweepIdleQueues(known, now: clock.now())
                     (revision, sweptAt) = (known.revision, clock.elapsed())
                 }
-                clock.sleep(ErasureWatch.pollInterval)
             }
         }
     }
 
-    func stop() { isStopping.store(true, ordering: .relaxed) }
+    func stop() { for thread in [follower, sweeper] { thread.requestStop() } }
 
     /// Records which destinations are running or about to start, so that their queues are not swept here. If a sweep is
     /// in progress, this method does nothing and returns false.
     func setActiveDestinations(_ names: Set<String>) -> Bool { running.withLockIfAvailable { $0 = names } != nil }
 
-    private var shouldRun: Bool { !isStopping.load(ordering: .relaxed) }
-
     private func follow(_ client: ClientOptions, topic: String) {
         var erased = ErasedTopic(topic)
-        while shouldRun {
+        let reader = ReconnectingReader { () throws(TransportFailure) in try client.reader("erased") }
+        follower.repeatUntilStopped(pause: ErasureWatch.pollInterval) {
             do throws(TransportFailure) {
-                let reader = try PartitionReader(client, name: "\(client.instance)-erased")
-                defer { reader.close() }
-                while shouldRun {
-                    let start = clock.now()
-                    let hasChanged = try erased.refresh(reader)
-                    let list = erased.list
-                    state.withLock {
-                        ($0.list, $0.readAt, $0.problem) = (list, start, nil)
-                        if hasChanged { $0.revision += 1 }
-                    }
-                    reader.serveCallbacks()
-                    clock.sleep(ErasureWatch.pollInterval)
+                let start = clock.now()
+                let hasChanged = try reader.use { reader throws(TransportFailure) in try erased.refresh(reader) }
+                let list = erased.list
+                state.withLock {
+                    ($0.list, $0.readAt, $0.problem) = (list, start, nil)
+                    if hasChanged { $0.revision += 1 }
                 }
             } catch {
                 let problem = "nothing is sent while \(topic) cannot be read: \(error.text)"
                 state.withLock { $0.problem = problem }
                 logger.log(
                     .error, .destinationStalled, "all destinations are stalled", [("reason", problem)], id: "erased")
-                clock.sleep(2 * ErasureWatch.pollInterval)
+                clock.sleep(ErasureWatch.pollInterval)
             }
         }
     }

@@ -1,67 +1,45 @@
-// Creates the Kafka clients for a destination's feed, which copies events from rfmd's output topics into that
-// destination's queue. A destination is a webhook, chat or marketing system to which the sender (`rfmd deliver`) passes
-// events.
-import Delivery
+// Creates the Kafka clients of the feeds, which copy rfmd's output topics into the sender's queues and the cockpit's
+// stores.
+import Feed
 import KafkaTransport
-import Synchronization
+import Telemetry
 import Worker
 
 extension FeedPorts {
-    init(_ client: ClientOptions, name: String) {
-        let (clock, ranges) = (TrustedClock(), TopicRanges(client, name: "\(name)-ranges"))
+    /// A destination checks its ranges regularly, so it keeps their connections. They end at the last stable offset.
+    init(_ client: ClientOptions, destination: String) {
+        let (clock, counter) = (TrustedClock(), TopicPartitionCounter(client))
+        let reader = ReconnectingReader { () throws(TransportFailure) in
+            try client.reader("\(destination)-ranges", endsAtLastStableOffset: true)
+        }
+        let name = "\(client.instance)-\(destination)"
         self.init(
-            source: { (count) throws(TransportFailure) in
-                try GroupConsumer(
-                    client, name: name, topics: nil, prefetch: PrefetchLimits(deliveredPartitions: count),
-                    now: { clock.now() })
-            }, ranges: { (topics) throws(TransportFailure) in try ranges.fetch(topics) })
-    }
-}
-
-/// Fetches the offset ranges of topics. It keeps its connections between calls, and opens new ones after a failure.
-private final class TopicRanges: Sendable {
-    typealias Ranges = [TopicPartition: (first: Int64, end: Int64)]
-
-    private let options: ClientOptions
-    private let name: String
-    private let clients = Mutex<(admin: KafkaAdmin?, reader: PartitionReader?)>((nil, nil))
-
-    init(_ options: ClientOptions, name: String) { (self.options, self.name) = (options, name) }
-
-    deinit { close() }
-
-    private func close() {
-        clients.withLock {
-            $0.admin?.close()
-            $0.reader?.close()
-            $0 = (nil, nil)
-        }
+            source: { try client.consumer(name: name, prefetch: .init(deliveredPartitions: $0), clock: clock) },
+            ranges: { topics in
+                let partitions = topics.flatMap(try counter.fetch().partitions(of:))
+                return try reader.use { reader throws(TransportFailure) in try Self.ranges(of: partitions, reader) }
+            })
     }
 
-    func fetch(_ topics: [String]) throws(TransportFailure) -> Ranges {
-        do throws(TransportFailure) {
-            return try clients.withLock { (clients) throws(TransportFailure) -> Ranges in
-                if clients.admin == nil { clients.admin = try KafkaAdmin(options) }
-                if clients.reader == nil {
-                    clients.reader = try PartitionReader(options, name: name, endsAtLastStableOffset: true)
-                }
-                clients.admin?.poll()
-                clients.reader?.serveCallbacks()
-                // Request the metadata of all topics. Such a request names no topic, so it cannot make a broker
-                // auto-create one.
-                let counts = try clients.admin?.topics() ?? [:]
-                var ranges = Ranges()
-                for topic in topics {
-                    for index in 0..<counts[topic, default: 0] {
-                        let partition = TopicPartition(topic: topic, partition: index)
-                        ranges[partition] = try clients.reader?.range(of: partition)
-                    }
-                }
-                return ranges
-            }
-        } catch {
-            close()
-            throw error
-        }
+    /// A feed of the cockpit checks its ranges only when it starts. They end at the high watermark. `counts` has the
+    /// partition count of each topic. Without it, the feed asks the brokers.
+    init(_ configuration: Configuration, cockpitFeed: String, _ logger: Logger, counts: [String: Int32]? = nil) {
+        var options = ClientOptions(configuration, instance: "\(configuration.instance)-\(cockpitFeed)")
+        options.onLog = FollowerLog(logger: logger).librdkafkaHandler
+        let (client, name, clock, counter) = (options, options.instance, TrustedClock(), TopicPartitionCounter(options))
+        self.init(
+            source: { try client.consumer(name: name, prefetch: .init(followedPartitions: $0), clock: clock) },
+            ranges: { topics in
+                let partitions = topics.flatMap(try (counts ?? counter.fetch()).partitions(of:))
+                return partitions.isEmpty ? [:] : try Self.ranges(of: partitions, client.reader("reader"))
+            })
+    }
+
+    private static func ranges(of partitions: [TopicPartition], _ reader: any LogReader) throws(TransportFailure)
+        -> Ranges
+    {
+        var ranges = Ranges()
+        for partition in partitions { ranges[partition] = try reader.range(of: partition) }
+        return ranges
     }
 }

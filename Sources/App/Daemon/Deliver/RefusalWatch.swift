@@ -1,7 +1,7 @@
 // Follows the contact ledger in `rfm.versions` for the sender, from the start of the first destination that needs it.
 import Delivery
+import Feed
 import KafkaTransport
-import Synchronization
 import Telemetry
 import Worker
 
@@ -11,7 +11,7 @@ final class RefusalWatch: Sendable {
     private let partition: TopicPartition
     private let logger: Logger
     private let clock = TrustedClock()
-    private let isRunning = Atomic(false)
+    private let thread = FeedThread()
 
     init(_ client: ClientOptions, topic: String, _ logger: Logger) {
         (self.client, self.logger) = (client, logger)
@@ -21,15 +21,20 @@ final class RefusalWatch: Sendable {
 
     /// Starts the thread unless it is running, and returns the copy that it keeps up to date.
     func start() -> KnownRefusals {
-        if !isRunning.exchange(true, ordering: .relaxed) { SystemThread.detached("refusals") { [self] in run() } }
+        thread.start("refusals") { [self] in run() }
         return known
     }
 
-    func stop() { isRunning.store(false, ordering: .relaxed) }
+    func stop() { thread.requestStop() }
 
     private func run() {
-        while isRunning.load(ordering: .relaxed) {
-            do throws(TransportFailure) { try follow() } catch {
+        let reader = ReconnectingReader(connect)
+        var next: Int64 = 0
+        thread.repeatUntilStopped(pause: 500) {
+            do throws(TransportFailure) {
+                next = try reader.use { reader throws(TransportFailure) in try load(from: next, reader) }
+            } catch {
+                next = 0
                 var effect = "actions and marketing events wait"
                 // A sender whose own Kafka user lacks the ACL must keep working.
                 if case .denied = error {
@@ -39,30 +44,27 @@ final class RefusalWatch: Sendable {
                 logger.log(
                     .warning, .contactsUnavailable, "contacts cannot be looked up",
                     [("reason", "\(effect) while \(partition.topic) cannot be read: \(error.text)")], id: "refusals")
-                clock.sleep(3_000)
+                clock.sleep(2_500)
             }
         }
     }
 
-    /// Reads the topic from its beginning, until it is replaced or the sender stops.
-    private func follow() throws(TransportFailure) {
-        guard try TopicPartitionCounter(client).fetch()[partition.topic] != nil else {
+    private func connect() throws(TransportFailure) -> any LogReader {
+        guard try client.topics()[partition.topic] != nil else {
             throw .denied("start the daemon, or grant this user the Read ACL")
         }
-        let reader = try PartitionReader(client, name: "\(client.instance)-refusals")
-        defer { reader.close() }
-        var next: Int64 = 0
-        while isRunning.load(ordering: .relaxed) {
-            let (start, end) = (clock.now(), try reader.range(of: partition).end)
-            if end < next { return }
-            if end > next {
-                try reader.read(
-                    partition, from: next, end: end, progress: {}, body: { known.load(key: $0.key, value: $0.value) })
-            }
-            next = end
-            known.markRead(at: start)
-            reader.serveCallbacks()
-            clock.sleep(500)
+        return try client.reader("refusals")
+    }
+
+    /// Loads the records from `next` on, or all of them if the topic was replaced. Returns the offset after them.
+    private func load(from next: Int64, _ reader: any LogReader) throws(TransportFailure) -> Int64 {
+        let (start, end) = (clock.now(), try reader.range(of: partition).end)
+        if end != next {
+            try reader.read(
+                partition, from: end < next ? 0 : next, end: end, progress: {},
+                body: { known.load(key: $0.key, value: $0.value) })
         }
+        known.markRead(at: start)
+        return end
     }
 }

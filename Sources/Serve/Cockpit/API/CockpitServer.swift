@@ -42,8 +42,8 @@ package struct CockpitServer: Sendable {
     private static func credentials(_ request: HTTPRequest) -> (name: String, password: String?)? {
         let document = Document()
         return request.body.withUnsafeBytes { bytes in
-            guard let root = document.read(bytes), let name = root.text("name") else { return nil }
-            return (name, root.text("password"))
+            guard let root = document.read(bytes), let name = root.string("name") else { return nil }
+            return (name, root.string("password"))
         }
     }
 

@@ -148,8 +148,8 @@ package final class CampaignRecorder: Sendable {
         Array(senderStatus.utf8).withUnsafeBytes { body in
             guard let destinations = document.read(body)?.member("destinations") else { return }
             for action in destinations.children.compactMap({ $0.member("actions") }).flatMap(\.children) {
-                guard let playbook = action.text("playbook"), let phase = action.text("phase"),
-                    let arm = action.text("arm"), let delivered = action.member("delivered"),
+                guard let playbook = action.string("playbook"), let phase = action.string("phase"),
+                    let arm = action.string("arm"), let delivered = action.member("delivered"),
                     let count = UInt32(String(decoding: delivered.bytes, as: UTF8.self))
                 else { continue }
                 counts[[playbook, phase, arm], default: 0] += Int(count)

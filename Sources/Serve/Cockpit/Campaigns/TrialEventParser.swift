@@ -1,5 +1,6 @@
 // Parses events from the trials topic (docs/events.md) for the campaign store. A trial event either reports that a
 // customer entered or was skipped by a playbook (an automated campaign), or carries feedback such as "opened".
+import Feed
 import History
 import Intake
 import Model
@@ -17,15 +18,16 @@ package final class TrialEventParser {
 
     /// Returns nil if the record is not one of the daemon's trial events.
     package func parse(_ record: RawRecord, _ headers: () -> [RecordHeader]) -> TrialEvent? {
-        guard let (data, type, _) = document.readEvent(record, headers),
-            let customer = data.member("customer_id").map({ [UInt8]($0.bytes) }), !customer.isEmpty,
-            let decidedAt = data.time("decided_at")
+        guard let event = EventEnvelope(record.value, document, headers: headers),
+            let customer = event.data.member("customer_id").map({ [UInt8]($0.bytes) }), !customer.isEmpty,
+            let decidedAt = event.data.time("decided_at")
         else { return nil }
-        switch type {
-        case "rfm.trial.entered.v1": return entry(data, customer, at: decidedAt)
-        case "rfm.trial.feedback.v1": return feedback(data, customer, readAt: decidedAt)
-        case "rfm.trial.skipped.v1":
-            guard let playbook = data.text("playbook"), let reason = data.text("reason"),
+        let data = event.data
+        switch event.kind {
+        case .trialEntered: return entry(data, customer, at: decidedAt)
+        case .feedback: return feedback(data, customer, readAt: decidedAt)
+        case .trialSkipped:
+            guard let playbook = data.string("playbook"), let reason = data.string("reason"),
                 let triggeredAt = data.time("triggered_at")
             else { return nil }
             return .skipped(
@@ -36,7 +38,7 @@ package final class TrialEventParser {
 
     private func entry(_ data: Intake.Node, _ customer: [UInt8], at time: Int64) -> TrialEvent? {
         func text(_ bytes: UnsafeRawBufferPointer) -> String { String(decoding: bytes, as: UTF8.self) }
-        guard let playbook = data.text("playbook"), let phase = data.text("phase"), let arm = data.text("arm"),
+        guard let playbook = data.string("playbook"), let phase = data.string("phase"), let arm = data.string("arm"),
             let endsAt = data.time("ends_at"), let holdout = data.member("holdout").flatMap({ Double(text($0.bytes)) }),
             let weights = data.member("weights")?.children.map({ (text($0.key), Double(text($0.bytes)) ?? 0) }),
             endsAt >= time, (0...1).contains(holdout), weights.allSatisfy({ $0.1 >= 0 && $0.1.isFinite })
@@ -45,11 +47,11 @@ package final class TrialEventParser {
             name: playbook, kind: .playbook, phase: phase, window: endsAt - time,
             shares: Assignment.shares(holdout: holdout, weights: weights))
         return .entered(
-            campaign, CampaignMember(customer: customer, arm: arm, rung: data.text("rung") ?? "", enteredAt: time))
+            campaign, CampaignMember(customer: customer, arm: arm, rung: data.string("rung") ?? "", enteredAt: time))
     }
 
     private func feedback(_ data: Intake.Node, _ customer: [UInt8], readAt: Int64) -> TrialEvent? {
-        guard let campaign = data.text("campaign"), let kind = data.text("feedback").flatMap(FeedbackKind.init),
+        guard let campaign = data.string("campaign"), let kind = data.string("feedback").flatMap(FeedbackKind.init),
             let occurredAt = data.time("occurred_at")
         else { return nil }
         let mark: CampaignMark? =
@@ -60,8 +62,8 @@ package final class TrialEventParser {
             case .unsubscribed: .unsubscribed
             case .heldOut: nil
             }
-        let arm = kind == .heldOut ? Assignment.holdoutName : data.text("arm") ?? PlaybookSource.Arm.defaultName
-        let rung = readAt - occurredAt <= TrialEventParser.maxRungDelay ? data.text("rung") : nil
+        let arm = kind == .heldOut ? Assignment.holdoutName : data.string("arm") ?? PlaybookSource.Arm.defaultName
+        let rung = readAt - occurredAt <= TrialEventParser.maxRungDelay ? data.string("rung") : nil
         let member = CampaignMember(customer: customer, arm: arm, rung: rung ?? "", enteredAt: occurredAt)
         return .feedback(campaign: campaign, member, mark: mark, joins: kind == .sent || kind == .heldOut)
     }

@@ -1,6 +1,6 @@
 // Consumes the daemon's output topics and writes the events to the history store, the dashboard's SQLite database of
 // past changes. The feed has its own thread and its own Kafka client, which does not join a consumer group.
-import Glibc
+import Feed
 import History
 import Model
 import Synchronization
@@ -8,32 +8,14 @@ import Worker
 
 package final class HistoryFeed: Sendable {
     package struct Options: Sendable {
-        /// The partitions that hold segment change, warning, merge and erasure events.
-        package var events: [TopicPartition]
-        package var deadLetters: [TopicPartition]
+        /// The topics that hold segment change, warning, merge and erasure events.
+        package var events: [String]
+        package var deadLetters: String
         /// The time zone that determines the day of each change.
         package var zone: ZoneTable
 
-        package init(events: [TopicPartition], deadLetters: [TopicPartition], zone: ZoneTable) {
+        package init(events: [String], deadLetters: String, zone: ZoneTable) {
             (self.events, self.deadLetters, self.zone) = (events, deadLetters, zone)
-        }
-    }
-
-    package struct Ports: Sendable {
-        package var source: @Sendable () throws(TransportFailure) -> any RecordSource
-        package var reader: @Sendable () throws(TransportFailure) -> any LogReader
-        package var clock: TrustedClock
-        /// Reports why the feed has stalled.
-        package var reportProblem: @Sendable (String) -> Void
-        /// The list of erased customer ids, or nil if erasure is not configured.
-        package var erased: ErasedIDs?
-
-        package init(
-            source: @escaping @Sendable () throws(TransportFailure) -> any RecordSource,
-            reader: @escaping @Sendable () throws(TransportFailure) -> any LogReader, clock: TrustedClock,
-            reportProblem: @escaping @Sendable (String) -> Void
-        ) {
-            (self.source, self.reader, self.clock, self.reportProblem) = (source, reader, clock, reportProblem)
         }
     }
 
@@ -58,32 +40,27 @@ package final class HistoryFeed: Sendable {
     }
 
     private let options: Options
-    private let ports: Ports
+    private let ports: FeedPorts
     private let store: HistoryStore
+    private let erased: ErasedIDs?
+    private let clock: TrustedClock
     private let state = Mutex(State())
-    private let isStopping = Atomic(false)
-    private let thread = Mutex<SystemThread?>(nil)
+    private let thread = FeedThread()
 
-    /// The interval between database transactions, in milliseconds.
-    private static let writeInterval: Int64 = 1_000
     private static let maxChangesPerWrite = 50_000
     /// How long a change counts as recent, in milliseconds.
     private static let recentRetention: Int64 = 60_000
 
-    package init(_ options: Options, _ ports: Ports, _ store: HistoryStore) {
-        (self.options, self.ports, self.store) = (options, ports, store)
+    /// Starts the thread. `erased` is nil if erasure is not configured. `reportProblem` learns why the feed has stalled.
+    package init(
+        _ options: Options, _ ports: FeedPorts, _ store: HistoryStore, erased: ErasedIDs?,
+        clock: TrustedClock = TrustedClock(), reportProblem: @escaping @Sendable (String) -> Void
+    ) {
+        (self.options, self.ports, self.store, self.erased, self.clock) = (options, ports, store, erased, clock)
+        thread.start("history") { [self] in run(reportProblem) }
     }
 
-    package func start() { thread.withLock { $0 = SystemThread("history") { [self] in run() } } }
-
-    package func stop() {
-        isStopping.store(true, ordering: .relaxed)
-        let thread = thread.withLock { thread in
-            defer { thread = nil }
-            return thread
-        }
-        thread?.join()
-    }
+    package func stop() { thread.stop() }
 
     /// All events committed before `at` are in the store. `first` is when the feed first caught up. Both times are in
     /// milliseconds. The value is nil until the feed has caught up, and is reset to nil by a failure.
@@ -99,109 +76,67 @@ package final class HistoryFeed: Sendable {
 
     // MARK: Consumer thread
 
-    private func run() {
+    private func run(_ reportProblem: (String) -> Void) {
         SystemThread.lowerPriority()
         store.checkIntegrity()
-        while !isStopping.load(ordering: .relaxed) {
-            do throws(FeedError) { try consume() } catch {
-                if isStopping.load(ordering: .relaxed) { break }
-                ports.reportProblem(error.reason)
+        thread.repeatUntilStopped(pause: 2_000) {
+            do { try consume() } catch {
+                guard thread.shouldRun else { return }
+                let storeProblem = (error as? DatabaseFailure).map { "the history cannot be written: \($0.text)" }
+                reportProblem(storeProblem ?? TransportFailure.text(of: error))
             }
             state.withLock { $0.caughtUpAt = nil }
-            for _ in 0..<20 where !isStopping.load(ordering: .relaxed) { usleep(100_000) }
         }
     }
 
-    /// The reason why the feed cannot currently read from Kafka or write to the store.
-    private struct FeedError: Error {
-        var reason: String
-
-        init(_ failure: TransportFailure) { reason = failure.text }
-        init(_ failure: DatabaseFailure) { reason = "the history cannot be written: \(failure.text)" }
-    }
-
-    private func consume() throws(FeedError) {
-        let source: any RecordSource
-        var offsets: [TopicPartition: Int64]
-        do throws(TransportFailure) { source = try ports.source() } catch { throw FeedError(error) }
-        defer { source.close() }
-        // These partitions have had older records deleted, so the history is complete only from their first remaining
-        // record onwards.
-        var truncated: Set<TopicPartition> = []
-        (offsets, truncated) = try startOffsets()
-        do throws(TransportFailure) { try source.assign(offsets) } catch { throw FeedError(error) }
-        let parser = OutputEventParser(options.zone)
-        var (pending, writtenAt) = (HistoryBatch(), ports.clock.elapsed())
-        while !isStopping.load(ordering: .relaxed) {
-            var isIdle = true
-            for partition in offsets.keys {
-                var records: [RawRecord] = []
-                let end: Int64?
-                do throws(TransportFailure) {
-                    while let event = source.poll(timeout: 0) { if case .failed(let failure) = event { throw failure } }
-                    end = try source.take(partition, limit: 5_000, into: &records)
-                } catch { throw FeedError(error) }
-                if let first = records.first, truncated.remove(partition) != nil {
-                    try recordHistoryStart(first.timestamp)
-                }
-                for record in records { process(record, partition, parser, source, &pending) }
-                guard let offset = end ?? records.last.map({ $0.offset + 1 }) else { continue }
-                offsets[partition] = offset
-                pending.offsets[HistoryBatch.Partition(partition.topic, partition.partition)] = offset
-                source.release(records[...])
-                isIdle = false
-            }
-            let now = ports.clock.elapsed()
-            if pending.changes.count >= HistoryFeed.maxChangesPerWrite
-                || !pending.isEmpty && now - writtenAt >= HistoryFeed.writeInterval
-            {
-                do throws(TransportFailure) { try ports.erased?.refresh() } catch { throw FeedError(error) }
-                do throws(DatabaseFailure) { try store.write(pending) } catch { throw FeedError(error) }
-                (pending, writtenAt) = (HistoryBatch(), now)
-            }
-            if pending.isEmpty { checkCaughtUp(offsets, source) }
-            if isIdle { source.wait(timeout: 200) }
-        }
+    private func consume() throws {
+        // The history of a truncated partition is complete only from its first remaining record onwards.
+        var (offsets, truncated) = try startOffsets()
+        let (tail, parser) = (try TopicTail(ports, from: offsets), OutputEventParser(options.zone))
+        var pending = HistoryBatch()
+        try tail.copy(
+            on: thread, clock: clock,
+            add: { record, partition in
+                if truncated.remove(partition) != nil { try recordHistoryStart(record.timestamp) }
+                process(record, partition, parser, tail, &pending)
+            },
+            isFull: { pending.changes.count >= HistoryFeed.maxChangesPerWrite },
+            write: { offsets in
+                for (key, offset) in offsets { pending.offsets[.init(key.topic, key.partition)] = offset }
+                try erased?.refresh()
+                try store.write(pending)
+                pending = HistoryBatch()
+            },
+            progress: { if let time = $0 { markCaughtUp(at: time) } })
     }
 
     /// Returns the offset at which to start each partition: the stored offset if it is still valid, and otherwise the
     /// log start offset. Also returns the event partitions that lost some, but not all, of their unread records.
-    private func startOffsets() throws(FeedError) -> ([TopicPartition: Int64], Set<TopicPartition>) {
-        let stored: [HistoryBatch.Partition: Int64]
-        do throws(DatabaseFailure) { stored = try store.offsets() } catch { throw FeedError(error) }
-        var offsets: [TopicPartition: Int64] = [:]
-        var (truncated, emptied) = (Set<TopicPartition>(), HistoryBatch())
-        do throws(TransportFailure) {
-            let reader = try ports.reader()
-            defer { reader.close() }
-            for partition in options.events + options.deadLetters {
-                let range = try reader.range(of: partition)
-                let key = HistoryBatch.Partition(partition.topic, partition.partition)
-                if let next = stored[key], next >= range.first, next <= range.end {
-                    offsets[partition] = next
-                    continue
-                }
-                offsets[partition] = range.first
-                guard range.first > 0 && options.events.contains(partition) else { continue }
-                if range.first < range.end { truncated.insert(partition) } else { emptied.offsets[key] = range.end }
+    private func startOffsets() throws -> (TopicTail.Offsets, truncated: Set<TopicPartition>) {
+        let stored = try store.offsets()
+        var (offsets, truncated, empty) = (TopicTail.Offsets(), Set<TopicPartition>(), HistoryBatch())
+        for (partition, range) in try ports.ranges(options.events + [options.deadLetters]) {
+            let key = HistoryBatch.Partition(partition.topic, partition.partition)
+            if let next = stored[key], next >= range.first, next <= range.end {
+                offsets[partition] = next
+                continue
             }
-        } catch { throw FeedError(error) }
-        // If a partition has lost all of its records, no record shows when the gap ended, so the history is complete
-        // only from now on. The offset is stored, so that the next start does not find the same loss again.
-        if !emptied.offsets.isEmpty {
-            try recordHistoryStart(nil)
-            do throws(DatabaseFailure) { try store.write(emptied) } catch { throw FeedError(error) }
+            offsets[partition] = range.first
+            // No record will replace the invalid offset of an empty partition, so the next start would find it again.
+            if range.first == range.end { empty.offsets[key] = range.end }
+            guard range.first > 0 && options.events.contains(partition.topic) else { continue }
+            // If no record is left to show when the gap ended, the history is complete only from now on.
+            if range.first < range.end { truncated.insert(partition) } else { try recordHistoryStart(nil) }
         }
+        if !empty.isEmpty { try store.write(empty) }
         return (offsets, truncated)
     }
 
     /// Records that events before `timestamp` are missing. A nil timestamp means now.
-    private func recordHistoryStart(_ timestamp: Int64?) throws(FeedError) {
-        let day = options.zone.day(of: timestamp ?? ports.clock.now()) + 1
-        do throws(DatabaseFailure) {
-            let stored = try store.metadataValue(HistoryFeed.firstDayKey) ?? .min
-            if day > stored { try store.setMetadataValue(HistoryFeed.firstDayKey, day) }
-        } catch { throw FeedError(error) }
+    private func recordHistoryStart(_ timestamp: Int64?) throws {
+        let day = options.zone.day(of: timestamp ?? clock.now()) + 1
+        let stored = try store.metadataValue(HistoryFeed.firstDayKey) ?? .min
+        if day > stored { try store.setMetadataValue(HistoryFeed.firstDayKey, day) }
     }
 
     /// The metadata key for the first day whose changes are all known. The key is present only if some events are
@@ -209,22 +144,21 @@ package final class HistoryFeed: Sendable {
     static let firstDayKey = "first day"
 
     private func process(
-        _ record: RawRecord, _ partition: TopicPartition, _ parser: OutputEventParser, _ source: any RecordSource,
+        _ record: RawRecord, _ partition: TopicPartition, _ parser: OutputEventParser, _ tail: TopicTail,
         _ pending: inout HistoryBatch
     ) {
-        let timestamp = record.timestamp ?? ports.clock.now()
-        if options.deadLetters.contains(partition) {
+        let timestamp = record.timestamp ?? clock.now()
+        if partition.topic == options.deadLetters {
             // A record without a reason header is just a marker that a dead letter was replayed.
-            let reason = source.headers(of: record).last { $0.name == HistoryFeed.reasonHeader }?.value
-            if let reason {
+            if let reason = tail.headers(of: record).value(HistoryFeed.reasonHeader) {
                 pending.count(String(decoding: reason, as: UTF8.self), isDeadLetterReason: true, at: timestamp)
             }
             return
         }
         pending.count(partition.topic, isDeadLetterReason: false, at: timestamp)
-        guard let (changes, batch) = parser.parse(record, { source.headers(of: record) }) else { return }
+        guard let (changes, batch) = parser.parse(record, { tail.headers(of: record) }) else { return }
         pending.changes += changes
-        let now = ports.clock.elapsed()
+        let now = clock.elapsed()
         state.withLock { state in
             // Nothing uses recent changes until the feed has caught up for the first time.
             guard state.firstCaughtUpAt != nil else { return }
@@ -240,18 +174,11 @@ package final class HistoryFeed: Sendable {
 
     private static let reasonHeader = "__rfmd.errors.reason"
 
-    /// Checks whether every partition has been read up to the end offset that its broker reported. If so, it records
-    /// the earliest time at which those end offsets were requested.
-    private func checkCaughtUp(_ offsets: [TopicPartition: Int64], _ source: any RecordSource) {
-        var earliest = Int64.max
-        for (partition, offset) in offsets {
-            guard let end = source.endOffset(of: partition), offset >= end.offset else { return }
-            earliest = min(earliest, end.requestedAt)
-        }
-        let now = ports.clock.elapsed()
+    private func markCaughtUp(at time: Int64) {
+        let now = clock.elapsed()
         state.withLock { state in
-            state.caughtUpAt = earliest
-            state.firstCaughtUpAt = state.firstCaughtUpAt ?? earliest
+            state.caughtUpAt = time
+            state.firstCaughtUpAt = state.firstCaughtUpAt ?? time
             state.recent.removeAll { $0.readAt < now - HistoryFeed.recentRetention }
         }
     }

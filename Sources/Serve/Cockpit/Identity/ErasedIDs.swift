@@ -1,4 +1,5 @@
 // Reads the topic of erased customer ids, and shares the list with every store in the cockpit, rfmd's dashboard.
+import Feed
 import History
 import Intake
 import Model
@@ -7,11 +8,10 @@ import Worker
 
 package final class ErasedIDs: @unchecked Sendable {
     private let zone: ZoneTable
-    private let makeReader: @Sendable () throws(TransportFailure) -> any LogReader
     // The lock guards `topic` and `reader`. Lookups use `published`, so that they never wait for a broker.
     private let lock = ConditionLock()
     private var topic: ErasedTopic
-    private var reader: (any LogReader)?
+    private let reader: ReconnectingReader
     private let published = Mutex((list: ErasedList(), revision: 0))
 
     package init(
@@ -19,7 +19,7 @@ package final class ErasedIDs: @unchecked Sendable {
     ) {
         self.topic = ErasedTopic(topic)
         self.zone = zone
-        makeReader = reader
+        self.reader = ReconnectingReader(reader)
     }
 
     /// A counter that increases whenever the list changes. It is 0 until the topic has been read.
@@ -46,15 +46,11 @@ package final class ErasedIDs: @unchecked Sendable {
 
     private func read() -> TransportFailure? {
         do throws(TransportFailure) {
-            if reader == nil { reader = try makeReader() }
-            guard let reader, try topic.refresh(reader) || !isLoaded else { return nil }
+            let hasGrown = try reader.use { reader throws(TransportFailure) in try topic.refresh(reader) }
+            guard hasGrown || !isLoaded else { return nil }
             let list = topic.list
             published.withLock { $0 = (list, $0.revision + 1) }
             return nil
-        } catch {
-            reader?.close()
-            reader = nil
-            return error
-        }
+        } catch { return error }
     }
 }

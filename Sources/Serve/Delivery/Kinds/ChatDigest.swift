@@ -1,5 +1,6 @@
 // Builds a digest, which summarises events for a chat: the alerts, the number of each kind of change, and the customers
 // who need attention. A ladder is a segmentation of the customers, and a rung is one of its segments.
+import Model
 import Rules
 
 package struct ChatDigest {
@@ -70,7 +71,7 @@ package struct ChatDigest {
         let (ladder, warning) = (event.ladder ?? "", event.warning ?? "")
         switch event.kind {
         case .test: isTest = true
-        case .profile, .actionDue, .actionWithdrawn, .merged, .erased: break
+        case .profile, .actionDue, .actionWithdrawn, .merged, .erased, .trialEntered, .trialSkipped, .feedback: break
         case .alertRaised, .alertResolved: addAlert(event)
         case .rungChanged:
             let kind: Change.Kind = event.from == nil ? .newCustomer : .move

@@ -1,5 +1,6 @@
 // The phrases of a chat digest (a message that summarises events) in English and Chinese. They use the same terms as
 // rfmd's dashboard, the cockpit.
+import Model
 
 struct ChatWording {
     let destination: Destination

@@ -1,5 +1,5 @@
 // A single-partition, in-memory topic for the delivery benchmark. It holds tier change events of about 1 kB each.
-import Delivery
+import Feed
 import Model
 import Worker
 

@@ -2,6 +2,7 @@
 import Delivery
 import HTTPServer
 import Intake
+import Model
 import Synchronization
 import Worker
 
