@@ -118,6 +118,7 @@ let package = Package(
             [
                 "CCurl", "CMemory", "CRDKafka", "Model", "Rules", "Engine", "Codec", "Worker", "KafkaTransport",
                 "SnapshotStore", "HTTPServer", "HTTPClient", "Cockpit", "Analysis", "History", "Delivery", "Feed",
+                "Intake",
             ]),
         library(
             "Tools/Simulator", ["CFiber", "Model", "Rules", "Engine", "Codec", "Intake", "Worker", "SnapshotStore"]),
@@ -167,7 +168,7 @@ let package = Package(
         .target(name: "CFuzzer", path: "Tests/CFuzzer"),
         .executableTarget(
             name: "rfmd-fuzz", dependencies: ["CFuzzer", "Fuzzing"], path: "Tests/rfmd-fuzz", swiftSettings: strict),
-        tests("FuzzingTests", ["Fuzzing", "TestSupport"]),
+        tests("FuzzingTests", ["Codec", "Daemon", "Fuzzing", "Intake", "Model", "Worker", "TestSupport"]),
         tests("AssetsTests", ["Assets", "TestSupport"]),
         tests("ModelTests", ["Model", "TestSupport"]),
         tests(

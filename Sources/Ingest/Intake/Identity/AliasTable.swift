@@ -19,6 +19,8 @@ package struct AliasTable: Sendable {
     }
 
     private var aliases: [[UInt8]: Alias] = [:]
+    /// The hash of every id that is or was an alias. Most ids are none, and this shows it without copying them.
+    private var hashes: Set<UInt64> = []
     /// The aliases of each survivor, including aliases inherited from earlier survivors.
     private var members: [[UInt8]: [[UInt8]]] = [:]
     /// The merge number of each open merge, keyed by alias.
@@ -27,6 +29,7 @@ package struct AliasTable: Sendable {
     /// Builds the table from the stored aliases.
     package init(_ stored: some Sequence<Alias> = []) {
         for alias in stored { (aliases[alias.id], openMerges[alias.id]) = (alias, alias.openMerge) }
+        hashes = Set(aliases.keys.lazy.map { Digest(of: $0).low })
         for id in aliases.keys.sorted(by: { $0.lexicographicallyPrecedes($1) }) {
             members[survivor(of: id), default: []].append(id)
         }
@@ -38,8 +41,11 @@ package struct AliasTable: Sendable {
 
     package subscript(id: [UInt8]) -> Alias? { aliases[id] }
 
+    func mayContain(_ id: UnsafeRawBufferPointer) -> Bool { hashes.contains(Digest(of: id).low) }
+
     /// Follows the chain of merges from `id` to its current survivor. Returns `id` itself if it is not an alias.
     package func survivor(of id: [UInt8]) -> [UInt8] {
+        guard id.withUnsafeBytes({ mayContain($0) }) else { return id }
         var current = id
         // The loop is bounded in case another program has written a cycle to the topic that stores the aliases.
         for _ in 0..<2 * Limits.idsPerCustomer {
@@ -67,6 +73,7 @@ package struct AliasTable: Sendable {
     /// Adds an alias. Neither `alias.id` nor `alias.into` may already be an alias.
     mutating func add(_ alias: Alias) {
         (aliases[alias.id], openMerges[alias.id]) = (alias, alias.openMerge)
+        hashes.insert(Digest(of: alias.id).low)
         let moved = (members.removeValue(forKey: alias.id) ?? []) + [alias.id]
         members[alias.into, default: []] += moved
     }

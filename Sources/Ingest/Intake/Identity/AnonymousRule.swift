@@ -10,6 +10,12 @@ struct AnonymousRule: Sendable {
     fileprivate var ids: [(source: SourceMapping.Source, isAnonymous: Bool)] = []
     let flags: [SourceMapping.Source]
 
+    /// True if the native member is the only mark.
+    var isNative: Bool {
+        guard ids.isEmpty, flags.count == 1, case .at(let paths, let options) = flags[0] else { return false }
+        return paths.map(\.text) == ["/anonymous"] && options.words.isEmpty
+    }
+
     /// Returns nil if the rule marks nothing. An order makes a customer of any id, so it needs no mark.
     init?(_ event: SourceMapping.Event) {
         guard !event.anonymous.isEmpty, [.click, .profile, .feedback].contains(event.kind) else { return nil }

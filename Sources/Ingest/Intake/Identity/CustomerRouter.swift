@@ -96,6 +96,13 @@ package final class CustomerRouter {
 
     // MARK: Events
 
+    /// Returns true if `forward` would only emit an event of this id that has no further ids and no portrait data.
+    func onlyForwards(_ id: UnsafeRawBufferPointer, mayBeOrder: Bool) -> Bool {
+        if id.contains(UInt8(ascii: "@")) && (consents != nil || id.respelledAddress != nil) { return false }
+        if mayBeOrder && identity?.linksAccounts == false && book[Array(id)]?.isAccount != true { return false }
+        return !aliases.mayContain(id) && erased[id] == nil
+    }
+
     private func forward(_ event: RecordMapper.Event, receivedAt: Int64, now: Int64, _ emit: (Output) -> Void) {
         let time = event.time ?? receivedAt
         guard admits(event.customer, at: time, isOrder: event.isOrder) else {

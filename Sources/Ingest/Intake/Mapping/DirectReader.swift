@@ -5,31 +5,43 @@ import Model
 
 final class DirectReader {
     let decoder: RecordDecoder
-    private let rules: [SourceMapping.Kind: MappingRule]
+    /// Nil if no record of this input can pass through unchanged.
+    let members: NativeMembers?
+    /// The rule of each `Mapping.Kind`.
+    private let rules: [MappingRule?]
     /// The decoder's result for the current record. It is nil for a record with a schema id.
     private(set) var result: Decoded?
     /// The rule that adds further ids and portrait data, if the decoder has accepted the current record.
-    private(set) var rule: MappingRule?
+    var rule: MappingRule? {
+        switch result {
+        case .event?, .pendingOrder?: rules[event.kind.rawValue]
+        default: nil
+        }
+    }
 
     init?(_ mapping: SourceMapping) {
         guard let direct = mapping.direct else { return nil }
         decoder = RecordDecoder(direct, money: mapping.money)
-        rules = Dictionary(
-            uniqueKeysWithValues: mapping.directEvents.map { ($0.kind, MappingRule($0, schema: mapping.schema)) })
+        rules = Mapping.Kind.allCases.map { kind in
+            mapping.directEvents.first { $0.kind.rawValue == kind.name }.map { MappingRule($0, schema: mapping.schema) }
+        }
+        members = NativeMembers(mapping, rules.compactMap { $0 })
     }
 
     func read(_ record: SourceRecord, isPlain: Bool) {
-        (result, rule) = (nil, nil)
+        result = nil
         guard isPlain else { return }
         var attributes = CloudEventAttributes()
         for (name, value) in record.headers where decoder.mapping.readsCloudEventHeaders {
             attributes.addHeader(String(decoding: name, as: UTF8.self), value.map { Array($0) })
         }
         result = decoder.decode(record.value, headers: attributes.isBinary ? attributes : nil)
-        switch result {
-        case .event?, .pendingOrder?: rule = SourceMapping.Kind(rawValue: event.kind.name).flatMap { rules[$0] }
-        default: break
-        }
+    }
+
+    /// Reads plain JSON without headers, and returns true if it is an event.
+    func readEvent(_ value: UnsafeRawBufferPointer) -> Bool {
+        result = decoder.decode(value)
+        return if case .event? = result { true } else { false }
     }
 
     var event: DecodedEvent { decoder.event.pointee }

@@ -61,5 +61,6 @@ struct PortraitRule: Sendable {
         }
     }
 
-    var paths: [RecordPath] { ((attributes + dimensions).flatMap(\.sources) + action).flatMap(\.paths) }
+    var sources: [SourceMapping.Source] { (attributes + dimensions).flatMap(\.sources) + action }
+    var paths: [RecordPath] { sources.flatMap(\.paths) }
 }

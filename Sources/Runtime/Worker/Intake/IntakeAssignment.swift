@@ -52,8 +52,8 @@ final class IntakeAssignment {
     /// a time-based change to a customer is made only after the read-until time has passed the moment at which the
     /// change is due.
     private static let refreshMilliseconds: Int64 = 500
-    /// The limits on one transaction.
-    private static let maxRecords = 20_000
+    /// The limits on one transaction. Its fixed cost in librdkafka equals that of thousands of records.
+    private static let maxRecords = 60_000
     private static let maxBytes = 8 << 20
 
     /// Takes over the intake. Fences the previous owner's producer, and then loads the state that the previous owner

@@ -42,12 +42,20 @@ struct IntakeBatch: @unchecked Sendable {
     var isEmpty: Bool { events.isEmpty && stateRecords.isEmpty && deadLetters.isEmpty && inputs.offsets.isEmpty }
 
     mutating func add(key: [UInt8], value: [UInt8], partition: Int32, timestamp: Int64, isBackfill: Bool = false) {
+        key.withUnsafeBytes { key in
+            value.withUnsafeBytes { add(key: key, value: $0, partition: partition, timestamp: timestamp) }
+        }
+        events[events.count - 1].isBackfill = isBackfill
+    }
+
+    mutating func add(key: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer, partition: Int32, timestamp: Int64) {
         let keyStart = bytes.count
-        bytes.append(contentsOf: key + value)
+        bytes.append(contentsOf: key)
+        bytes.append(contentsOf: value)
         events.append(
             Event(
                 partition: partition, keyStart: keyStart, valueStart: keyStart + key.count, end: bytes.count,
-                timestamp: timestamp, isBackfill: isBackfill, addsToOrder: false))
+                timestamp: timestamp, isBackfill: false, addsToOrder: false))
     }
 }
 
@@ -114,8 +122,17 @@ final class IntakeWriter: TransactionWriter {
         messageWriter.reset()
         deadLetterWriter.beginAttempt()
         for record in batch.stateRecords + (batch.clock.map { [.clock($0)] } ?? []) {
-            try messageWriter.add(
-                topic: messageWriter.topicIndex(topics.intake), partition: 0, key: record.key, value: record.value)
+            let (topic, keyStart) = (messageWriter.topicIndex(topics.intake), messageWriter.bytes.count)
+            // Every new order has such a record, so its key is written in place.
+            if case .owner(let source, let order, _, _) = record, let value = record.value {
+                IntakeStateRecord.appendOwnerKey(source, order, to: messageWriter.bytes)
+                let valueStart = messageWriter.bytes.count
+                messageWriter.bytes.append(contentsOf: value)
+                try messageWriter.add(
+                    topic: topic, partition: 0, keyStart: keyStart, valueStart: valueStart, headers: 0)
+            } else {
+                try messageWriter.add(topic: topic, partition: 0, key: record.key, value: record.value)
+            }
         }
         for (topic, records) in [(topics.erased, batch.erasedRecords), (topics.versions, batch.contactRecords)] {
             for (key, value) in records {
@@ -123,13 +140,11 @@ final class IntakeWriter: TransactionWriter {
             }
         }
         let bytes = batch.bytes.bytes
+        let eventsTopic = batch.events.isEmpty ? 0 : messageWriter.topicIndex(topics.events)
         for event in batch.events {
             let keyStart = messageWriter.bytes.count
-            messageWriter.bytes.append(
-                contentsOf: UnsafeRawBufferPointer(rebasing: bytes[event.keyStart..<event.valueStart]))
-            let valueStart = messageWriter.bytes.count
-            messageWriter.bytes.append(
-                contentsOf: UnsafeRawBufferPointer(rebasing: bytes[event.valueStart..<event.end]))
+            let valueStart = keyStart + event.valueStart - event.keyStart
+            messageWriter.bytes.append(contentsOf: UnsafeRawBufferPointer(rebasing: bytes[event.keyStart..<event.end]))
             var headers =
                 (event.isReimported ? 2 : event.isBackfill ? 1 : 0) + (event.isUndated ? 6 : event.addsToOrder ? 3 : 0)
             if event.timestamp > batch.latestTimestamp {
@@ -137,7 +152,7 @@ final class IntakeWriter: TransactionWriter {
                 headers = messageWriter.addHeaders((headers == 0 ? [] : IntakeWriter.headers[headers - 1]) + [original])
             }
             try messageWriter.add(
-                topic: messageWriter.topicIndex(topics.events), partition: event.partition, keyStart: keyStart,
+                topic: eventsTopic, partition: event.partition, keyStart: keyStart,
                 valueStart: valueStart, headers: headers, timestamp: min(event.timestamp, batch.latestTimestamp))
         }
         for deadLetter in batch.deadLetters {

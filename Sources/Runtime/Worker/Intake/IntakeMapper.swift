@@ -52,12 +52,18 @@ final class IntakeMapper {
         headers: (RawRecord) -> [RecordHeader], into batch: inout IntakeBatch
     ) -> (done: Int, blockedReason: String?) {
         guard let mapper = mappers[partition.topic] else { preconditionFailure("every source must have a mapping") }
+        let usedBefore = used
+        defer { reporter.countUsed(partition.topic, records: used - usedBefore) }
         for (count, record) in records.enumerated() {
             let (headers, timestamp) = (headers(record), record.timestamp ?? now.wallTime)
             // Hold the record back until the clock is steady, as shards do. Either the producer's clock or the local
             // one may be wrong, and that should not cause a rejection.
             if usesWallClock && !now.isSteady && timestamp > now.wallTime + RecordApplier.clockTolerance {
                 return (count, "its timestamp is days ahead of this machine's clock, which may still be corrected")
+            }
+            if headers.isEmpty, let value = record.value, passThrough(value, timestamp, now.wallTime, mapper, &batch) {
+                used += 1
+                continue
             }
             var outcome = read(record, of: partition, headers, now.wallTime, mapper)
             if case .events = outcome {
@@ -76,9 +82,7 @@ final class IntakeMapper {
                 _ = route(mapper.refusals, timestamp, now.wallTime, isReimported: false, &batch)
             }
             switch outcome {
-            case .events:
-                used += 1
-                reporter.countUsed(partition.topic)
+            case .events: used += 1
             case .skipped(let reason):
                 if reason == .erased { identity?.router.counts.droppedEvents += 1 }
                 unused[partition.topic, default: TopicRecordCounts()].records.count(.skipped)
@@ -98,6 +102,28 @@ final class IntakeMapper {
         return (records.count, nil)
     }
 
+    /// Returns the latest acceptable times. Shards apply the same check (see `RecordApplier`). Doing it here lets the
+    /// dead letter contain the original record.
+    private func latestTimes(_ timestamp: Int64, _ wallTime: Int64) -> (event: Int64, update: Int64) {
+        guard usesWallClock else { return (timestamp + maxFuture, .max) }
+        let latest = wallTime + RecordApplier.clockTolerance
+        return (min(timestamp, latest) + maxFuture, latest + maxFuture)
+    }
+
+    /// Adds a record that needs neither mapping nor routing to the batch. Returns false for any other record.
+    private func passThrough(
+        _ value: UnsafeRawBufferPointer, _ timestamp: Int64, _ wallTime: Int64, _ mapper: RecordMapper,
+        _ batch: inout IntakeBatch
+    ) -> Bool {
+        let latest = latestTimes(timestamp, wallTime)
+        guard let event = mapper.passThrough(value, latestEventTime: latest.event, latestUpdateTime: latest.update)
+        else { return false }
+        identity?.advanceClock(to: usesWallClock ? min(timestamp, wallTime) : event.time, &batch)
+        let partition = partitioner.partition(of: event.customer, among: partitions)
+        batch.add(key: event.customer, value: event.json, partition: partition, timestamp: timestamp)
+        return true
+    }
+
     private func read(
         _ record: RawRecord, of partition: TopicPartition, _ headers: [RecordHeader], _ wallTime: Int64,
         _ mapper: RecordMapper
@@ -106,11 +132,7 @@ final class IntakeMapper {
         var source = SourceRecord(
             topic: partition.topic, partition: partition.partition, offset: record.offset, timestamp: timestamp,
             key: record.key, value: record.value)
-        // Shards apply the same check (see `RecordApplier`). Doing it here lets the dead letter contain the original
-        // record.
-        let latest = usesWallClock ? min(timestamp, wallTime + RecordApplier.clockTolerance) : timestamp
-        source.latestEventTime = latest + maxFuture
-        if usesWallClock { source.latestUpdateTime = wallTime + RecordApplier.clockTolerance + maxFuture }
+        (source.latestEventTime, source.latestUpdateTime) = latestTimes(timestamp, wallTime)
         source.defaultUpdateTime = identity.map { usesWallClock ? min(max($0.clock, timestamp), wallTime) : $0.clock }
         let outcome: RecordMapper.Outcome
         if headers.isEmpty {

@@ -24,7 +24,9 @@ struct IntakeReporter {
 
     mutating func countRejected(_ reason: RejectionReason) { rejected[reason, default: 0] += 1 }
 
-    mutating func countUsed(_ topic: String) { tallies[topic, default: SourceTally()].used += 1 }
+    mutating func countUsed(_ topic: String, records: UInt64 = 1) {
+        tallies[topic, default: SourceTally()].used += records
+    }
 
     mutating func countSkipped(_ topic: String) { tallies[topic, default: SourceTally()].skipped += 1 }
 

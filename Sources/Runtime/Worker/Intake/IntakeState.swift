@@ -45,17 +45,27 @@ package enum IntakeStateRecord: Equatable {
         case .readUntil: Array("read-until".utf8)
         case .clock: Array("clock".utf8)
         case .positions(let source, _): Array("positions/\(source)".utf8)
-        case .owner(let source, let order, _, _): Array("owner/\(IntakeStateRecord.escaped(source))/".utf8) + order
+        case .owner(let source, let order, _, _):
+            IntakeStateRecord.appendOwnerKey(source, order, to: ByteBuffer()).array
         case .alias(let key, _): Array("alias/\(key)".utf8)
         case .addresses(let key, _): Array("addresses/\(key)".utf8)
         case .hasErased: Array("erased".utf8)
         }
     }
 
+    @discardableResult
+    static func appendOwnerKey(_ source: String, _ order: [UInt8], to buffer: ByteBuffer) -> ByteBuffer {
+        buffer.append(contentsOf: "owner/")
+        buffer.append(text: escaped(source))
+        buffer.append(UInt8(ascii: "/"))
+        buffer.append(contentsOf: order)
+        return buffer
+    }
+
     /// Percent-encodes `/` and `%`. The source in an `owner` key can be a shop's name and so contain any character, but
     /// the key uses a slash as its separator.
     private static func escaped(_ name: String) -> String {
-        name.contains { $0 == "%" || $0 == "/" }
+        name.utf8.contains { $0 == UInt8(ascii: "%") || $0 == UInt8(ascii: "/") }
             ? name.replacing("%", with: "%25").replacing("/", with: "%2F") : name
     }
 

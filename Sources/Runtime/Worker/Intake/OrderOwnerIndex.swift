@@ -5,18 +5,24 @@ import Codec
 import Intake
 import Model
 
-/// Keys each order by a hash of its source and id, and stores each customer id only once. This takes 30 to 40 bytes per
-/// order.
+/// Keys each order by a hash of its source and id, and stores each customer id only once. docs/limits.md gives its size.
 package final class OrderOwnerIndex: OrderOwners {
     /// How long an owner is kept, in ms. It matches the order retention period (docs/development/decisions/0027).
     private static let retentionMilliseconds = Int64(Limits.orderRetentionDays) * CivilTime.millisecondsPerDay
+
+    /// Hashes an id in one step, where an array would hash it byte by byte.
+    private struct CustomerKey: Hashable {
+        var id: [UInt8]
+
+        func hash(into hasher: inout Hasher) { id.withUnsafeBytes { hasher.combine(bytes: $0) } }
+    }
 
     /// Maps an order's hash to an index into `customers`.
     private var owners: [UInt64: UInt32] = [:]
     /// The time of each order's latest update, in ms. It is stored only for orders that a newer update can move to
     /// another customer.
     private var updateTimes: [UInt64: Int64] = [:]
-    private var customerIndexes: [[UInt8]: UInt32] = [:]
+    private var customerIndexes: [CustomerKey: UInt32] = [:]
     private var customers: [[UInt8]] = []
     /// The new owners and tombstones that have not been written to the state topic yet.
     private var pendingRecords: [IntakeStateRecord] = []
@@ -32,7 +38,7 @@ package final class OrderOwnerIndex: OrderOwners {
 
     /// Removes and returns the oldest pending records, up to `limit`. When a process takes over the intake and loads
     /// the index, a year of orders may expire at once, which is more than one transaction can hold.
-    func takePendingRecords(limit: Int = 50_000) -> [IntakeStateRecord] {
+    func takePendingRecords(limit: Int = 150_000) -> [IntakeStateRecord] {
         let taken = pendingRecords.prefix(limit)
         pendingRecords.removeFirst(taken.count)
         return taken.filter { !isOutdatedTombstone($0) }
@@ -60,11 +66,12 @@ package final class OrderOwnerIndex: OrderOwners {
 
     package func replace(owner: UnsafeRawBufferPointer?, of order: UnsafeRawBufferPointer, source: String) {
         let customer = owner.map { Array($0) }
-        if customer == self.owner(of: order, source: source) { return }
+        let hash = OrderOwnerIndex.hash(order, source)
+        if customer == owners[hash].map({ customers[Int($0)] }) { return }
         // Clear the update time. The record written here has none, so the index would not have one after a restart
         // either.
-        let hash = OrderOwnerIndex.hash(order, source)
-        (owners[hash], updateTimes[hash]) = (customer.map(intern), nil)
+        owners[hash] = customer.map(intern)
+        updateTimes.removeValue(forKey: hash)
         enqueue(.owner(source: source, order: Array(order), customer: customer))
     }
 
@@ -80,12 +87,12 @@ package final class OrderOwnerIndex: OrderOwners {
         updateTimes[OrderOwnerIndex.hash(order, source)]
     }
 
-    package func hasOrdered(_ id: [UInt8]) -> Bool { customerIndexes[id] != nil }
+    package func hasOrdered(_ id: [UInt8]) -> Bool { customerIndexes[CustomerKey(id: id)] != nil }
 
     /// Makes all orders of an erased customer anonymous, in memory and in the pending records. `rewriteIfForgotten`
     /// handles the records that are already in the state topic. Returns false if the customer had no orders.
     package func forget(_ customer: [UInt8]) -> Bool {
-        guard let index = customerIndexes.removeValue(forKey: customer) else { return false }
+        guard let index = customerIndexes.removeValue(forKey: CustomerKey(id: customer)) else { return false }
         customers[Int(index)] = OrderOwnerIndex.nobody
         for case (let position, .owner(let source, let order, customer, _)) in pendingRecords.enumerated() {
             pendingRecords[position] = .owner(source: source, order: order, customer: OrderOwnerIndex.nobody)
@@ -123,14 +130,15 @@ package final class OrderOwnerIndex: OrderOwners {
     private func enqueue(_ record: IntakeStateRecord) { if isStored { pendingRecords.append(record) } }
 
     private func intern(_ customer: [UInt8]) -> UInt32 {
-        if let known = customerIndexes[customer] { return known }
+        if let known = customerIndexes[CustomerKey(id: customer)] { return known }
         let new = UInt32(customers.count)
         customers.append(customer)
-        customerIndexes[customer] = new
+        customerIndexes[CustomerKey(id: customer)] = new
         return new
     }
 
     private static func hash(_ order: UnsafeRawBufferPointer, _ source: String) -> UInt64 {
-        Digest(of: order, seed: Digest(of: Array(source.utf8)).low).low
+        var source = source
+        return Digest(of: order, seed: source.withUTF8 { Digest(of: UnsafeRawBufferPointer($0)).low }).low
     }
 }
