@@ -21,6 +21,7 @@ import Testing
         }
         #expect(object["engine_customers"]?["value"] as? Int == 2_000)
         #expect(object["export_rows"]?["value"] as? Int == 2_000 && object["export_follow_up_memory"] != nil)
+        #expect(object["intake_alias_memory"]?["value"] as? Double ?? 0 > 0)
         #expect(object["deadlines_due"]?["value"] as? Int == 2_000)
         #expect(object["deliver_webhooks"]?["value"] as? Int == 2_500)
         // The baseline is a copy whose result is never read. Check that it has not been optimised away, in which case

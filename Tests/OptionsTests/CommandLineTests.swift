@@ -233,7 +233,7 @@ private func usageError(_ arguments: String...) -> String {
         #expect(
             try bashCompletions("bench", "") == [
                 "engine", "decode", "workers", "snapshot", "restore", "deadlines", "questions", "exports", "fit",
-                "deliver", "end-to-end", "latency", "asked", "visitors",
+                "deliver", "intake", "end-to-end", "latency", "asked", "visitors",
             ])
         #expect(try bashCompletions("dlq", "") == ["list", "show", "replay"])
         #expect(try bashCompletions("run", "") == [])

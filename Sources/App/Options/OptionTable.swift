@@ -463,7 +463,8 @@ package enum OptionTable {
                 exports: the memory that exporting all customers adds, compared with a tenth of them.
                 fit: how long the cockpit takes to compute a fit, compared with a what-if query.
                 deliver: webhooks per second through the queue and the sender, compared with a plain libcurl loop.
-                end-to-end: the whole daemon versus a plain consumer, and the adaptive preset versus four-tier.
+                intake: the intake's memory per order, order update, buyer and alias.
+                end-to-end: the daemon versus a plain consumer, with other rules, and as 'rfmd init' sets it up.
                 latency: the time from a record to its event, compared with a plain copy (needs a local broker).
                 asked: the same as latency, while a cockpit is queried once a second.
                 visitors: the memory of the daemon and the cockpit while every event is a new visitor.
@@ -484,7 +485,7 @@ package enum OptionTable {
             operands: "[BENCHMARK...]", operandCount: 0...10_000,
             operandChoices: [
                 "engine", "decode", "workers", "snapshot", "restore", "deadlines", "questions", "exports", "fit",
-                "deliver", "end-to-end", "latency", "asked", "visitors",
+                "deliver", "intake", "end-to-end", "latency", "asked", "visitors",
             ]),
         CommandSpec("version", "print the version", group: .other),
         CommandSpec(

@@ -4,7 +4,7 @@ import Model
 
 package struct Bench {
     package enum Part: String, CaseIterable, Sendable {
-        case engine, decode, workers, snapshot, restore, deadlines, questions, exports, fit, deliver
+        case engine, decode, workers, snapshot, restore, deadlines, questions, exports, fit, deliver, intake
         case endToEnd = "end-to-end"
         /// `asked` runs the latency benchmark while querying a cockpit (rfmd's web UI and query API).
         case latency, asked
@@ -59,6 +59,7 @@ package struct Bench {
             // an established shop.
             return try QueryBench(customers: customers, events: events, orderDays: 330).measureFit(of: adaptive)
         case .deliver: return try DeliverBench(customers: customers, events: events).measure()
+        case .intake: return IntakeBench(count: customers).measure()
         case .visitors:
             return try VisitorsBench(visitors: events, broker: try BenchBroker(bootstrap: bootstrap)).measure()
         case .endToEnd:

@@ -18,6 +18,9 @@ struct Workload: Sendable {
     var hasPortraits = false
     /// If true, the producer sends anonymous clicks in place of the initial orders.
     var isAnonymous = false
+    /// If true, a quarter of the clicks come from the customers' cookies, as visitors. Every tenth customer names their
+    /// cookie in each purchase of the second phase, which links it.
+    var hasCookies = false
 
     init(customers: Int, mixed: Int) {
         self.customers = customers
@@ -29,6 +32,11 @@ struct Workload: Sendable {
     static let recordBytes = 200
     static let idBytes = 16
 
+    static func id(_ letter: UInt8, _ number: Int) -> [UInt8] {
+        let digits = Array(String(number).utf8)
+        return [letter] + [UInt8](repeating: UInt8(ascii: "0"), count: idBytes - 1 - digits.count) + digits
+    }
+
     var firstMixedEvent: Int { ordersPerCustomer * customers }
     var count: Int { firstMixedEvent + mixed }
 
@@ -39,9 +47,18 @@ struct Workload: Sendable {
         var time: Int64
     }
 
+    /// A cookie's id is its customer's with this first letter.
+    static let cookieLetter = UInt8(ascii: "v")
+
+    func isFromCookie(_ event: Event, number: Int) -> Bool { hasCookies && !event.isPurchase && number % 4 == 0 }
+
     /// Returns the text that replaces the closing brace of an event's record, if any.
     func extraFields(of event: Event, number: Int) -> [UInt8]? {
         if isAnonymous { return Array(#","anonymous":true,"action":"cart"}"#.utf8) }
+        if isFromCookie(event, number: number) { return Array(#","anonymous":true}"#.utf8) }
+        if hasCookies && event.isPurchase && number >= firstMixedEvent && event.customer % 10 == 0 {
+            return Array(#","also":[""#.utf8) + Workload.id(Workload.cookieLetter, event.customer) + Array(#""]}"#.utf8)
+        }
         guard hasPortraits && event.isPurchase else { return nil }
         return Array(PortraitFields.text(customer: event.customer, number: number).utf8)
     }

@@ -21,14 +21,39 @@ struct EndToEndBench {
     private var workload: Workload { Workload(customers: customers, mixed: events) }
 
     func measure(adaptive: Version) throws(BenchFailure) -> [BenchMeasurement] {
-        try measure("end_to_end", compression: "none", fit: WorkloadFit(workload, events: events, adaptive))
-            + measure("end_to_end_lz4", compression: "lz4", fit: nil)
+        let fit = WorkloadFit(workload, events: events, adaptive)
+        return try measure("end_to_end", compression: "none", fit: fit)
+            + measure("end_to_end_lz4", compression: "lz4", fit: nil) + measureIntake(fit)
     }
 
-    private func makeTopic(compression: String, hasPortraits: Bool = false) throws(BenchFailure) -> String {
+    /// Measures the settings that `rfmd init` writes, which send every record through the intake. The baseline reads the
+    /// same topic with the same rules, but without `identity` and `erasure`.
+    private func measureIntake(_ fit: WorkloadFit) throws(BenchFailure) -> [BenchMeasurement] {
+        let topic = try makeTopic(compression: "none", hasCookies: true)
+        let visitors = "visitors: { keep: 30d }\n"
+        let settings = visitors + "identity: {}\nerasure: { within: 30d }\npartitions: \(BenchDaemon.partitions)\n"
+        var (direct, intake) = (RunStats(), RunStats())
+        for repetition in 1...EndToEndBench.repetitions {
+            direct.keepBest(of: try runDaemon(topic, as: "\(topic)-\(repetition)", fit: fit, extraYAML: visitors))
+            intake.keepBest(of: try runDaemon(topic, as: "\(topic)-init-\(repetition)", fit: fit, extraYAML: settings))
+        }
+        let millions = Double(events) / 1e6
+        return [
+            BenchMeasurement("end_to_end_init_rate", intake.rate, "events/s", over: direct.rate, "direct reading"),
+            BenchMeasurement(
+                "end_to_end_init_cpu", intake.cpuSeconds / millions, "us/event", over: direct.cpuSeconds / millions,
+                "direct reading"),
+            BenchMeasurement("end_to_end_init_memory", Double(intake.peakBytes) / 1e6, "MB"),
+        ]
+    }
+
+    private func makeTopic(compression: String, hasPortraits: Bool = false, hasCookies: Bool = false)
+        throws(BenchFailure) -> String
+    {
         let topic = try BenchDaemon.makeTopic(broker)
         var workload = workload
         workload.hasPortraits = hasPortraits
+        workload.hasCookies = hasCookies
         let load = try WorkloadProducer(
             workload, to: topic, partitions: BenchDaemon.partitions, broker.bootstrap, compression: compression)
         for number in 0..<events { try load.write(number) }
@@ -118,7 +143,7 @@ struct EndToEndBench {
         while true {
             let committed = try daemon.committedCount()
             if committed > 0 && first == 0 { (first, start) = (committed, Machine.seconds()) }
-            if committed >= events { break }
+            if committed >= events && daemon.isDrained() { break }
             if Machine.seconds() > deadline { throw BenchFailure(message: "the daemon did not finish within 600 s") }
             Machine.pause(milliseconds: 5)
         }

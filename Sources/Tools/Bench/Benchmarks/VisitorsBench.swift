@@ -42,7 +42,7 @@ struct VisitorsBench {
     }
 
     private func awaitVisitor(_ number: Int, _ daemon: BenchDaemon) throws(BenchFailure) {
-        let id = "c" + String(repeating: "0", count: Workload.idBytes - 1 - String(number).count) + String(number)
+        let id = String(decoding: Workload.id(UInt8(ascii: "c"), number), as: UTF8.self)
         var options = WebClient.Options(maxResponseBytes: 1 << 20)
         options.socket = daemon.socket
         let deadline = Machine.seconds() + 120

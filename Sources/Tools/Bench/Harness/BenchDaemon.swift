@@ -13,6 +13,8 @@ final class BenchDaemon {
     /// The Unix socket that this configuration assigns to the cockpit (rfmd's web UI and query API).
     let socket: String
     private let offsets: GroupOffsets
+    /// The offsets in the topics between the intake and the shards, if the daemon has an intake.
+    private var innerOffsets: [GroupOffsets] = []
 
     /// Starts a daemon with one worker that processes `topic` exactly once. `name` is used as the consumer group and as
     /// the output topic prefix. It defaults to `topic`. If `fit` supplies fitted rule parameters, the daemon uses the
@@ -28,9 +30,20 @@ final class BenchDaemon {
         try BenchBroker.write(BenchDaemon.yaml(topic, name, broker, socket) + preset + extraYAML, to: configuration)
         log = "\(broker.folder.path)/\(name).log"
         process = try ChildProcess("/proc/self/exe", ["run", "--config", configuration], log: log)
-        offsets = try GroupOffsets(
-            broker.bootstrap, group: name, topic: topic, partitions: BenchDaemon.partitions)
+        func watch(_ topic: String, _ group: String) throws(BenchFailure) -> GroupOffsets {
+            try GroupOffsets(broker.bootstrap, group: group, topic: topic, partitions: BenchDaemon.partitions)
+        }
+        let hasIntake = extraYAML.split(separator: "\n").contains { $0.hasPrefix("identity:") }
+        offsets = try watch(topic, hasIntake ? "\(name)-intake" : name)
+        if hasIntake {
+            // A merge passes through the events topic, then the relay topic, and then the events topic again.
+            let events = try watch("\(name).events", name)
+            innerOffsets = [events, try watch("\(name).relay", "\(name)-intake"), events]
+        }
     }
+
+    /// True if the shards have committed everything that the intake has passed on.
+    func isDrained() -> Bool { innerOffsets.allSatisfy { $0.isAtEnd() } }
 
     /// Returns the sum of the committed offsets. Throws if the daemon has exited.
     func committedCount() throws(BenchFailure) -> Int {

@@ -63,6 +63,9 @@ final class WorkloadProducer {
     func write(_ number: Int) throws(BenchFailure) {
         let event = workload.event(number)
         writer.write(event, number: number, to: record)
+        if workload.isFromCookie(event, number: number) {
+            record.storeBytes(of: Workload.cookieLetter, toByteOffset: RecordWriter.idRange.lowerBound, as: UInt8.self)
+        }
         var length = Workload.recordBytes
         if let fields = workload.extraFields(of: event, number: number) {
             (record + length - 1).copyMemory(from: fields, byteCount: fields.count)
@@ -223,11 +226,25 @@ final class GroupOffsets {
     }
 
     /// Returns the sum of the committed offsets of all partitions.
-    func sum() -> Int {
+    func sum() -> Int { committed().reduce(0, +) }
+
+    /// True if nothing but a last transaction marker follows the committed offset of each partition.
+    func isAtEnd() -> Bool {
+        let offsets = committed()
+        return !offsets.isEmpty
+            && offsets.indices.allSatisfy { partition in
+                var (first, end) = (Int64(0), Int64.max)
+                let error = rd_kafka_query_watermark_offsets(
+                    client.pointer, topic, Int32(partition), &first, &end, 5_000)
+                return error == RD_KAFKA_RESP_ERR_NO_ERROR && offsets[partition] >= Int(end) - 1
+            }
+    }
+
+    private func committed() -> [Int] {
         let list = rd_kafka_topic_partition_list_new(partitions)
         defer { rd_kafka_topic_partition_list_destroy(list) }
         for partition in 0..<partitions { rd_kafka_topic_partition_list_add(list, topic, partition) }
-        guard rd_kafka_committed(client.pointer, list, 5_000) == RD_KAFKA_RESP_ERR_NO_ERROR, let list else { return 0 }
-        return (0..<Int(partitions)).reduce(0) { $0 + max(0, Int(list.pointee.elems[$1].offset)) }
+        guard rd_kafka_committed(client.pointer, list, 5_000) == RD_KAFKA_RESP_ERR_NO_ERROR, let list else { return [] }
+        return (0..<Int(partitions)).map { max(0, Int(list.pointee.elems[$0].offset)) }
     }
 }
