@@ -339,6 +339,8 @@ final class IntakeAssignment {
                 if try records.read(from: member.source) { continue }
                 break
             }
+            // During a backlog, the batch will fill up. Growing it once saves copying it again and again.
+            if count > 2_000 { batch.bytes.reserve(IntakeAssignment.maxBytes * 9 / 8 - batch.bytes.count) }
             let run = records.nextRecords(of: index, wallTime: now.wallTime, limit: IntakeAssignment.maxRecords - count)
             let partition = records.inputs[index].partition
             let (done, reason) = mapper.map(run, of: partition, now, headers: member.source.headers, into: &batch)

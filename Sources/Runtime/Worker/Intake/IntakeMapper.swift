@@ -1,6 +1,7 @@
 // Maps records from the source topics to rfmd's own event format and partitions them by customer, for one transaction
 // of the intake stage. Rejected records become dead letters. The shards, each of which is the customer state of one
 // partition, then consume the events.
+import CMemory
 import Codec
 import Intake
 import Model
@@ -55,6 +56,10 @@ final class IntakeMapper {
         let usedBefore = used
         defer { reporter.countUsed(partition.topic, records: used - usedBefore) }
         for (count, record) in records.enumerated() {
+            // Another thread fetched the records, so they are not in this processor's cache.
+            if count + 4 < records.count, let value = records[records.startIndex + count + 4].value {
+                rfmd_prefetch_lines_to_read(value.baseAddress, value.count, 4)
+            }
             let (headers, timestamp) = (headers(record), record.timestamp ?? now.wallTime)
             // Hold the record back until the clock is steady, as shards do. Either the producer's clock or the local
             // one may be wrong, and that should not cause a rejection.

@@ -241,9 +241,14 @@ package enum OrderOwnerEncoder {
 
 /// Decodes the intake's progress for readers that tail the state topic.
 package enum IntakeProgressDecoder {
+    private static let readUntilKey = IntakeStateRecord.readUntil(0).key
+
     /// Returns the time up to which every source has been read, or nil if this is not a `read-until` record.
     package static func readUntil(_ record: RawRecord) -> Int64? {
-        guard let key = record.key, case .readUntil(let time)? = IntakeStateRecord(key: key, value: record.value) else {
+        // Most records name an order's owner, and are not worth parsing here.
+        guard let key = record.key, key.elementsEqual(readUntilKey),
+            case .readUntil(let time)? = IntakeStateRecord(key: key, value: record.value)
+        else {
             return nil
         }
         return time
