@@ -110,13 +110,19 @@ extension BrokerTests {
 
             var output = ""
             try wait(for: "the marker in every kind of store", context: output) {
-                // The events topic is trimmed within seconds, so the order is sent again.
-                try shop.order(1, of: marker, at: yesterday)
-                let run = try shop.rfmd("erase", "--verify", marker, "--log-dir", data, "--json")
-                output = run.outputText
-                let found = try JSONDecoder().decode(Report.self, from: run.output).places.filter { $0.copies > 0 }
+                let arguments = ["--verify", marker, "--log-dir", data, "--json"]
+                let search = try DaemonProcess(shop.yaml, subcommand: "erase", arguments: arguments)
+                // The events topic is trimmed within seconds, so the order is sent again for as long as the search takes.
+                try wait(for: "the search to end", seconds: 180) {
+                    try shop.order(1, of: marker, at: yesterday)
+                    usleep(250_000)
+                    return !search.isRunning
+                }
+                output = search.log
+                let json = try #require(output.split(separator: "\n").first { $0.hasPrefix("{") }, "\(output)")
+                let found = try JSONDecoder().decode(Report.self, from: Data(json.utf8)).places.filter { $0.copies > 0 }
                 let files = ["history.db", "ticks.db", "dead.db", ".intake-0/", ".mapped-0/"]
-                return run.status == 1
+                return try search.waitForExit() == 1
                     && Set(found.map(\.kind)) == ["state", "snapshot", "topic", "database", "segment"]
                     && files.allSatisfy { file in found.contains { $0.name.contains(file) } }
             }
