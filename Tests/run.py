@@ -31,8 +31,8 @@ class Share(typing.NamedTuple):
 BROKER = "BrokerTests.BrokerTests/"
 IS_LONG = os.environ.get("RFMD_TEST_LONG") == "1"
 # The long forms put more load on the machine.
-BROKER_LANES = 3 if IS_LONG else 7
-CALCULATING_LANES = 2 if IS_LONG else 4
+BROKER_LANES = 3 if IS_LONG else 6
+CALCULATING_LANES = 2 if IS_LONG else 3
 # These start first, so that the lanes end together. Add what the table shows to be slow.
 SLOW = {
     "IntakePipeline", "IdentityCommands", "DeliverFaults", "IdentityKills", "BrokerOutages", "OrderImport", "ContactLedgerRecovery",
@@ -67,7 +67,7 @@ class Lane:
         self.log, self.report = folder / f"{share.name}.log", folder / f"{share.name}.xml"
         command = self.command(bundle)
         if share.gives_way:
-            command = ["nice", "-n", "10"] + command
+            command = ["nice", "-n", "5"] + command
         with open(self.log, "wb") as log:
             self.process = subprocess.Popen(TIED + command, stdin=subprocess.DEVNULL, stdout=log, stderr=subprocess.STDOUT)
 
