@@ -98,8 +98,10 @@ import Worker
         var options = shop.cockpit.options
         options.onExport = { _, _, count in audited.withLock { $0.append(count) } }
         let request = HTTPRequest("/v1/follow-up.csv", limit.map { ["limit": $0] } ?? [:])
-        guard case .whole(let bytes) = Cockpit(shop.cockpit.shards, options).handle(request).body else {
-            throw CancellationError()
+        var bytes: [UInt8] = []
+        switch Cockpit(shop.cockpit.shards, options).handle(request).body {
+        case .whole(let whole): bytes = whole
+        case .parts(let next): while case .bytes(let part) = next() { bytes += part }
         }
         #expect(bytes.count { $0 == UInt8(ascii: "\n") } == 1 + rows)
         #expect(audited.withLock { $0 } == [rows])

@@ -72,16 +72,33 @@ import Worker
         #expect(try export("customers", ["sort": "-customer_id", "limit": "10050"]) == last)
     }
 
-    @Test func customersWhoAreGoneOrNoLongerMatchAreLeftOut() throws {
+    @Test func aSortedExportIgnoresLaterChanges() throws {
         let changed = try Self.shop([10_001], daysAgo: 1)
         let ids = try export("customers", ["where": "recency > 9", "sort": "-spend_total"]) {
             shards[1].shop.withLock { $0 = changed }
         }
-        #expect(ids == Self.byAmount.filter { $0 % 2 == 0 })
+        #expect(ids == Self.byAmount)
     }
 
-    @Test(arguments: [true, false]) func aLostShardOrNewColumnsAbortTheStream(isLost: Bool) throws {
-        let changed = isLost ? nil : try Self.shop([10_001], ladders: Presets.fourTierLadders)
-        #expect(try export("customers", [:]) { shards[1].shop.withLock { $0 = changed } } == nil)
+    @Test(arguments: ["", "a shard is unavailable", "new rules"])
+    func anUnsortedExportEndsOrReportsWhyNot(reason: String) throws {
+        let shard = Shard(try Self.shop([1, 2]), index: 0)
+        let shop = try TestShop(shards: [shard]).cockpit
+        let reported = Mutex("")
+        var options = Cockpit.Options(
+            version: "test", startedAt: 0, compileRules: shop.options.compileRules,
+            fetchEndOffsets: { _ in .success(TopicEndOffsets(events: [], journal: [])) })
+        options.onAbortedExport = { text in reported.withLock { $0 = text } }
+        let request = HTTPRequest("/v1/customers.ndjson", ["offsets": "1", "end": "1"])
+        guard case .parts(let next) = Cockpit(shop.shards, options).handle(request).body else {
+            throw CancellationError()
+        }
+        let changed = reason == "new rules" ? try Self.shop([1, 2], ladders: Presets.fourTierLadders) : nil
+        if !reason.isEmpty { shard.shop.withLock { $0 = changed } }
+        var text = ""
+        while case .bytes(let bytes) = next() { text += String(decoding: bytes, as: UTF8.self) }
+        #expect(text.hasSuffix("\"customers\":2}\n") == reason.isEmpty)
+        let logged = reported.withLock { $0 }
+        #expect(reason.isEmpty ? logged.isEmpty : logged.contains(reason))
     }
 }

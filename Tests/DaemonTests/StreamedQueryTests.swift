@@ -44,6 +44,11 @@ import Testing
         #expect(run.status == 1 && run.errorText.contains("The export is incomplete"), "\(run.errorText)")
     }
 
+    @Test func anExportThatNeverBeganLeavesNothingToDiscard() throws {
+        let run = try query("--csv", rows: 0, last: .aborted)
+        #expect(run.status == 1 && !run.errorText.contains("Discard"), "\(run.errorText)")
+    }
+
     @Test(arguments: [true, false]) func onlyACompleteListIsDelivered(isComplete: Bool) throws {
         let run = try query("--list all --deliver", last: isComplete ? .end : .aborted)
         #expect(run.status == (isComplete ? 0 : 1), "\(run.errorText)")

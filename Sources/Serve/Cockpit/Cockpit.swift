@@ -53,6 +53,8 @@ package final class Cockpit: Sendable {
         package var heldBackRefit: @Sendable () -> Double? = { nil }
         /// Called for each exported list with the user's name, the query and the number of customers.
         package var onExport: @Sendable (String?, String, Int) -> Void = { _, _, _ in }
+        /// Called with the reason why a streamed export broke off.
+        package var onAbortedExport: @Sendable (String) -> Void = { _ in }
 
         package init(
             customerLink: String? = nil, followUpRule: String? = nil, version: String, startedAt: Int64,

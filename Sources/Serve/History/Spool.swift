@@ -3,23 +3,36 @@ import Synchronization
 
 package final class Spool: Sendable {
     private let state = Mutex<(database: Database?, failure: DatabaseFailure?)>((nil, nil))
+    private let isSorted = Atomic(false)
+    private static let table = "blocks (key, id, bytes)"
 
     package init() {}
 
     /// Returns false if the block cannot be stored. Every later read then throws, so no reader misses a block.
     @discardableResult
-    package func append(_ block: [UInt8]) -> Bool {
+    package func append(_ block: [UInt8], key: Int64 = 0, id: [UInt8] = []) -> Bool {
         let stored: Void? = try? access { database throws(DatabaseFailure) in
-            if !block.isEmpty { try database.run("INSERT INTO blocks VALUES (?)", .bytes(block)) }
+            try database.run("INSERT INTO blocks VALUES (?, ?, ?)", .number(key), .bytes(id), .bytes(block))
         }
         return stored != nil
+    }
+
+    /// Sorts the blocks by key and then by id. Call it once, after the last `append`.
+    package func sort(idsDescend: Bool) throws(DatabaseFailure) {
+        let order = "SELECT rowid AS block FROM blocks ORDER BY key, id \(idsDescend ? "DESC" : "ASC")"
+        try access { database throws(DatabaseFailure) in try database.execute("CREATE TABLE sorted AS \(order)") }
+        isSorted.store(true, ordering: .releasing)
     }
 
     /// Returns a block, or nil if `index` is past the last one.
     package func block(_ index: Int) throws(DatabaseFailure) -> [UInt8]? {
         try access { database throws(DatabaseFailure) in
             var block: [UInt8]?
-            try database.run("SELECT * FROM blocks WHERE rowid = ?", .number(Int64(index + 1))) { block = $0.bytes(0) }
+            let sql =
+                isSorted.load(ordering: .acquiring)
+                ? "SELECT bytes FROM sorted JOIN blocks ON blocks.rowid = block WHERE sorted.rowid = ?"
+                : "SELECT bytes FROM blocks WHERE rowid = ?"
+            try database.run(sql, .number(Int64(index + 1))) { block = $0.bytes(0) }
             return block
         }
     }
@@ -30,7 +43,7 @@ package final class Spool: Sendable {
         try state.withLock { state throws(DatabaseFailure) in
             if let failure = state.failure { throw failure }
             do throws(DatabaseFailure) {
-                let database = if let open = state.database { open } else { try Database(temporary: "blocks (bytes)") }
+                let database = if let open = state.database { open } else { try Database(temporary: Spool.table) }
                 state.database = database
                 return try body(database)
             } catch {

@@ -10,7 +10,7 @@ extension Cockpit {
     /// The maximum number of customers that can be paged through.
     private static let maxPagedRows = 10_000
     /// The maximum number of customers in a sorted export.
-    private static let maxSortedRows = 100_000
+    static let maxSortedRows = 100_000
 
     func customers(
         _ request: HTTPRequest, _ principal: Principal, _ format: RowFormat
@@ -33,16 +33,17 @@ extension Cockpit {
                     "limit", "\(limit)",
                     "the maximum is \(Cockpit.maxSortedRows); omit it to get all customers, unsorted")
             }
-            reportExport(request, principal, rows: count)
             if count <= list.rows.count {
+                reportExport(request, principal, rows: count)
                 return export(
                     .whole(list.header + list.rows.prefix(count).flatMap(\.text)), format, list.caveats, "customers")
             }
-            let (search, queue) = (try customerSearch(query, format, request), ExportQueue())
+            let (search, isSorted) = (try customerSearch(query, format, request), count <= Cockpit.maxSortedRows)
+            let queue = ExportQueue(isSorted ? .sorted(search.idOrder, limit: limit) : .unsorted(search))
             let all = try search.run(shards, keeping: .all(queue))
-            let order = count <= Cockpit.maxSortedRows ? search.idOrder : nil
-            if order == nil || request.parameters["end"] != nil { try requireAllShards(all.metadata) }
-            let body = try queue.body(shards, order: order, limit: limit, header: all.header, search.rows)
+            if !isSorted || request.parameters["end"] != nil { try requireAllShards(all.metadata) }
+            let body = try queue.body(header: all.header, self)
+            reportExport(request, principal, rows: count)
             return export(body, format, all.caveats, "customers")
         }
         return json { json in
@@ -99,9 +100,7 @@ extension Cockpit {
                 other, request.parameters[other] ?? "", "'offsets' always returns all customers, unsorted")
         }
         reportExport(request, principal, rows: shards.status.flatMap(\.shards).reduce(0) { $0 + $1.customers })
-        return try InitialLoad(
-            shards: shards, endOffsets: options.fetchEndOffsets, isDisconnected: request.isDisconnected
-        ).response()
+        return try InitialLoad(cockpit: self, isDisconnected: request.isDisconnected).response()
     }
 
     /// Returns the customers that a query has to scan.
@@ -137,11 +136,12 @@ extension Cockpit {
         }
         if format != .json {
             let limit = request.parameters["limit"].flatMap { Int($0) } ?? .max
-            let queue = min(limit, list.shown.customers) > list.rows.count ? ExportQueue() : nil
+            let isLong = min(limit, list.shown.customers) > list.rows.count
+            let queue = isLong ? ExportQueue(.sorted(.ascending, limit: limit)) : nil
             let all = if let queue { try search().run(shards, keeping: .all(queue)) } else { list }
             if all.withoutConsent != nil { try all.metadata.requireCurrentConsents() }
+            let body = try queue?.body(header: all.header, self)
             reportExport(request, principal, rows: min(limit, all.shown.customers))
-            let body = try queue?.body(shards, order: .ascending, limit: limit, header: all.header, search().rows)
             return export(
                 body ?? .whole(all.header + all.rows.prefix(limit).flatMap(\.text)), format, all.caveats, "follow-up")
         }

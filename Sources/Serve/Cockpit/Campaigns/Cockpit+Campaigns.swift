@@ -142,11 +142,10 @@ extension Cockpit {
         } catch { throw .campaignStore(error) }
         guard let count else { throw Problem(404, "there is no one-off campaign named '\(name)'") }
         try shards.query { _ in }.requireCurrentConsents()
-        let stream = try RecipientStream(name, recorder.store, shards, try displayFit(), format)
+        let recipients = try RecipientStream(name, recorder.store, shards, try displayFit(), format)
         reportExport(request, principal, rows: count)
         return HTTPResponse(
-            200, .parts { (try? stream.nextPart()) ?? .aborted }, type: format.contentType,
-            headers: Cockpit.headers(format, "recipients"))
+            200, stream(recipients.nextPart), type: format.contentType, headers: Cockpit.headers(format, "recipients"))
     }
 
     /// Creates or extends an external campaign. Without recipients, it changes the settings of an existing campaign.

@@ -28,6 +28,7 @@ final class RecipientStream: @unchecked Sendable {
             sent = try Database(temporary: "sent (id PRIMARY KEY) WITHOUT ROWID")
             try store.forEachCustomer(of: name, arm: PlaybookSource.Arm.defaultName) { [ids] in ids.append($0) }
         } catch { throw .campaignStore(error) }
+        do { _ = try ids.block(0) } catch { throw .temporaryFile(error) }
     }
 
     func nextPart() throws -> HTTPResponse.Part {

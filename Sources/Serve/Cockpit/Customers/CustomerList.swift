@@ -49,7 +49,8 @@ struct CustomerSearch {
         let (reader, query) = (selection.reader, selection.reader.query)
         let (scores, keepsRows) = (ScoredReader(shard, display).scores, ranking.limit > 0)
         var (total, incompleteScores, sum) = (0, 0, Int128(0))
-        var top = ShardRanking(reader, shard: shard.index, for: ranking)
+        let rows = try rows(of: shard)
+        var top = ShardRanking(shard, rows, for: ranking)
         let incomplete = try selection.forEach(of: candidates, isDisconnected) { ordinal, features in
             total += 1
             if let value = query.sum?.measure(features, query.constants) { sum += Int128(value) }
@@ -58,8 +59,7 @@ struct CustomerSearch {
             if scores.hasIncompleteWindow(ordinal) && !reader.hasIncompleteWindow(ordinal) { incompleteScores += 1 }
             top.add(ordinal, key: criteria.sortKey(query, features))
         }
-        let rows = try rows(of: shard)
-        top.finish(rows)
+        top.finish()
         return CustomerList(
             metadata: QueryMetadata(shardCount: 0),
             caveats: Caveats(display, readsModel: query.readsModel, incompleteCustomers: incomplete + incompleteScores),

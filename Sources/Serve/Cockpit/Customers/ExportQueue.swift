@@ -1,106 +1,96 @@
-// Streams an export of any length in bounded memory. One scan queues the customers' ids on disk, which fixes who is
-// exported and in what order. The rows are then written in chunks, so that each shard can apply updates in between.
+// Streams an export of any length in bounded memory, from a temporary file that one scan fills.
+//
+// A sorted export stores its rows, so it shows each shard at one moment. An unsorted one stores only ids, and writes
+// their rows in chunks, so that the shards can apply updates in between.
 import Engine
 import HTTPServer
 import History
+import Model
 import Synchronization
 import Worker
 
-struct ExportQueue {
-    typealias Entry = (key: Int64, shard: Int32, id: [UInt8])
+final class ExportQueue: Sendable {
+    enum Order {
+        case sorted(IDOrder, limit: Int)
+        case unsorted(CustomerSearch)
+    }
 
     static let chunkSize = 10_000
-    /// Each block holds a chunk's entries back to back: the sort key, the shard, the id's length and the id.
+    let order: Order
     private let spool = Spool()
-    private typealias Prefix = (key: Int64, shard: Int32, length: Int32)
+    /// The shard of each block of ids, and the rules version that selected them.
+    private let origins = Mutex<[(shard: Int32, version: Digest)]>([])
 
-    func append(_ entries: some Sequence<Entry>) {
-        var block: [UInt8] = []
-        for (key, shard, id) in entries {
-            withUnsafeBytes(of: Prefix(key, shard, Int32(id.count))) { block += $0 }
-            block += id
+    init(_ order: Order) { self.order = order }
+
+    func append(_ entries: [ShardRanking.Entry], of shard: ShardView, _ rows: ShardRows) {
+        let reader = CustomerReader(shard.engine)
+        if case .unsorted = order {
+            let ids = CustomerIDList.pack(entries.map { Int($0.ordinal) }, reader)
+            let origin = (shard.index, shard.digest)
+            return origins.withLock { if spool.append(ids) { $0.append(origin) } }
         }
-        spool.append(block)
-    }
-
-    private func chunk(_ index: Int) throws(DatabaseFailure) -> [Entry]? {
-        try spool.block(index)?.withUnsafeBytes { block in
-            var (entries, end) = ([Entry](), 0)
-            while end < block.count {
-                let prefix = block.loadUnaligned(fromByteOffset: end, as: Prefix.self)
-                let start = end + MemoryLayout<Prefix>.size
-                end = start + Int(prefix.length)
-                entries.append((prefix.key, prefix.shard, Array(block[start..<end])))
-            }
-            return entries
+        for entry in entries {
+            guard let text = rows.text(of: Int(entry.ordinal)) else { continue }
+            guard spool.append(text, key: entry.key, id: reader.id(of: Int(entry.ordinal))) else { return }
         }
     }
 
-    private func sorted(_ order: IDOrder) throws(DatabaseFailure) -> ExportQueue {
-        let (database, sorted) = (try Database(temporary: "entries (key, shard, id)"), ExportQueue())
-        for index in 0... {
-            guard let entries = try chunk(index) else { break }
-            for (key, shard, id) in entries {
-                try database.run(
-                    "INSERT INTO entries VALUES (?, ?, ?)", .number(key), .number(Int64(shard)), .bytes(id))
-            }
-        }
-        var entries: [Entry] = []
-        try database.run("SELECT * FROM entries ORDER BY key, id \(order == .ascending ? "ASC" : "DESC")") { row in
-            entries.append((row.number(0), Int32(row.number(1)), row.bytes(2)))
-            if entries.count == ExportQueue.chunkSize { sorted.append(exchange(&entries, with: [])) }
-        }
-        sorted.append(entries)
-        return sorted
-    }
-
-    /// Returns `firstLine`, the `header` and at most `limit` rows, unsorted if `order` is nil. The body is aborted if a
-    /// shard becomes unavailable, or if new rules change the columns.
-    func body(
-        _ shards: FollowedShards, order: IDOrder?, limit: Int = .max, firstLine: [UInt8] = [], header: [UInt8],
-        _ rows: @escaping @Sendable (ShardView) throws(Problem) -> ShardRows
-    ) throws(Problem) -> HTTPResponse.Body {
-        var queue = self
+    /// Returns the header and the rows. Call it once, after the scan.
+    func body(header: [UInt8], _ cockpit: Cockpit) throws(Problem) -> HTTPResponse.Body {
         do throws(DatabaseFailure) {
-            if let order { queue = try sorted(order) }
+            if case .sorted(let ids, _) = order { try spool.sort(idsDescend: ids == .descending) }
             // Report a full disk now, while the response can still explain it.
-            _ = try queue.spool.block(0)
-        } catch { throw Problem(503, "the export cannot be prepared", error.temporaryFileText) }
-        let progress = Mutex((chunk: 0, rows: 0, unsent: firstLine + header))
-        return .parts { [queue] in
-            let part = try? progress.withLock { progress -> HTTPResponse.Part in
-                while progress.unsent.isEmpty {
-                    guard progress.rows < limit, let entries = try queue.chunk(progress.chunk) else { return .end }
-                    let texts = try ExportQueue.texts(of: entries, shards, header, rows).prefix(limit - progress.rows)
-                    progress.unsent.reserveCapacity(texts.reduce(0) { $0 + $1.count })
-                    for text in texts { progress.unsent += text }
-                    progress.chunk += 1
-                    progress.rows += texts.count
+            _ = try spool.block(0)
+        } catch { throw .temporaryFile(error) }
+        let progress = Mutex((block: 0, unsent: header))
+        return cockpit.stream { [self] in
+            try progress.withLock { progress -> HTTPResponse.Part in
+                while progress.unsent.count < 1 << 16, let rows = try rows(inBlock: progress.block, cockpit.shards) {
+                    progress.unsent += rows
+                    progress.block += 1
                 }
-                return .bytes(exchange(&progress.unsent, with: []))
+                return progress.unsent.isEmpty ? .end : .bytes(exchange(&progress.unsent, with: []))
             }
-            return part ?? .aborted
         }
     }
 
-    /// Returns the entries' rows in order, without the customers who have been removed or no longer match.
-    private static func texts(
-        of entries: [Entry], _ shards: FollowedShards, _ header: [UInt8],
-        _ rows: @escaping @Sendable (ShardView) throws(Problem) -> ShardRows
-    ) throws(Problem) -> [[UInt8]] {
-        let indicesByShard = Dictionary(grouping: entries.indices) { entries[$0].shard }
-        let (parts, _) = try shards.map { shard throws(Problem) -> [(index: Int, text: [UInt8]?)] in
-            guard let indices = indicesByShard[shard.index] else { return [] }
-            let (reader, rows) = (CustomerReader(shard.engine), try rows(shard))
-            guard rows.header == header else { throw .rulesAreChanging }
-            return indices.map { ($0, entries[$0].id.withUnsafeBytes(reader.ordinal(of:)).flatMap(rows.text)) }
+    private func rows(inBlock index: Int, _ shards: FollowedShards) throws -> [UInt8]? {
+        if case .sorted(_, let limit) = order, index >= limit { return nil }
+        guard let block = try spool.block(index) else { return nil }
+        guard case .unsorted(let search) = order else { return block }
+        let origin = origins.withLock { $0[index] }
+        let (parts, _) = try shards.map { shard throws(Problem) -> [UInt8]? in
+            guard shard.index == origin.shard else { return nil }
+            guard shard.digest == origin.version else { throw .rulesAreChanging }
+            let (rows, out) = (try search.rows(of: shard), ByteBuffer(capacity: 1 << 16))
+            for ordinal in CustomerIDList.ordinals(in: block, CustomerReader(shard.engine)) {
+                rows.append(ordinal, out)
+            }
+            return out.array
         }
-        let found = parts.joined().sorted { $0.index < $1.index }
-        guard found.count == entries.count else { throw .incompleteExport }
-        return found.compactMap { $0.text }
+        guard let rows = parts.compactMap(\.self).first else { throw Problem.incompleteExport }
+        return rows
+    }
+}
+
+extension Cockpit {
+    /// Returns a streamed body. If `next` throws, the reason is reported and the body is aborted.
+    func stream(_ next: @escaping @Sendable () throws -> HTTPResponse.Part) -> HTTPResponse.Body {
+        .parts { [options] in
+            do { return try next() } catch {
+                let problem = (error as? DatabaseFailure).map(Problem.temporaryFile) ?? error as? Problem
+                options.onAbortedExport([problem?.title, problem?.detail].compactMap(\.self).joined(separator: ": "))
+                return .aborted
+            }
+        }
     }
 }
 
 extension Problem {
     static let incompleteExport = Problem(503, "the export would be incomplete", "a shard is unavailable: try again")
+
+    static func temporaryFile(_ failure: DatabaseFailure) -> Problem {
+        Problem(503, "the export cannot be stored", failure.temporaryFileText)
+    }
 }

@@ -26,9 +26,9 @@ package struct TopicEndOffsets: Sendable {
 /// 2. Fetch the end offsets of the journal.
 /// 3. Read the shards, but only after they have applied the journal up to those offsets.
 struct InitialLoad {
-    let shards: FollowedShards
-    let endOffsets: Cockpit.Options.EndOffsetFetcher
+    let cockpit: Cockpit
     let isDisconnected: @Sendable () -> Bool
+    private var shards: FollowedShards { cockpit.shards }
 
     /// How long the shards may take to catch up, in milliseconds.
     private static let timeout: Int64 = 60_000
@@ -42,7 +42,7 @@ struct InitialLoad {
             all += ladders.filter { !all.contains($0) }
         }
         let endOffsets: TopicEndOffsets
-        do throws(TextFailure) { endOffsets = try self.endOffsets(all).get() } catch {
+        do throws(TextFailure) { endOffsets = try cockpit.options.fetchEndOffsets(all).get() } catch {
             throw Problem(503, "cannot fetch the end offsets of the event topics", error.text)
         }
         try wait(for: endOffsets.journal)
@@ -52,7 +52,7 @@ struct InitialLoad {
         let search = CustomerSearch(
             criteria: CustomerQuery([:]), candidates: .all, display: display, format: .ndjson,
             isDisconnected: isDisconnected, isInitialLoad: true)
-        let queue = ExportQueue()
+        let queue = ExportQueue(.unsorted(search))
         let count = try search.run(shards, keeping: .all(queue))
         guard count.metadata.unavailableShards == nil else { throw .incompleteExport }
         let header = JSONWriter()
@@ -65,7 +65,7 @@ struct InitialLoad {
                 }
             }
         }
-        let body = try queue.body(shards, order: nil, firstLine: header.out.array + [0x0A], header: [], search.rows)
+        let body = try queue.body(header: header.out.array + [0x0A], cockpit)
         return HTTPResponse(200, body, type: RowFormat.ndjson.contentType, headers: count.caveats.headers)
     }
 

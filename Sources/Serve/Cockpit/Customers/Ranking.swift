@@ -3,6 +3,7 @@
 import Engine
 import Model
 import Synchronization
+import Worker
 
 /// The order of customers whose sort keys are equal.
 enum IDOrder: Sendable {
@@ -16,13 +17,14 @@ enum IDOrder: Sendable {
 
 /// Collects the top customers of one shard during a scan. A smaller key ranks higher.
 struct ShardRanking {
-    private struct Entry {
+    struct Entry {
         var key: Int64
         var ordinal: UInt32
     }
 
     private let reader: CustomerReader
-    private let shard: Int32
+    private let shard: ShardView
+    private let rows: ShardRows
     private let ranking: Ranking
     private let limit: Int
     private let idOrder: IDOrder
@@ -30,8 +32,8 @@ struct ShardRanking {
     /// A customer whose key is greater than this can no longer be among the top rows.
     private var cutoff: Int64
 
-    init(_ reader: CustomerReader, shard: Int32, for ranking: Ranking) {
-        (self.reader, self.shard, self.ranking) = (reader, shard, ranking)
+    init(_ shard: ShardView, _ rows: ShardRows, for ranking: Ranking) {
+        (reader, self.rows, self.shard, self.ranking) = (CustomerReader(shard.engine), rows, shard, ranking)
         (limit, idOrder, cutoff) = (ranking.limit, ranking.idOrder, ranking.cutoff)
     }
 
@@ -43,8 +45,8 @@ struct ShardRanking {
     }
 
     private mutating func trim() {
-        if case .all(let queue) = ranking.kept {
-            queue.append(entries.lazy.map { [reader, shard] in (key: $0.key, shard, reader.id(of: Int($0.ordinal))) })
+        if case .all(let queue) = ranking.kept, ranking.topCount == nil {
+            queue.append(entries, of: shard, rows)
             return entries.removeAll(keepingCapacity: true)
         }
         entries.sort { a, b in
@@ -60,8 +62,9 @@ struct ShardRanking {
     }
 
     /// Formats the top customers and merges them into the ranking of all shards.
-    mutating func finish(_ rows: ShardRows) {
+    mutating func finish() {
         trim()
+        if case .all(let queue) = ranking.kept { return queue.append(entries, of: shard, rows) }
         ranking.merge(
             entries.compactMap { entry in
                 rows.text(of: Int(entry.ordinal)).map {
@@ -76,7 +79,7 @@ final class Ranking: Sendable {
     enum Kept {
         /// The rows of this many customers, in memory.
         case first(Int)
-        /// The ids of all customers, on disk.
+        /// All customers of an export, on disk.
         case all(ExportQueue)
     }
 
@@ -93,8 +96,17 @@ final class Ranking: Sendable {
 
     init(_ kept: Kept, _ idOrder: IDOrder = .ascending) { (self.kept, self.idOrder) = (kept, idOrder) }
 
-    /// The number of rows to keep. A shard collects about twice as many before it trims or queues them.
-    var limit: Int { if case .first(let count) = kept { count } else { ExportQueue.chunkSize / 2 } }
+    /// The number of top customers that each shard selects in memory, or nil if it queues all of them.
+    var topCount: Int? {
+        switch kept {
+        case .first(let count): count
+        case .all(let queue):
+            if case .sorted(_, let count) = queue.order, count <= Cockpit.maxSortedRows { count } else { nil }
+        }
+    }
+
+    /// A shard collects about twice as many customers before it trims or queues them.
+    var limit: Int { topCount ?? ExportQueue.chunkSize / 2 }
 
     /// The largest key that can still qualify for the top rows.
     var cutoff: Int64 { topRows.withLock { $0.count < limit ? .max : $0.last?.key ?? .max } }

@@ -80,7 +80,7 @@ struct FollowUpList: Sendable {
     /// The totals for customers who are excluded because they may not be contacted, or nil if the configuration
     /// declares no consents.
     var withoutConsent: FollowUpSum?
-    /// The totals by reason, in the order of `FollowUpEntries.groups`.
+    /// The totals by reason, in the order of `FollowUpEntries.reasons`, followed by `put-off` and `done`.
     var reasons: [(name: String, sum: FollowUpSum)] = []
     var exponent = 2
     var rows: [Ranking.Row] = []
@@ -118,7 +118,7 @@ struct FollowUpSearch {
     private func search(_ shard: ShardView, _ ranking: Ranking) throws(Problem) -> FollowUpList {
         let entries = try FollowUpEntries(shard, condition, display, marks: marks, findsRising: criteria.wantsRising)
         let selection = try Selection(criteria.selection, shard, display)
-        let (reader, names) = (entries.reader, entries.groups)
+        let (reader, names) = (entries.reader, entries.reasons + [FollowUpMark.putOff, FollowUpList.done])
         if let reason = criteria.reason, !names.contains(reason) {
             throw .invalidParameter("reason", reason, "expected one of \(names.joined(separator: ", "))")
         }
@@ -127,7 +127,8 @@ struct FollowUpSearch {
             exponent: reader.query.rules.currencyExponent)
         partial.reasons = names.map { ($0, FollowUpSum()) }
         if entries.consent.isDeclared { partial.withoutConsent = FollowUpSum() }
-        var top = ShardRanking(reader, shard: shard.index, for: ranking)
+        let rows = rows(of: shard, entries)
+        var top = ShardRanking(shard, rows, for: ranking)
         for ordinal in 0..<reader.customerCount {
             if isAbandoned(at: ordinal, isDisconnected) { throw .disconnected }
             if entries.hasIncompleteWindow(ordinal) { partial.caveats.incompleteCustomers += 1 }
@@ -140,35 +141,35 @@ struct FollowUpSearch {
                 if entry.reason != .nearTop { partial.withoutConsent?.add(contribution) }
                 continue
             }
-            partial.reasons[entries.group(of: entry)].sum.add(contribution)
-            if entry.isInMainList {
+            let isSoon = entries.isDueThisWeek(entry)
+            let isInMainList = entry.reason != .nearTop && entry.status == .open
+            let group =
+                switch entry.status {
+                case .open: entry.reason.index(in: entries.reasons)
+                case .putOff: names.count - 2
+                case .done: names.count - 1
+                }
+            partial.reasons[group].sum.add(contribution)
+            if isInMainList {
                 partial.all.add(contribution)
-                if entries.isDueThisWeek(entry) { partial.dueThisWeek.add(contribution) }
+                if isSoon { partial.dueThisWeek.add(contribution) }
             }
-            guard isShown(entry, entries) else { continue }
+            guard criteria.reason.map({ $0 == names[group] }) ?? isInMainList else { continue }
+            if criteria.isDueThisWeek && !isSoon { continue }
             partial.shown.add(contribution)
             top.add(ordinal, key: sortKey(entry, spendTotal: features.spendTotal))
         }
-        let rows = try rows(of: shard)
-        top.finish(rows)
+        top.finish()
         partial.header = rows.header
         return partial
     }
 
-    @inline(__always)
-    private func isShown(_ entry: FollowUpEntry, _ entries: FollowUpEntries) -> Bool {
-        if criteria.isDueThisWeek && !entries.isDueThisWeek(entry) { return false }
-        return criteria.reason.map { $0 == entries.groups[entries.group(of: entry)] } ?? entry.isInMainList
-    }
-
-    func rows(of shard: ShardView) throws(Problem) -> ShardRows {
-        let entries = try FollowUpEntries(shard, condition, display, marks: marks, findsRising: criteria.wantsRising)
-        let selection = try Selection(criteria.selection, shard, display)
+    private func rows(of shard: ShardView, _ entries: FollowUpEntries) -> ShardRows {
         let writer = RowWriter(format, ScoredReader(shard, display), showsContacts: criteria.selection.showsContacts)
         let lastColumns = YearlySpend(0, scores: nil).fields(shard.engine.rules).map { $0.name } + outcomeColumns
         return ShardRows(header: writer.header(FollowUpSearch.columns, last: lastColumns)) { ordinal, out in
             guard let entry = entries.entry(ordinal, entries.reader.features(ordinal)) else { return }
-            if isShown(entry, entries) && selection.contains(ordinal) { append(ordinal, entry, entries, writer, out) }
+            append(ordinal, entry, entries, writer, out)
         }
     }
 

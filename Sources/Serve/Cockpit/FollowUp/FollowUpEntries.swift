@@ -16,8 +16,6 @@ struct FollowUpEntries {
 
     /// The names of all reasons.
     let reasons: [String]
-    /// The reasons, followed by `put-off` and `done`.
-    let groups: [String]
     /// The reader for the active rules. Its query computes `CustomerMetrics.values`.
     let reader: CustomerReader
     /// The reader that supplies churn risks. Its query evaluates the list's condition and computes the yearly spend.
@@ -59,7 +57,6 @@ struct FollowUpEntries {
         }
         consent = ContactConsent(shard)
         reasons = FollowUpReason.names(rules)
-        groups = reasons + [FollowUpMark.putOff, FollowUpList.done]
         storedMarks = marks
         restsAfterOrder = condition == nil
         self.findsRising = findsRising
@@ -111,15 +108,6 @@ struct FollowUpEntries {
     }
 
     func name(of reason: FollowUpReason) -> String { reasons[reason.index(in: reasons)] }
-
-    /// Returns the entry's index in `groups`.
-    func group(of entry: FollowUpEntry) -> Int {
-        switch entry.status {
-        case .open: entry.reason.index(in: reasons)
-        case .putOff: groups.count - 2
-        case .done: groups.count - 1
-        }
-    }
 
     /// Returns the first reason that applies to the customer, and its episode.
     private func reason(_ ordinal: Int, _ features: Features, _ marks: CustomerMarks) -> (FollowUpReason, Int64)? {

@@ -52,7 +52,6 @@ struct FollowUpEntry {
     var marks: [CustomerMarks.Stored] = []
     var status = Status.open
 
-    var isInMainList: Bool { status == .open && reason != .nearTop }
     /// The mark that decides the status.
     var mark: FollowUpMark? { marks.last?.mark }
     /// Whether the follow-up was put off until a day that has now come.

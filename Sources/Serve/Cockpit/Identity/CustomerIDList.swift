@@ -9,15 +9,17 @@ struct CustomerIDList: Sendable {
     private let chunks: [[UInt8]]
 
     init(_ reader: CustomerReader, chunkSize: Int) {
-        chunks = stride(from: 0, to: reader.customerCount, by: chunkSize).map { first -> [UInt8] in
-            var chunk: [UInt8] = []
-            for ordinal in first..<min(first + chunkSize, reader.customerCount) {
-                reader.withID(ordinal) { id in
-                    chunk.append(UInt8(id.count))
-                    chunk.append(contentsOf: id)
-                }
+        chunks = stride(from: 0, to: reader.customerCount, by: chunkSize).map { first in
+            CustomerIDList.pack(first..<min(first + chunkSize, reader.customerCount), reader)
+        }
+    }
+
+    static func pack(_ ordinals: some Sequence<Int>, _ reader: CustomerReader) -> [UInt8] {
+        ordinals.reduce(into: []) { chunk, ordinal in
+            reader.withID(ordinal) { id in
+                chunk.append(UInt8(id.count))
+                chunk.append(contentsOf: id)
             }
-            return chunk
         }
     }
 
@@ -26,8 +28,11 @@ struct CustomerIDList: Sendable {
     /// Returns the current ordinals of a chunk's customers, skipping customers who have been removed. Returns an empty
     /// array if `index` is past the last chunk.
     func ordinals(inChunk index: Int, _ reader: CustomerReader) -> [Int] {
-        guard index < chunks.count else { return [] }
-        return chunks[index].withUnsafeBytes { bytes -> [Int] in
+        index < chunks.count ? CustomerIDList.ordinals(in: chunks[index], reader) : []
+    }
+
+    static func ordinals(in chunk: [UInt8], _ reader: CustomerReader) -> [Int] {
+        chunk.withUnsafeBytes { bytes -> [Int] in
             var (ordinals, start) = ([Int](), 0)
             while start < bytes.count {
                 let end = start + 1 + Int(bytes[start])

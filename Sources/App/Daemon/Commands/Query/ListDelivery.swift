@@ -38,12 +38,12 @@ struct ListDelivery {
         let descriptor = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o640)
         guard descriptor >= 0 else { throw TextFailure(text: "\(path): \(String(cString: strerror(errno)))") }
         let output = Output(descriptor: descriptor, name: path)
-        let copied: Void? = try? table.forEachBlock { block in
+        defer { unlink(temporary) }
+        try table.forEachBlock { block in
             output.buffer.append(contentsOf: block)
             output.flush()
         }
-        let isComplete = copied != nil && output.failure == nil
-        if let reason = FileReplacement.commit(descriptor, of: temporary, to: path, isComplete: isComplete) {
+        if let reason = FileReplacement.commit(descriptor, of: temporary, to: path, isComplete: output.failure == nil) {
             throw TextFailure(text: output.failure ?? "\(path): \(reason)")
         }
         return path

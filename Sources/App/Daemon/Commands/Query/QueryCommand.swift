@@ -103,13 +103,15 @@ enum QueryCommand {
 
     /// Prints an export as it arrives, and returns the exit code.
     private static func export(_ request: HTTPRequest, from runner: CustomerQueryRunner) throws(TextFailure) -> Int32 {
+        var advice = ""
         do {
             let response = try runner.send(request) { part in
+                advice = "\nThe export is incomplete. Discard the output."
                 printOut(bytes: part)
                 return !hasOutputFailed
             }
             return show(response)
-        } catch { throw TextFailure(text: "\(error.text)\nThe export is incomplete. Discard any output.") }
+        } catch { throw TextFailure(text: error.text + advice) }
     }
 
     private static func stepAfterTable(_ invocation: Invocation, ids: [String]) -> NextStep {
