@@ -103,14 +103,34 @@ let package = Package(
         library("App/Settings", ["CYAML", "Model", "Assets"], assets: ["Formats", "Presets"]),
         library("App/Options", ["CGetopt", "Model"]),
         library("App/Demo", ["CRDKafka", "Model", "KafkaTransport"]),
+        library("App/TextIO", ["Model", "History"]),
+        library(
+            "App/Config",
+            [
+                "Model", "Rules", "Engine", "Codec", "Intake", "Worker", "KafkaTransport", "Registry", "HTTPServer",
+                "HTTPClient", "Settings", "Analysis", "Delivery", "TextIO",
+            ]),
+        library(
+            "App/Offline",
+            [
+                "Model", "Rules", "Engine", "Codec", "Intake", "Worker", "KafkaTransport", "SnapshotStore", "Registry",
+                "History", "Cockpit", "Settings", "Analysis", "TextIO", "Config",
+            ]),
         library(
             "App/Daemon",
             [
-                "CMemory", "Model", "Rules", "Engine", "Codec", "Intake", "Import", "Worker", "KafkaTransport",
-                "SnapshotStore", "Registry", "Telemetry", "HTTPServer", "HTTPClient", "History", "Cockpit", "Settings",
-                "Options", "Demo", "Bench", "Analysis", "Delivery", "Feed",
+                "CMemory", "Model", "Rules", "Engine", "Codec", "Intake", "Worker", "KafkaTransport", "SnapshotStore",
+                "Registry", "Telemetry", "HTTPServer", "HTTPClient", "History", "Cockpit", "Settings", "Analysis",
+                "Delivery", "Feed", "TextIO", "Config",
             ]),
-        executable("App/rfmd", ["Daemon"]),
+        library(
+            "App/Commands",
+            [
+                "Model", "Rules", "Engine", "Codec", "Intake", "Import", "Worker", "KafkaTransport", "SnapshotStore",
+                "Telemetry", "HTTPServer", "HTTPClient", "History", "Cockpit", "Settings", "Options", "Demo", "Bench",
+                "Analysis", "Delivery", "TextIO", "Config", "Offline", "Daemon",
+            ]),
+        executable("App/rfmd", ["Commands"]),
 
         // Tools: the benchmarks, and the simulator, which is not shipped (docs/development/simulation.md).
         library(
@@ -161,14 +181,14 @@ let package = Package(
         .target(
             name: "Fuzzing",
             dependencies: [
-                "Model", "Rules", "Engine", "Codec", "Intake", "Import", "Worker", "SnapshotStore", "Settings",
-                "Options", "Daemon", "Analysis", "Delivery", "HTTPClient", "Cockpit", "History", "KafkaTransport",
-                "SlowRules", "TestSupport",
+                "Config", "Commands", "Model", "Rules", "Engine", "Codec", "Intake", "Import", "Worker",
+                "SnapshotStore", "Settings", "Options", "Analysis", "Delivery", "HTTPClient", "Cockpit", "History",
+                "KafkaTransport", "SlowRules", "TestSupport",
             ], path: "Tests/Fuzzing", swiftSettings: strict),
         .target(name: "CFuzzer", path: "Tests/CFuzzer"),
         .executableTarget(
             name: "rfmd-fuzz", dependencies: ["CFuzzer", "Fuzzing"], path: "Tests/rfmd-fuzz", swiftSettings: strict),
-        tests("FuzzingTests", ["Codec", "Daemon", "Fuzzing", "Intake", "Model", "Worker", "TestSupport"]),
+        tests("FuzzingTests", ["Config", "Codec", "Fuzzing", "Intake", "Model", "Worker", "TestSupport"]),
         tests("AssetsTests", ["Assets", "TestSupport"]),
         tests("ModelTests", ["Model", "TestSupport"]),
         tests(
@@ -189,28 +209,37 @@ let package = Package(
         tests("RegistryTests", ["Registry", "Intake", "TestSupport"]),
         tests("RulesTests", ["Rules", "Model", "SlowRules", "TestSupport"]),
         tests("EngineTests", ["CMemory", "Engine", "Rules", "Model", "TestSupport"]),
-        tests("IntakeTests", ["Daemon", "Intake", "Settings", "Worker", "Engine", "Codec", "Model", "TestSupport"]),
+        tests(
+            "IntakeTests",
+            [
+                "Config", "Offline", "Commands", "Intake", "Settings", "Worker", "Engine", "Codec", "Model",
+                "TestSupport",
+            ]),
         tests("ImportTests", ["Import", "Intake", "Codec", "Model", "TestSupport"]),
         tests("AnalysisTests", ["Analysis", "Codec", "Engine", "Rules", "Model", "TestSupport"]),
         tests("CodecTests", ["Codec", "Rules", "Model", "TestSupport"]),
         tests("WorkerTests", ["Bench", "Worker", "Codec", "Rules", "Model", "TestSupport"]),
         tests(
             "SettingsTests",
-            ["Analysis", "CRDKafka", "Settings", "Daemon", "Codec", "Engine", "Rules", "Model", "TestSupport"]),
+            [
+                "Config", "Commands", "Analysis", "CRDKafka", "Settings", "Codec", "Engine", "Rules", "Model",
+                "TestSupport",
+            ]),
         tests(
             "DaemonTests",
             [
-                "Analysis", "Cockpit", "Codec", "Daemon", "HTTPServer", "KafkaTransport", "Model", "Options", "Rules",
-                "Settings", "Telemetry", "Worker", "Delivery", "TestSupport",
+                "TextIO", "Config", "Offline", "Daemon", "Commands", "Analysis", "Cockpit", "Codec", "HTTPServer",
+                "KafkaTransport", "Model", "Options", "Rules", "Settings", "Telemetry", "Worker", "Delivery",
+                "TestSupport",
             ]),
         tests(
             "DeliveryTests",
             [
-                "Delivery", "Daemon", "History", "HTTPClient", "HTTPServer", "Intake", "Model", "Rules", "Settings",
-                "Telemetry", "Worker", "Feed", "TestSupport",
+                "Config", "Daemon", "Commands", "Delivery", "History", "HTTPClient", "HTTPServer", "Intake", "Model",
+                "Rules", "Settings", "Telemetry", "Worker", "Feed", "TestSupport",
             ]),
         tests("OptionsTests", ["Options", "TestSupport"]),
-        tests("TidyTests", ["Daemon", "Settings", "Codec", "Rules", "Model", "TestSupport"]),
+        tests("TidyTests", ["Config", "Settings", "Codec", "Rules", "Model", "TestSupport"]),
         tests("OracleTests", ["TestSupport"]),
         tests(
             "SimulatorTests",

@@ -4,7 +4,7 @@ import Model
 import TestSupport
 import Testing
 
-@testable import Daemon
+@testable import TextIO
 
 @Suite struct AtomicFileTests {
     private let folder: TemporaryFolder

@@ -5,7 +5,8 @@ import HTTPServer
 import TestSupport
 import Testing
 
-@testable import Daemon
+@testable import Commands
+@testable import Offline
 
 @Suite struct BacktestRouteTests {
     private let runner: CustomerQueryRunner

@@ -6,7 +6,8 @@ import Settings
 import Testing
 import Worker
 
-@testable import Daemon
+@testable import Commands
+@testable import Config
 
 @Suite struct DowngradesTopicTests {
     private static let grace = "{ name: vip, grace: 7d, rungs: [{ name: all }] }"

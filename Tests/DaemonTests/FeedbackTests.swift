@@ -10,7 +10,7 @@ import TestSupport
 import Testing
 import Worker
 
-@testable import Daemon
+@testable import Config
 
 @Suite struct FeedbackTests {
     private let folder: TemporaryFolder

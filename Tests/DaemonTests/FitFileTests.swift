@@ -7,7 +7,7 @@ import Settings
 import TestSupport
 import Testing
 
-@testable import Daemon
+@testable import Config
 
 @Suite struct FitFileTests {
     private static let fit = Fit(

@@ -3,7 +3,7 @@ import KafkaTransport
 import Model
 import Testing
 
-@testable import Daemon
+@testable import Commands
 
 @Suite struct IDMatcherTests {
     @Test(arguments: [

@@ -7,7 +7,9 @@ import Settings
 import Testing
 import Worker
 
-@testable import Daemon
+@testable import Commands
+@testable import Config
+@testable import Offline
 
 @Suite struct IdentityConfigurationTests {
     private func load(_ text: String, input: String = "") throws -> Configuration {

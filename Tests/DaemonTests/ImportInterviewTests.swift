@@ -3,7 +3,7 @@ import Foundation
 import TestSupport
 import Testing
 
-@testable import Daemon
+@testable import Commands
 @testable import Options
 
 @Suite struct ImportInterviewTests {

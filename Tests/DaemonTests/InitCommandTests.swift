@@ -1,10 +1,13 @@
-// Runs `rfmd init` without a broker. Also checks that file-based commands accept a configuration with no brokers.
 import Foundation
+// Runs `rfmd init` without a broker. Also checks that file-based commands accept a configuration with no brokers.
+import Model
 import Settings
 import TestSupport
 import Testing
 
-@testable import Daemon
+@testable import Commands
+@testable import Config
+@testable import Offline
 
 @Suite struct InitCommandTests {
     private let folder: TemporaryFolder
@@ -57,7 +60,7 @@ import Testing
     @Test func aFileThatAppearsAfterTheCheckIsNotOverwritten() throws {
         let file = try NewConfigurationFile(folder.url("rfmd.yaml").path)
         let path = try folder.write("mine\n", to: "rfmd.yaml")
-        #expect(throws: CommandFailure.self) { try file.write("new\n") }
+        #expect(throws: TextFailure.self) { try file.write("new\n") }
         #expect(try String(contentsOfFile: path, encoding: .utf8) == "mine\n")
     }
 

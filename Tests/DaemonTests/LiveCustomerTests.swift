@@ -4,7 +4,8 @@ import HTTPServer
 import TestSupport
 import Testing
 
-@testable import Daemon
+@testable import Commands
+@testable import Config
 
 @Suite struct LiveCustomerTests {
     /// The wording of a problem may change, so only the presence of its detail counts.

@@ -8,6 +8,7 @@ import Rules
 import TestSupport
 import Testing
 
+@testable import Commands
 @testable import Daemon
 @testable import Worker
 

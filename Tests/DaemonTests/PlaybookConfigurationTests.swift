@@ -8,7 +8,7 @@ import Rules
 import Settings
 import Testing
 
-@testable import Daemon
+@testable import Config
 
 @Suite struct PlaybookConfigurationTests {
     private static let day: Int64 = 86_400_000

@@ -10,7 +10,8 @@ import TestSupport
 import Testing
 
 @testable import Cockpit
-@testable import Daemon
+@testable import Config
+@testable import Offline
 
 @Suite struct PlaybookReachTests {
     private typealias JSON = [String: Any]

@@ -8,7 +8,8 @@ import TestSupport
 import Testing
 import Worker
 
-@testable import Daemon
+@testable import Commands
+@testable import Config
 
 @Suite struct PlaybookTopicsTests {
     private static let playbook = "playbooks: [{ name: p, trigger: { warning: overdue } }]\n"

@@ -13,7 +13,10 @@ import Testing
 import Worker
 
 @testable import Cockpit
+@testable import Commands
+@testable import Config
 @testable import Daemon
+@testable import Offline
 
 @Suite struct PrivateFitTests {
     /// A shard whose state and clock are controlled by the test. The shard is unavailable while its state is nil.
@@ -46,7 +49,7 @@ import Worker
         guard case .run(let invocation) = CommandLineParser.parse(["fit", events]) else {
             throw UnmetExpectation("invalid command line")
         }
-        let replayer = Replayer(configuration, try ReplayPlan(invocation, configuration))
+        let replayer = Replayer(configuration, try invocation.replayPlan(configuration))
         try replayer.run(until: nil)
         return StaticShard(replayer.engine, replayer.version)
     }

@@ -7,7 +7,8 @@ import Rules
 import TestSupport
 import Testing
 
-@testable import Daemon
+@testable import Commands
+@testable import Config
 @testable import Worker
 
 @Suite struct RefitPolicyTests {

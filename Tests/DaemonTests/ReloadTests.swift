@@ -5,7 +5,7 @@ import TestSupport
 import Testing
 import Worker
 
-@testable import Daemon
+@testable import Config
 
 @Suite struct ReloadTests {
     private static let before = """

@@ -5,6 +5,7 @@ import TestSupport
 import Testing
 import Worker
 
+@testable import Commands
 @testable import Daemon
 
 @Suite struct StatusCommandTests {

@@ -5,7 +5,7 @@ import Model
 import Testing
 import Worker
 
-@testable import Daemon
+@testable import Commands
 
 @Suite struct SupersessionTests {
     private enum Entry {

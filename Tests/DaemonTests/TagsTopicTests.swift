@@ -7,7 +7,8 @@ import TestSupport
 import Testing
 import Worker
 
-@testable import Daemon
+@testable import Commands
+@testable import Config
 
 @Suite struct TagsTopicTests {
     private static let tag = "tags: [{ name: recent, when: recency < 3 }]\n"

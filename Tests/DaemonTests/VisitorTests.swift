@@ -7,7 +7,7 @@ import TestSupport
 import Testing
 import Worker
 
-@testable import Daemon
+@testable import Config
 
 private let (start, day): (Int64, Int64) = (1_735_725_600_000, 86_400_000)
 

@@ -6,7 +6,8 @@ import Rules
 import Testing
 import Worker
 
-@testable import Daemon
+@testable import Commands
+@testable import Config
 @testable import Settings
 
 @Suite struct DestinationConfigurationTests {

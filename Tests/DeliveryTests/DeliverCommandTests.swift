@@ -1,9 +1,10 @@
-// Runs `rfmd deliver` and its subcommands without a broker. Without a subcommand, it runs the sender, which forwards
-// events to the configured destinations. Each destination has its own queue of messages.
 import Foundation
 import HTTPServer
 import History
 import Intake
+// Runs `rfmd deliver` and its subcommands without a broker. Without a subcommand, it runs the sender, which forwards
+// events to the configured destinations. Each destination has its own queue of messages.
+import Model
 import TestSupport
 import Testing
 import Worker
@@ -202,7 +203,7 @@ import Worker
         let sync = ProfileSync(ladders: ["tier"], topics: ["known", "new"], now: 1_767_268_800_000)
         let (export, bytes) = (Spool(), Array((lines.joined(separator: "\n") + "\n").utf8))
         for start in stride(from: 0, to: bytes.count, by: 37) { export.append(Array(bytes[start...].prefix(37))) }
-        #expect(throws: CommandFailure.self) { try sync.add(export, to: queue) }
+        #expect(throws: TextFailure.self) { try sync.add(export, to: queue) }
         #expect(try queue.value(of: .syncedAt) == nil)
         export.append(Array("{\"end\":true,\"customers\":2001}\n".utf8))
         #expect(try sync.add(export, to: queue) == (2_001, 0))

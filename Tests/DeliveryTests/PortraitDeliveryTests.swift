@@ -9,6 +9,7 @@ import Rules
 import TestSupport
 import Testing
 
+@testable import Config
 @testable import Daemon
 @testable import Delivery
 @testable import Settings

@@ -1,7 +1,8 @@
 // Fuzzes what a campaign reads: recipient lists, trial events, and the cockpit's responses with results or contacts.
 import Cockpit
 import Codec
-import Daemon
+import Commands
+import Config
 import Delivery
 import History
 import Import

@@ -2,7 +2,7 @@
 // and decoding. For a rejected configuration, every reported location must lie within the file. A rules version holds
 // the settings that determine rfmd's decisions.
 import Codec
-import Daemon
+import Config
 import Model
 import Settings
 

@@ -1,7 +1,7 @@
 // Fuzzes control records, and the states of merged customers that they carry. Whatever a shard accepts, it must keep
 // running, and its snapshots and contact histories must remain readable.
 import Codec
-import Daemon
+import Config
 import Engine
 import Model
 import Rules

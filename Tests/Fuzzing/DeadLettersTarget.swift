@@ -1,6 +1,6 @@
 // Fuzzes the display of dead letters. Anyone can write to the dead-letter topic, so arbitrary content must be safe to
 // print, both to a terminal and as JSON.
-import Daemon
+import Commands
 import Model
 import Worker
 

@@ -2,7 +2,7 @@
 // fit must survive encoding, and its model must yield probabilities and finite forecasts.
 import Analysis
 import Codec
-import Daemon
+import Config
 import Model
 import Rules
 import Settings

@@ -2,7 +2,7 @@
 // which processes one partition of those events, must be able to decode every event that the mapper produces. One
 // record must not affect the next.
 import Codec
-import Daemon
+import Config
 import Intake
 import Model
 import Settings

@@ -1,7 +1,7 @@
 // Fuzzes the intake's fast path for native records. The shards and the owners of orders must not be able to tell it from
 // the full mapping.
 import Codec
-import Daemon
+import Config
 import Intake
 import Model
 import Settings

@@ -1,6 +1,6 @@
 // Compares the intake's transactions with and without the fast path, which any header turns off.
 import Codec
-import Daemon
+import Config
 import Fuzzing
 import Intake
 import Model

@@ -5,7 +5,7 @@ import Intake
 import Model
 import Testing
 
-@testable import Daemon
+@testable import Config
 
 @Suite struct BothReadersTests {
     private struct Reader {

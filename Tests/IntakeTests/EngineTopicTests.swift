@@ -6,7 +6,7 @@ import Model
 import Testing
 import Worker
 
-@testable import Daemon
+@testable import Config
 
 @Suite struct EngineTopicTests {
     private static let text = """

@@ -1,14 +1,17 @@
+import Codec
+import Foundation
 // Tests how `rfmd init` detects an input's format from sampled records, and the draft configuration that it writes. The
 // draft may send the input through the intake, which is the stage that maps source records to events and repartitions
 // them by customer id.
-import Codec
-import Foundation
+import Model
 import Settings
 import TestSupport
 import Testing
 import Worker
 
-@testable import Daemon
+@testable import Commands
+@testable import Config
+@testable import Offline
 
 @Suite struct FormatDetectionTests {
     private static let formats = [
@@ -140,7 +143,7 @@ import Worker
         let configuration = try Configuration.load(text: text, file: "rfmd.yaml")
         let inspector = RecordInspector(configuration, try #require(configuration.input("shop")))
         var categories: [String] = []
-        try sample([record]).forEachRecord { record throws(CommandFailure) in
+        try sample([record]).forEachRecord { record throws(TextFailure) in
             categories += try inspector.reports(of: record).map(\.category)
         }
         #expect(categories == ["purchase"])

@@ -8,7 +8,8 @@ import Model
 import Settings
 import Testing
 
-@testable import Daemon
+@testable import Commands
+@testable import Config
 
 @Suite struct PortraitTests {
     private static let declarations = """

@@ -4,7 +4,7 @@ import Intake
 import Model
 import Settings
 
-@testable import Daemon
+@testable import Config
 
 enum SettingsMapping {
     static func read(_ text: [UInt8]) throws -> SourceMapping {

@@ -2,7 +2,7 @@
 import Intake
 import Testing
 
-@testable import Daemon
+@testable import Config
 
 @Suite struct ShopTests {
     private static let text = """

@@ -5,7 +5,7 @@ import Intake
 import Settings
 import TestSupport
 
-@testable import Daemon
+@testable import Config
 
 /// One fixture. `input.yaml` has all of the input's settings except the topic, `records.ndjson` has one record per
 /// line, and `expect.json` has the expected result for each record.

@@ -7,7 +7,7 @@ import Rules
 import TestSupport
 import Testing
 
-@testable import Daemon
+@testable import Config
 
 @Suite(
     .enabled(

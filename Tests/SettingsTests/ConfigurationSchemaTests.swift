@@ -4,7 +4,8 @@ import Foundation
 import TestSupport
 import Testing
 
-@testable import Daemon
+@testable import Commands
+@testable import Config
 @testable import Settings
 
 @Suite struct ConfigurationSchemaTests {

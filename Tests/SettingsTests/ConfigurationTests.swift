@@ -7,7 +7,8 @@ import Settings
 import TestSupport
 import Testing
 
-@testable import Daemon
+@testable import Commands
+@testable import Config
 
 /// Returns the problems that `rfmd validate` reports for a file, with the folder removed from file names.
 private func problems(_ path: String) -> String {

@@ -8,7 +8,7 @@ import Rules
 import Settings
 import Testing
 
-@testable import Daemon
+@testable import Config
 
 @Suite struct DeclarationTests {
     private func load(_ text: String) throws(SettingsProblems) -> Configuration {

@@ -5,7 +5,7 @@ import Settings
 import TestSupport
 import Testing
 
-@testable import Daemon
+@testable import Config
 
 @Suite struct EnvironmentCheckTests {
     private let folder: TemporaryFolder

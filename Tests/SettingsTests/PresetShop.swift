@@ -6,7 +6,7 @@ import Engine
 import Model
 import Rules
 
-@testable import Daemon
+@testable import Config
 
 struct PresetShop {
     struct Event {

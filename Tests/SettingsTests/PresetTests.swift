@@ -9,7 +9,7 @@ import Settings
 import TestSupport
 import Testing
 
-@testable import Daemon
+@testable import Config
 
 @Suite struct PresetTests {
     private static let minimal = "kafka: { bootstrap: \"localhost:9092\" }\ninputs: [ { topic: shop.events } ]\n"

@@ -3,7 +3,7 @@ import Foundation
 import TestSupport
 import Testing
 
-@testable import Daemon
+@testable import Config
 @testable import Settings
 
 @Suite struct SnippetTests {

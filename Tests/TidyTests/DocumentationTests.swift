@@ -5,7 +5,7 @@ import Settings
 import TestSupport
 import Testing
 
-@testable import Daemon
+@testable import Config
 
 @Suite struct DocumentationTests {
     private func compile(_ rule: String) -> String? {

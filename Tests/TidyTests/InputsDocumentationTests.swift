@@ -5,7 +5,7 @@ import Rules
 import TestSupport
 import Testing
 
-@testable import Daemon
+@testable import Config
 
 @Suite struct InputsDocumentationTests {
     private static let formats: [(heading: String, mapping: Mapping)] = [

@@ -1,4 +1,4 @@
-// The configuration as written, with one struct per section and defaults filled in. The Daemon target converts it into
+// The configuration as written, with one struct per section and defaults filled in. The Config target converts it into
 // the types that the components use.
 //
 // Customers are segmented by ladders. A ladder is an ordered list of segments, called rungs, and a move to a worse rung
@@ -21,7 +21,7 @@ package struct Settings: Sendable {
     package var erasure: ErasureSettings?
     package var visitors: VisitorPolicy?
     /// The input to which rfmd's commands write merge and erasure requests. It exists only with `identity` or
-    /// `erasure`. The Daemon target sets its topic name.
+    /// `erasure`. The Config target sets its topic name.
     package var requests: InputSettings?
     package var time = TimeSettings()
     package var money = MoneySettings()
@@ -60,7 +60,7 @@ package struct Settings: Sendable {
     package enum EmitFrom: Sendable, Equatable {
         case firstStart
         case earliest
-        /// An RFC 3339 time. The Daemon target parses and validates it.
+        /// An RFC 3339 time. The Config target parses and validates it.
         case timestamp(String, FileLocation)
     }
 }

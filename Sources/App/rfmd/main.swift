@@ -1,4 +1,4 @@
-// The entry point of the executable. All logic is in the Daemon target, so that tests can call it.
-import Daemon
+// The entry point of the executable. All logic is in libraries, so that tests can call it.
+import Commands
 
 rfmdMain()

@@ -3,6 +3,7 @@
 // event is stored in an outbox before it is produced, so it can be resent unchanged after a crash or an outage.
 import Cockpit
 import Codec
+import Config
 import Glibc
 import History
 import KafkaTransport

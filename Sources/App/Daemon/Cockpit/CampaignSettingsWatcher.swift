@@ -1,6 +1,7 @@
 // Reloads campaign costs and margins when the configuration file changes. Reloading the daemon can add a playbook (an
 // automated campaign), and the cockpit (rfmd's web UI) needs the playbook's costs before it can evaluate the results.
 import Analysis
+import Config
 import Glibc
 
 struct CampaignSettingsWatcher {

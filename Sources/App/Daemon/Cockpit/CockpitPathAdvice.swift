@@ -2,6 +2,7 @@
 // paths for the service, and an ordinary user cannot use them.
 import Glibc
 import Settings
+import TextIO
 
 enum CockpitPathAdvice {
     /// Returns advice on each path that the current user cannot use, or nil if all paths are usable.

@@ -3,6 +3,7 @@
 // partition's customer state. The caller must call `poll` a few times a second.
 import Analysis
 import Cockpit
+import Config
 import Glibc
 import HTTPServer
 import History
@@ -14,7 +15,7 @@ import Telemetry
 import Worker
 
 /// A running cockpit. Only the main thread uses it.
-final class CockpitService {
+package final class CockpitService {
     private let logger: Logger
     private let shards = FollowedShards()
     private var stores: CockpitStores
@@ -42,9 +43,9 @@ final class CockpitService {
 
     /// Starts serving requests immediately, before the followers have started. If `page` is given, requests are served
     /// through it instead of on the configured address and socket.
-    init(
+    package init(
         _ configuration: Configuration, _ monitor: DaemonMonitor, _ logger: Logger, source: DataSource = .daemon,
-        page: PageServer? = nil, senderStatus: Cockpit.Options.SenderStatusFetcher? = nil
+        page: ((Cockpit) -> Void)? = nil, senderStatus: Cockpit.Options.SenderStatusFetcher? = nil
     ) throws(TextFailure) {
         let settings = configuration.settings.cockpit
         (self.logger, self.monitor) = (logger, monitor)
@@ -68,7 +69,7 @@ final class CockpitService {
         if configuration.identity != nil { stores.campaigns?.store.prepareForMerges() }
         ProcessMetrics.recordStart()
         if let page {
-            page.serve(cockpit)
+            page(cockpit)
             listeners = nil
         } else {
             let server = CockpitServer(cockpit, Authenticator(hostNames: settings.hostNames.map(\.value)), stores.users)
@@ -93,14 +94,16 @@ final class CockpitService {
     var hasLoadedState: Bool { shards.haveAppliedJournal }
 
     /// Returns whether every shard is available and at most `milliseconds` behind the daemon.
-    func isCaughtUp(within milliseconds: Int64) -> Bool { shards.isCaughtUp(within: milliseconds) }
+    package func isCaughtUp(within milliseconds: Int64) -> Bool { shards.isCaughtUp(within: milliseconds) }
 
     /// Returns whether the history has daily counts for `ladder` (a customer segmentation). The page draws its trend
     /// chart from these counts.
-    func hasTrend(of ladder: String) -> Bool { (try? stores.history?.firstDayWithRungCounts(on: ladder)) != nil }
+    package func hasTrend(of ladder: String) -> Bool {
+        (try? stores.history?.firstDayWithRungCounts(on: ladder)) != nil
+    }
 
     /// Whether the trial feed has caught up, and all due campaign results have since been computed.
-    var hasCampaignResults: Bool {
+    package var hasCampaignResults: Bool {
         guard let campaigns = stores.campaigns, trials?.isNeeded == true else { return true }
         return trialsCaughtUpAt.map(campaigns.hasUpdated) ?? false
     }
@@ -110,9 +113,9 @@ final class CockpitService {
     /// Keeps the copy of the daemon's state current, but records no history. Call it instead of `poll` while event time
     /// advances much faster than real time, as in the demo. The history computes each day's counts only once, and that
     /// scan needs all shards to be on the same day.
-    func follow() { starter.poll(shards) }
+    package func follow() { starter.poll(shards) }
 
-    func poll() {
+    package func poll() {
         follow()
         if let damage = stores.history?.damage {
             feed?.stop()
@@ -141,7 +144,7 @@ final class CockpitService {
         eraser?.updateInBackground()
     }
 
-    func stop() {
+    package func stop() {
         alerts?.requestStop()
         feed?.stop()
         trialFeed?.stop()

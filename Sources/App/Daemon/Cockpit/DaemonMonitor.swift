@@ -7,7 +7,7 @@ import Model
 import Synchronization
 import Worker
 
-final class DaemonMonitor: Sendable {
+package final class DaemonMonitor: Sendable {
     private struct State {
         var minutes: [DaemonReport.MinuteSample] = []
         /// The daemon's record count at the previous sample.
@@ -36,7 +36,7 @@ final class DaemonMonitor: Sendable {
         }
     }
 
-    init(at address: String, _ fetch: @escaping @Sendable (String) throws(TextFailure) -> String) {
+    package init(at address: String, _ fetch: @escaping @Sendable (String) throws(TextFailure) -> String) {
         (self.address, self.fetch) = (address, fetch)
     }
 

@@ -2,6 +2,7 @@
 // customers from its files.
 import Cockpit
 import Codec
+import Config
 import Glibc
 import History
 import Intake

@@ -3,8 +3,10 @@
 import Telemetry
 import Worker
 
-struct FollowerLog: Sendable {
+package struct FollowerLog: Sendable {
     let logger: Logger
+
+    package init(logger: Logger) { self.logger = logger }
 
     func observe(_ event: FollowerEvent) {
         switch event {

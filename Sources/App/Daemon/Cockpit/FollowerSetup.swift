@@ -1,10 +1,9 @@
 // Creates the followers, the threads that keep a read-only copy of the daemon's state for queries. They need only the
 // Kafka and snapshot settings, and read everything else from the journal, the topic in which the daemon records each
 // committed batch.
-import Cockpit
+import Config
 import Glibc
 import KafkaTransport
-import Model
 import Settings
 import SnapshotStore
 import Worker

@@ -1,12 +1,11 @@
 // Starts the followers, the threads that keep a read-only copy of the daemon's state. They can start only once the
 // daemon has created the journal, the topic of committed batches that they replay.
 import Cockpit
+import Config
 import KafkaTransport
-import Model
-import SnapshotStore
 import Worker
 
-final class FollowerStarter {
+package final class FollowerStarter {
     private let setup: FollowerSetup
     private let partitionCounter: TopicPartitionCounter
     private var nextAttemptAt: Int64 = 0
@@ -16,7 +15,7 @@ final class FollowerStarter {
     /// The time between attempts, in milliseconds.
     private static let retryIntervalMilliseconds: Int64 = 1_000
 
-    init(_ configuration: Configuration, reportFolder: String, _ log: FollowerLog) {
+    package init(_ configuration: Configuration, reportFolder: String, _ log: FollowerLog) {
         var client = ClientOptions(configuration, instance: "\(configuration.instance)-cockpit")
         client.onLog = log.librdkafkaHandler
         setup = FollowerSetup(
@@ -26,7 +25,7 @@ final class FollowerStarter {
 
     /// Tries to start the followers. Call it a few times a second. It blocks for several seconds if the brokers are
     /// unreachable.
-    func poll(_ shards: FollowedShards) {
+    package func poll(_ shards: FollowedShards) {
         guard !hasStarted, TrustedClock.monotonic() >= nextAttemptAt else { return }
         let journal = setup.configuration.outputs.journal
         do throws(TransportFailure) {

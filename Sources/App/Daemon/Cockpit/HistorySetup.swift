@@ -2,19 +2,20 @@
 // shows.
 import Cockpit
 import Codec
+import Config
 import Feed
 import History
 import Rules
 import Telemetry
 import Worker
 
-struct HistorySetup {
+package struct HistorySetup {
     let configuration: Configuration
     let logger: Logger
 
     /// Returns the topics of the events that the history records: the warnings, and the changes on each ladder
     /// (customer segmentation). Pending downgrades and tags are left out, because they do not change a segment.
-    static func eventTopics(_ configuration: Configuration) -> [String] {
+    package static func eventTopics(_ configuration: Configuration) -> [String] {
         let outputs = configuration.outputs
         return configuration.version.ladders.map { outputs.topic(ofLadder: $0.name) } + [outputs.warnings]
     }

@@ -1,6 +1,7 @@
 // Fetches each destination's status from the local sender (`rfmd deliver`). Destinations are webhooks, chats and
 // marketing systems. The operations view in the cockpit (rfmd's web UI) shows the result.
 import Cockpit
+import Config
 import HTTPClient
 import HTTPServer
 import Model

@@ -2,6 +2,7 @@
 // customer's entry into a playbook (an automated campaign).
 import Cockpit
 import Codec
+import Config
 import Feed
 import History
 import Rules

@@ -1,17 +1,19 @@
 // Runs every configured destination, and replaces those that a reload changes. A destination is a webhook, chat or
 // marketing system to which the sender (`rfmd deliver`) passes events. This class opens no listening socket.
+import Config
 import Delivery
 import Feed
 import History
 import Intake
 import KafkaTransport
+import Model
 import Settings
 import Synchronization
 import Telemetry
 import Worker
 
 /// Any thread may read the status. Only one thread may call `poll`, `reload` and `stop`.
-final class DeliveryService: Sendable {
+package final class DeliveryService: Sendable {
     private struct Slot: Sendable {
         var configured: ConfiguredDestination
         let log: DestinationLog
@@ -48,17 +50,17 @@ final class DeliveryService: Sendable {
     /// are in ms.
     private static let (reopeningDelay, stopTimeout): (Int64, Int64) = (10_000, 20_000)
 
-    convenience init(_ configuration: Configuration, _ logger: Logger) throws(CommandFailure) {
+    package convenience init(_ configuration: Configuration, _ logger: Logger) throws(TextFailure) {
         let destinations: [ConfiguredDestination]
         do throws(SettingsProblems) { destinations = try configuration.destinations() } catch {
-            throw CommandFailure(message: error.problems.map(\.description).joined(separator: "\n"))
+            throw TextFailure(text: error.problems.map(\.description).joined(separator: "\n"))
         }
         try self.init(configuration, destinations, logger)
     }
 
     /// Locks the folder and starts the destinations.
     init(_ configuration: Configuration, _ destinations: [ConfiguredDestination], _ logger: Logger)
-        throws(CommandFailure)
+        throws(TextFailure)
     {
         let folder = configuration.settings.deliver.folder.value
         self.folder = folder
@@ -84,14 +86,14 @@ final class DeliveryService: Sendable {
     }
 
     /// Applies the configuration's destinations. If it throws, nothing has changed.
-    func reload(_ configuration: Configuration) throws(CommandFailure) {
+    func reload(_ configuration: Configuration) throws(TextFailure) {
         let changed = DeliveryService.startupKeys(configuration).filter { startupKeys[$0.key] != $0.value }.keys
         guard changed.isEmpty else {
-            throw CommandFailure(
-                message: "changing \(changed.sorted().joined(separator: ", ")) requires restarting the sender")
+            throw TextFailure(
+                text: "changing \(changed.sorted().joined(separator: ", ")) requires restarting the sender")
         }
         do throws(SettingsProblems) { apply(try configuration.destinations()) } catch {
-            throw CommandFailure(message: error.problems.map(\.description).joined(separator: "\n"))
+            throw TextFailure(text: error.problems.map(\.description).joined(separator: "\n"))
         }
     }
 
@@ -130,7 +132,7 @@ final class DeliveryService: Sendable {
     }
 
     /// Starts the destinations that are not running, once their old threads have ended. Call it a few times a second.
-    func poll() {
+    package func poll() {
         let current = slots.withLock { $0 }
         if watch?.setActiveDestinations(Set(current.map(\.name))) == false { return }
         var next: [Slot] = []
@@ -198,11 +200,11 @@ final class DeliveryService: Sendable {
         }
     }
 
-    var statusJSON: String { DestinationStatus.json(statuses) }
+    package var statusJSON: String { DestinationStatus.json(statuses) }
 
     /// Stops the destinations and waits until the outcomes of all in-flight requests are stored. It does not wait for
     /// the brokers.
-    func stop() {
+    package func stop() {
         watch?.stop()
         refusalWatch.stop()
         let running = slots.withLock { $0 }.compactMap(\.running)

@@ -1,33 +1,32 @@
 // One destination's state and counts, as /status, /metrics and `rfmd deliver status` report them. A destination is a
 // webhook, chat or marketing system to which the sender (`rfmd deliver`) passes events.
 import Delivery
-import Model
 
-struct DestinationStatus: Sendable {
-    var name: String
-    var kind: String
+package struct DestinationStatus: Sendable {
+    package var name: String
+    package var kind: String
     /// `ok`, `stalled`, or the name of a pause. `rfmd deliver status` also uses `stopped` and `unknown`.
-    var state: String
-    var reason: String?
+    package var state: String
+    package var reason: String?
     /// The queue's message counts, or nil if the queue cannot be read.
-    var counts: QueueCounts?
-    var lag: Int64?
+    package var counts: QueueCounts?
+    package var lag: Int64?
     /// The age of the oldest message that still awaits delivery.
-    var oldestSeconds: Int64?
+    package var oldestSeconds: Int64?
     /// The number of messages that count towards `queueLimit`.
-    var fill: Int64 = 0
-    var queueLimit = Int.max
+    package var fill: Int64 = 0
+    package var queueLimit = Int.max
     /// When events were last lost to retention, in ms.
     var lostAt: Int64?
     var responses: [String: Int64] = [:]
-    var actions: [DeliveredActions] = []
+    package var actions: [DeliveredActions] = []
 
-    var isFull: Bool { fill >= queueLimit }
+    package var isFull: Bool { fill >= queueLimit }
 
     /// Describes the state if it needs attention. Throttling is not a problem, because it ends on its own.
     var problem: String? { ["ok", "throttled"].contains(state) ? nil : state + (reason.map { ": \($0)" } ?? "") }
 
-    static func json(_ statuses: [DestinationStatus]) -> String {
+    package static func json(_ statuses: [DestinationStatus]) -> String {
         let objects = statuses.map { status in
             let counts = QueueCounts.all.map { "\"\($0.name)\":\(status.counts?[keyPath: $0.count] ?? 0)" }
             let actions = status.actions.map {
@@ -45,5 +44,11 @@ struct DestinationStatus: Sendable {
                 """
         }
         return "{\"destinations\":[\(objects.joined(separator: ","))]}"
+    }
+}
+
+extension DestinationStatus {
+    package init(name: String, kind: String, state: String, queueLimit: Int) {
+        (self.name, self.kind, self.state, self.queueLimit) = (name, kind, state, queueLimit)
     }
 }

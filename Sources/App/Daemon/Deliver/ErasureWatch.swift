@@ -7,6 +7,7 @@ import Intake
 import KafkaTransport
 import Synchronization
 import Telemetry
+import TextIO
 import Worker
 
 final class ErasureWatch: Sendable {
@@ -75,7 +76,7 @@ final class ErasureWatch: Sendable {
     /// Sweeps the idle queues. A queue is recognised by its lock file, because the folder may also hold other
     /// databases.
     func sweepIdleQueues(_ known: KnownErasures, now: Int64) {
-        let files = Set(DiskFile.names(inFolder: folder) ?? [])
+        let files = Set(Files.names(inFolder: folder) ?? [])
         for file in files where file.hasSuffix(".db") && files.contains("\(file).lock") {
             let name = String(file.dropLast(".db".count))
             let path = DeliveryQueue.path(of: name, in: folder)

@@ -1,5 +1,6 @@
 // Creates the Kafka clients of the feeds, which copy rfmd's output topics into the sender's queues and the cockpit's
 // stores.
+import Config
 import Feed
 import KafkaTransport
 import Telemetry

@@ -6,9 +6,10 @@ import History
 import Intake
 import Model
 import Rules
+import TextIO
 import Worker
 
-struct ProfileSync {
+package struct ProfileSync {
     /// The names of the ladders (customer segmentations). Each profile lists the customer's rung (segment) on each of
     /// them.
     var ladders: [String]
@@ -17,23 +18,23 @@ struct ProfileSync {
     /// The current time in ms since the Unix epoch.
     var now: Int64
     /// Decides which customers are skipped. If it is nil, all are queued.
-    var policy: ContactPolicy?
+    package var policy: ContactPolicy?
     /// Whether the destination looks up a contact attribute for each customer.
-    var looksUpContact = false
+    package var looksUpContact = false
     private let document = Document()
     /// A random component of the event ids. It keeps the ids unique across syncs without relying on the clock.
     private let nonce = String(UInt64.random(in: 0...UInt64.max), radix: 16)
 
     private static let profilesPerTransaction = 2_000
 
-    init(ladders: [String], topics: [String], now: Int64) {
+    package init(ladders: [String], topics: [String], now: Int64) {
         (self.ladders, self.topics, self.now) = (ladders, topics, now)
     }
 
     /// Queues the profiles, and returns how many were queued and skipped. `export` starts with an offsets line and ends
     /// with an end marker line. The caller must pause reading from Kafka into the queue before starting the export, and
     /// keep it paused during this call.
-    func add(_ export: Spool, to queue: DeliveryQueue) throws(CommandFailure) -> (queued: Int, skipped: Int) {
+    package func add(_ export: Spool, to queue: DeliveryQueue) throws(TextFailure) -> (queued: Int, skipped: Int) {
         var offsets: [TopicPartition: Int64]?
         var last = (number: 0, line: ArraySlice<UInt8>())
         try forEachLine(of: export) { number, line in
@@ -42,7 +43,7 @@ struct ProfileSync {
         }
         let customers = last.number - 1
         guard let offsets, last.line.elementsEqual(#"{"end":true,"customers":\#(customers)}"#.utf8)
-        else { throw CommandFailure(message: "the export of the customers is incomplete: try again") }
+        else { throw TextFailure(text: "the export of the customers is incomplete: try again") }
         try queue.explainingFailure { () throws(DatabaseFailure) in
             // Store the offsets first, so that later events update the profiles even if the sync is interrupted.
             try queue.beginSync(at: offsets, now: now)
@@ -52,8 +53,8 @@ struct ProfileSync {
         try forEachLine(of: export) { number, line throws(TextFailure) in
             if number == 0 || number > customers { return }
             guard let (event, body) = event(line, number: number) else {
-                throw CommandFailure(
-                    message: "line \(number + 1) of the export is not a customer: please report this bug")
+                throw TextFailure(
+                    text: "line \(number + 1) of the export is not a customer: please report this bug")
             }
             if policy?.mayContact(event.consents) == false {
                 skipped += 1
@@ -84,7 +85,7 @@ struct ProfileSync {
 
     /// Discards the profiles that were refused in earlier syncs, because the new profiles replace them. Otherwise each
     /// sync would add another refused message for every customer who lacks the contact attribute.
-    private func discardRefusedProfiles(in queue: DeliveryQueue) throws(CommandFailure) {
+    private func discardRefusedProfiles(in queue: DeliveryQueue) throws(TextFailure) {
         try queue.explainingFailure { () throws(DatabaseFailure) in
             var numbers: [Int64] = []
             try queue.forEachMessage(includesOpen: false) { message in

@@ -1,18 +1,20 @@
 // Opens the destinations' queues for the subcommands of `rfmd deliver`, whether or not the sender is running. A
 // destination is a webhook, chat or marketing system to which the sender (`rfmd deliver`) passes events.
+import Config
 import Delivery
 import Glibc
 import History
+import Model
 import Settings
 
-struct QueueFolder {
-    let path: String
+package struct QueueFolder {
+    package let path: String
     private let hasErasure: Bool
 
     /// If the command runs as root, switches the process to the sender's user. SQLite creates files next to a queue,
     /// and the sender could not open them if they belonged to root. Secrets must be read before this call, while the
     /// process is still root.
-    init(_ configuration: Configuration) throws(CommandFailure) {
+    package init(_ configuration: Configuration) throws(TextFailure) {
         path = configuration.settings.deliver.folder.value
         hasErasure = configuration.erasure != nil
         var owner = stat()
@@ -22,41 +24,41 @@ struct QueueFolder {
         // not affect who owns a new file.
         _ = setgroups(0, nil)
         guard setgid(owner.st_gid) == 0, setuid(owner.st_uid) == 0 else {
-            throw CommandFailure(message: "cannot become the owner of \(path): run this command as that user")
+            throw TextFailure(text: "cannot become the owner of \(path): run this command as that user")
         }
     }
 
     /// Returns nil if the destination has no queue yet.
-    func existingQueue(_ name: String) throws(CommandFailure) -> DeliveryQueue? {
+    package func existingQueue(_ name: String) throws(TextFailure) -> DeliveryQueue? {
         let file = DeliveryQueue.path(of: name, in: path)
         if access(file, R_OK | W_OK) == 0 { return try open(file) }
         if errno == ENOENT { return nil }
         let reason = String(cString: strerror(errno))
-        throw CommandFailure(
-            message: "cannot open \(file): \(reason). Run this command as the sender's user or as root")
+        throw TextFailure(
+            text: "cannot open \(file): \(reason). Run this command as the sender's user or as root")
     }
 
     /// Opens the queue, and creates it if it does not exist.
-    func queue(_ name: String) throws(CommandFailure) -> DeliveryQueue {
+    package func queue(_ name: String) throws(TextFailure) -> DeliveryQueue {
         if let queue = try existingQueue(name) { return queue }
         if geteuid() == 0 && access(path, F_OK) != 0 && getpwnam("rfmd") != nil {
-            throw CommandFailure(
-                message: "\(path) does not exist: start the sender first, so that the folder belongs to its user")
+            throw TextFailure(
+                text: "\(path) does not exist: start the sender first, so that the folder belongs to its user")
         }
         try SenderLock.createFolder(path)
         return try open(DeliveryQueue.path(of: name, in: path))
     }
 
-    private func open(_ file: String) throws(CommandFailure) -> DeliveryQueue {
+    private func open(_ file: String) throws(TextFailure) -> DeliveryQueue {
         do { return try DeliveryQueue(file, overwritesDeleted: hasErasure) } catch {
-            throw CommandFailure(message: error.advice(forQueueAt: file))
+            throw TextFailure(text: error.advice(forQueueAt: file))
         }
     }
 }
 
 extension DeliveryQueue {
     /// Runs `body`, and rethrows a database error with advice on how to fix it.
-    func explainingFailure<Result>(_ body: () throws(DatabaseFailure) -> Result) throws(CommandFailure) -> Result {
-        do { return try body() } catch { throw CommandFailure(message: error.advice(forQueueAt: path)) }
+    package func explainingFailure<Result>(_ body: () throws(DatabaseFailure) -> Result) throws(TextFailure) -> Result {
+        do { return try body() } catch { throw TextFailure(text: error.advice(forQueueAt: path)) }
     }
 }

@@ -1,13 +1,14 @@
 // Prevents two senders (`rfmd deliver`) from sharing a folder of delivery queues. They would send every message twice.
 import Glibc
+import Model
 
-final class SenderLock: Sendable {
+package final class SenderLock: Sendable {
     private let descriptor: Int32
 
     static func path(in folder: String) -> String { "\(folder)/lock" }
 
     /// Creates the folder if necessary, and locks it until this object is released.
-    init(_ folder: String) throws(CommandFailure) {
+    init(_ folder: String) throws(TextFailure) {
         try SenderLock.createFolder(folder)
         let descriptor = open(SenderLock.path(in: folder), O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
         guard descriptor >= 0 else { throw SenderLock.unwritable(folder) }
@@ -18,8 +19,8 @@ final class SenderLock: Sendable {
             attempts += 1
             if attempts == 10 {
                 close(descriptor)
-                throw CommandFailure(
-                    message: "another sender uses \(folder): only one sender can run per deliver.folder")
+                throw TextFailure(
+                    text: "another sender uses \(folder): only one sender can run per deliver.folder")
             }
             usleep(20_000)
         }
@@ -29,19 +30,19 @@ final class SenderLock: Sendable {
     deinit { close(descriptor) }
 
     /// Creates the folder and any missing parents.
-    static func createFolder(_ folder: String) throws(CommandFailure) {
+    static func createFolder(_ folder: String) throws(TextFailure) {
         for end in folder.indices.dropFirst() where folder[end] == "/" { mkdir(String(folder[..<end]), 0o755) }
         if mkdir(folder, 0o750) != 0 && errno != EEXIST { throw unwritable(folder) }
     }
 
-    private static func unwritable(_ folder: String) -> CommandFailure {
+    private static func unwritable(_ folder: String) -> TextFailure {
         let reason = String(cString: strerror(errno))
-        return CommandFailure(
-            message: "cannot write to \(folder): \(reason). Set deliver.folder to a folder that this user may write to")
+        return TextFailure(
+            text: "cannot write to \(folder): \(reason). Set deliver.folder to a folder that this user may write to")
     }
 
     /// Returns whether a sender is running for the folder.
-    static func isHeld(in folder: String) -> Bool {
+    package static func isHeld(in folder: String) -> Bool {
         let descriptor = open(path(in: folder), O_RDONLY | O_CLOEXEC)
         guard descriptor >= 0 else { return false }
         defer { close(descriptor) }

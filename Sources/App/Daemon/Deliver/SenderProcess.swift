@@ -1,26 +1,26 @@
 // `rfmd deliver` without a subcommand runs the sender, which delivers events to webhooks, chats and marketing systems.
 // The sender runs until it is stopped, and reloads on SIGHUP.
+import Config
 import Delivery
 import Glibc
 import HTTPServer
 import Model
-import Options
 import Settings
 import Telemetry
 import Worker
 
-final class SenderProcess {
-    private let invocation: Invocation
+package final class SenderProcess {
+    private let configPath: String
     private let logger = Logger()
     private let notifier = ServiceNotifier()
     private var service: DeliveryService?
 
-    init(_ invocation: Invocation) { self.invocation = invocation }
+    package init(configPath: String) { self.configPath = configPath }
 
-    func run() -> Int32 {
+    package func run(loading load: () -> Configuration?) -> Int32 {
         // The signals must be blocked before any thread starts.
         let signals = StopSignals { [self] in reload(for: $0) }
-        guard let configuration = invocation.loadedConfiguration() else { return ExitCode.configuration }
+        guard let configuration = load() else { return ExitCode.configuration }
         let destinations: [ConfiguredDestination]
         do throws(SettingsProblems) { destinations = try configuration.destinations() } catch {
             printProblems(error)
@@ -34,8 +34,8 @@ final class SenderProcess {
             preconditionFailure("deliver.listen is invalid although the configuration was validated")
         }
         let service: DeliveryService
-        do throws(CommandFailure) { service = try DeliveryService(configuration, destinations, logger) } catch {
-            return fail(error.message)
+        do throws(TextFailure) { service = try DeliveryService(configuration, destinations, logger) } catch {
+            return fail(error.text)
         }
         self.service = service
         let server: HTTPServer
@@ -84,10 +84,10 @@ final class SenderProcess {
     }
 
     private func reload(for requester: pid_t) {
-        do throws(CommandFailure) {
+        do throws(TextFailure) {
             let configuration: Configuration
-            do throws(SettingsProblems) { configuration = try Configuration.load(invocation.configPath) } catch {
-                throw CommandFailure(message: error.problems.map(\.description).joined(separator: "\n"))
+            do throws(SettingsProblems) { configuration = try Configuration.load(configPath) } catch {
+                throw TextFailure(text: error.problems.map(\.description).joined(separator: "\n"))
             }
             try service?.reload(configuration)
             logger.notice(.configReloaded, "the sender has reloaded its destinations")
@@ -95,9 +95,9 @@ final class SenderProcess {
         } catch {
             logger.log(
                 .error, .configRejected, "new configuration rejected: the previous one stays active",
-                [("reason", error.message)],
-                id: error.message)
-            ReloadResponse.send(error.message, to: requester)
+                [("reason", error.text)],
+                id: error.text)
+            ReloadResponse.send(error.text, to: requester)
         }
     }
 

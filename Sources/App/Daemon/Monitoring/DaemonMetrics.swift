@@ -2,6 +2,7 @@
 // alerts rely on. A shard is the customer state of one partition, and the intake is the stage that maps source records
 // and repartitions them by customer.
 import Codec
+import Config
 import Engine
 import Model
 import Rules

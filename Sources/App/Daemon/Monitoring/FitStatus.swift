@@ -84,5 +84,5 @@ extension FitStatus {
 
 extension FitRecord {
     /// The share of customers that a held-back fit would move, from 0 to 1.
-    var movedRatio: Double? { heldBackShare.map { Double($0) / Double(FitRecord.shareDenominator) } }
+    package var movedRatio: Double? { heldBackShare.map { Double($0) / Double(FitRecord.shareDenominator) } }
 }

@@ -1,4 +1,5 @@
 // The daemon's HTTP endpoints: metrics, liveness and readiness.
+import Config
 import HTTPServer
 import Model
 import Synchronization
@@ -7,7 +8,7 @@ import Worker
 
 /// Handles requests on the HTTP server's thread. It reads only the status that the workers publish, so a request never
 /// blocks a worker.
-final class HealthEndpoints: Sendable {
+package final class HealthEndpoints: Sendable {
     /// The running service, or nil until the brokers have responded for the first time.
     private let service = Mutex<Service?>(nil)
     private let settings: Mutex<DaemonMetrics.Settings>
@@ -15,7 +16,7 @@ final class HealthEndpoints: Sendable {
     /// not completed an iteration for this many milliseconds.
     private let stallLimitMilliseconds: Int64
 
-    init(stallLimitMilliseconds: Int64, _ configuration: Configuration) {
+    package init(stallLimitMilliseconds: Int64, _ configuration: Configuration) {
         self.stallLimitMilliseconds = stallLimitMilliseconds
         settings = Mutex(DaemonMetrics.Settings(configuration))
     }
@@ -26,9 +27,9 @@ final class HealthEndpoints: Sendable {
 
     func recordFailedReload() { settings.withLock { $0.lastReloadFailed = true } }
 
-    func attach(_ service: Service) { self.service.withLock { $0 = service } }
+    package func attach(_ service: Service) { self.service.withLock { $0 = service } }
 
-    func respond(_ request: HTTPRequest) -> HTTPResponse {
+    package func respond(_ request: HTTPRequest) -> HTTPResponse {
         let service = service.withLock { $0 }
         switch request.path {
         case "/metrics":

@@ -1,6 +1,7 @@
 // The standard process metrics, under the names that the official Prometheus clients use.
 import Glibc
 import Telemetry
+import TextIO
 
 struct ProcessMetrics {
     var cpuSeconds: Double
@@ -28,7 +29,7 @@ struct ProcessMetrics {
 
     /// Returns the resident set size. The second field of /proc/self/statm gives it in pages.
     private static func residentBytes() -> Double {
-        let fields = MemoryLimit.contents(of: "/proc/self/statm")?.split(separator: " ") ?? []
+        let fields = Files.contents(of: "/proc/self/statm")?.split(separator: " ") ?? []
         return fields.count > 1 ? (Double(fields[1]) ?? 0) * Double(sysconf(Int32(_SC_PAGESIZE))) : 0
     }
 

@@ -1,7 +1,9 @@
-// Logs configuration warnings, each with its own log code.
+// Logs configuration warnings, each with its own log code, and prints configuration errors.
+import Config
 import KafkaTransport
 import Settings
 import Telemetry
+import TextIO
 
 extension Configuration {
     /// Logs the same warnings that `rfmd validate` prints.
@@ -27,4 +29,11 @@ extension Configuration {
         default: return key.hasPrefix("ladders.") ? .rungUnreachable : .configWarning
         }
     }
+}
+
+package func printProblems(_ error: SettingsProblems) {
+    // The systemd journal reads the priority of a line from its prefix, and <3> means error.
+    let level = [.journal, .priority].contains(LogFormat.forStandardError()) ? "<3>" : ""
+    let lines = error.problems.flatMap { $0.description.split(separator: "\n") }
+    printError(lines.map { "\(level)\($0)\n" }.joined())
 }

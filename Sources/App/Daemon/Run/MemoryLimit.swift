@@ -5,6 +5,7 @@ import Glibc
 import Model
 import Settings
 import Telemetry
+import TextIO
 
 enum MemoryLimit {
     /// Returns the machine's memory in bytes, or the cgroup limit if that is lower. Only tests set `root`.
@@ -16,7 +17,7 @@ enum MemoryLimit {
 
     /// Returns the memory limits of this process's cgroups and their ancestors, for cgroup v2 and v1.
     private static func cgroupLimits(_ root: String) -> [Int] {
-        guard let groups = contents(of: root + "/proc/self/cgroup") else { return [] }
+        guard let groups = Files.contents(of: root + "/proc/self/cgroup") else { return [] }
         var limits: [Int] = []
         for line in groups.split(separator: "\n") {
             let parts = line.split(separator: ":", maxSplits: 2, omittingEmptySubsequences: false)
@@ -31,20 +32,12 @@ enum MemoryLimit {
                 let folder = ([mount] + path.map(String.init)).joined(separator: "/")
                 // A file may contain `max`, which means no limit.
                 limits += files.compactMap {
-                    contents(of: "\(folder)/\($0)")?.split(separator: "\n").first.flatMap { Int($0) }
+                    Files.contents(of: "\(folder)/\($0)")?.split(separator: "\n").first.flatMap { Int($0) }
                 }
                 if path.popLast() == nil { break }
             }
         }
         return limits
-    }
-
-    /// Reads up to 16 KiB of a file. The size is fixed because files in /proc and /sys report a size of 0.
-    static func contents(of path: String) -> String? {
-        guard let file = fopen(path, "re") else { return nil }
-        defer { fclose(file) }
-        var bytes = [UInt8](repeating: 0, count: 16_384)
-        return String(decoding: bytes[..<fread(&bytes, 1, bytes.count, file)], as: UTF8.self)
     }
 
     /// Returns a value for `limits.bytes_per_shard` that lets one process hold all partitions and leaves a quarter of

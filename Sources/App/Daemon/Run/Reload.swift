@@ -3,6 +3,7 @@
 // topics or to read the fit that the new rules need. A fit is the churn model and population statistics that `rfmd fit`
 // publishes.
 import Codec
+import Config
 import Glibc
 import KafkaTransport
 import Model
@@ -157,10 +158,10 @@ final class Reload {
 
     private func saveNames() {
         hasSavedNames = true
-        do throws(CommandFailure) { try PortraitNames(running).save(to: running.portraitNamesPath) } catch {
+        do throws(TextFailure) { try PortraitNames(running).save(to: running.portraitNamesPath) } catch {
             logger.warning(
                 .snapshotFolderUnwritable, "'rfmd validate' will not be able to warn before values are deleted",
-                [("reason", error.message)])
+                [("reason", error.text)])
         }
     }
 

@@ -1,5 +1,6 @@
 // Wires together the clients, snapshot storage and workers of a running daemon, and starts and stops them.
 import Codec
+import Config
 import Glibc
 import Intake
 import KafkaTransport
@@ -12,8 +13,8 @@ import Synchronization
 import Telemetry
 import Worker
 
-final class Service: Sendable {
-    let workers: [Worker]
+package final class Service: Sendable {
+    package let workers: [Worker]
     /// The stage that maps source records and repartitions them by customer, or nil if every input is read directly.
     let intake: IntakeStage?
     private let intakeProgressReader: IntakeProgressReader?
@@ -24,20 +25,35 @@ final class Service: Sendable {
     /// Polls for newly published fits, and for a pause of actions. It runs only while the rules need it.
     private let fitWatcher = Mutex<FitWatcher?>(nil)
 
-    struct Environment: Sendable {
+    package struct Environment: Sendable {
         var client: ClientOptions
         var outputs: OutputTopics
         /// The cluster id, which is part of the CloudEvents `source`.
         var cluster: String
         var partitions: Int32
         /// The total partition count of the topics that the intake reads.
-        var sourcePartitions = 0
+        var sourcePartitions: Int
         /// The largest expected message size, in bytes. Producers grow their buffers if a larger one arrives.
         var messageBytes: Int
         var allowsRebuild: Bool
+
+        package init(
+            client: ClientOptions, outputs: OutputTopics, cluster: String, partitions: Int32, sourcePartitions: Int = 0,
+            messageBytes: Int, allowsRebuild: Bool
+        ) {
+            self.client = client
+            self.outputs = outputs
+            self.cluster = cluster
+            self.partitions = partitions
+            self.sourcePartitions = sourcePartitions
+            self.messageBytes = messageBytes
+            self.allowsRebuild = allowsRebuild
+        }
     }
 
-    init(_ configuration: Configuration, _ environment: Environment, storage: FileSnapshotStorage, logger: Logger) {
+    package init(
+        _ configuration: Configuration, _ environment: Environment, storage: FileSnapshotStorage, logger: Logger
+    ) {
         let settings = configuration.settings
         let clock = TrustedClock()
         self.environment = environment
@@ -96,9 +112,6 @@ final class Service: Sendable {
                     randomID: Service.randomID, observer: log, fits: fits))
         }
     }
-
-    /// Returns the intake's consumer group. It is separate, so that its rebalances do not disturb the workers.
-    static func intakeGroup(_ group: String) -> String { "\(group)-intake" }
 
     private static func intake(
         _ configuration: Configuration, _ environment: Environment, _ clock: TrustedClock, _ log: WorkerLog
@@ -170,19 +183,19 @@ final class Service: Sendable {
         return Digest(high: generator.next(), low: generator.next())
     }
 
-    func start() {
+    package func start() {
         intake?.start()
         for worker in workers { worker.start() }
         watchFits(configured.withLock { FitWatcher.isNeeded(by: $0.rules) })
     }
 
-    func requestStop() {
+    package func requestStop() {
         intake?.requestStop()
         for worker in workers { worker.requestStop() }
     }
 
     /// How each worker and the intake ended, or nil while any of them is still running.
-    var endings: [WorkerEnding]? {
+    package var endings: [WorkerEnding]? {
         let all = allEndings
         let endings = all.compactMap(\.self)
         return endings.count == all.count ? endings : nil
@@ -191,7 +204,7 @@ final class Service: Sendable {
     private var allEndings: [WorkerEnding?] { workers.map(\.ending) + (intake.map { [$0.ending] } ?? []) }
 
     /// Whether a worker or the intake has ended. If no stop was requested, the others must then be stopped.
-    var hasFailed: Bool { allEndings.contains { $0 != nil } }
+    package var hasFailed: Bool { allEndings.contains { $0 != nil } }
 
     /// The longest time that a worker or the intake has gone without completing an iteration of its main loop, in
     /// milliseconds. Those that have ended are ignored.
@@ -215,34 +228,11 @@ final class Service: Sendable {
     }
 
     /// Whether every worker has recovered the state of its partitions and is consuming.
-    var isReady: Bool { workers.allSatisfy { $0.status.phase == .running } }
+    package var isReady: Bool { workers.allSatisfy { $0.status.phase == .running } }
 
-    func close() {
+    package func close() {
         watchFits(false)
         intakeProgressReader?.stop()
         trimmer.stop()
-    }
-}
-
-extension OutputTopics {
-    /// Takes the topic names from `settings`, and uses the default name for each one that is not set.
-    init(_ settings: [String: String], ladders: [String]) {
-        var ladderTopics: [String: String] = [:]
-        for ladder in ladders { ladderTopics[ladder] = settings[ladder] }
-        self.init(
-            ladders: ladderTopics, warnings: settings["warnings"] ?? "rfm.churn-warnings",
-            deadLetters: settings["dead_letters"] ?? "rfm.dead-letters", journal: settings["journal"] ?? "rfm.journal",
-            versions: settings["versions"] ?? "rfm.versions")
-        if let name = settings["downgrades"] { downgrades = name }
-        if let name = settings["tags"], !ladders.contains("tags") { tags = name }
-        if let name = settings["actions"], !ladders.contains("actions") { actions = name }
-        if let name = settings["trials"], !ladders.contains("trials") { trials = name }
-        if let name = settings["identity"], !ladders.contains("identity") { identity = name }
-        if let name = settings["requests"], !ladders.contains("requests") { requests = name }
-        if let name = settings["relay"], !ladders.contains("relay") { relay = name }
-        if let name = settings["erased"], !ladders.contains("erased") { erased = name }
-        if let name = settings["events"] { events = name }
-        if let name = settings["intake"] { intake = name }
-        if let name = settings["alerts"], !ladders.contains("alerts") { alerts = name }
     }
 }

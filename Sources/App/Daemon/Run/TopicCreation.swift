@@ -2,10 +2,12 @@
 import KafkaTransport
 import Worker
 
-struct TopicCreation {
+package struct TopicCreation {
     let admin: KafkaAdmin
     /// The configuration of one broker. It is empty if the user may not read it.
     let brokers: [String: String]
+
+    package init(admin: KafkaAdmin, brokers: [String: String]) { (self.admin, self.brokers) = (admin, brokers) }
 
     /// From ten minutes to a week, in ms.
     private static let durations: [Int64] = [600_000, 3_600_000, 14_400_000, 21_600_000, 86_400_000, 604_800_000]
@@ -20,7 +22,7 @@ struct TopicCreation {
     ]
 
     /// Creates the topics. Returns a description of each setting that had to change.
-    @discardableResult func create(_ topics: [TopicSpecification]) throws(TransportFailure) -> [String] {
+    @discardableResult package func create(_ topics: [TopicSpecification]) throws(TransportFailure) -> [String] {
         let topics = topics.map { TopicPreparation.withDurableReplication($0, brokers) }
         let rejections = try admin.tryCreate(topics)
         var changes: Set<String> = []

@@ -5,9 +5,9 @@ import Worker
 
 /// Runs a `TopicPreparation` on a separate thread, because the brokers may respond slowly and signals must still be
 /// handled.
-final class TopicLookup {
+package final class TopicLookup {
     /// The result of one attempt.
-    enum Outcome {
+    package enum Outcome {
         case prepared(TopicPreparation.Result, cluster: String)
         /// No broker responded. The attempt will be retried.
         case noBroker(String)
@@ -29,7 +29,7 @@ final class TopicLookup {
         let response = Mutex<TopicPreparation.Outcome?>(nil)
     }
 
-    init(_ preparation: TopicPreparation) {
+    package init(_ preparation: TopicPreparation) {
         self.preparation = preparation
         startAttempt()
     }
@@ -42,7 +42,7 @@ final class TopicLookup {
     }
 
     /// Returns the result of the latest attempt, or nil if there is no new result. Call it several times a second.
-    func poll() -> Outcome? {
+    package func poll() -> Outcome? {
         let now = TrustedClock.monotonic()
         if let at = retryAt, now >= at {
             retryAt = nil
@@ -71,7 +71,7 @@ final class TopicLookup {
         }
     }
 
-    func stop() { executor.end() }
+    package func stop() { executor.end() }
 }
 
 /// Reports that the brokers are unreachable, and rate-limits the log message.

@@ -2,6 +2,7 @@
 // directly. The others, called sources, first go through the intake, a stage that maps their records and repartitions
 // them by customer. The journal is the topic that records each committed batch.
 import Codec
+import Config
 import Glibc
 import Intake
 import KafkaTransport
@@ -11,9 +12,9 @@ import Settings
 import Telemetry
 import Worker
 
-struct TopicPreparation: Sendable {
+package struct TopicPreparation: Sendable {
     /// A problem that prevents start-up.
-    enum Problem: Error {
+    package enum Problem: Error {
         case refused(String)
         /// The existing state cannot be taken over. Trying again would only repeat a long replay.
         case upgradeRefused(String, exitCode: Int32)
@@ -27,7 +28,7 @@ struct TopicPreparation: Sendable {
         var message: String
     }
 
-    struct Result {
+    package struct Result {
         var partitions: Int32
         /// The total partition count of the topics that the intake reads.
         var sourcePartitions = 0
@@ -62,12 +63,12 @@ struct TopicPreparation: Sendable {
     /// Runs before any topic is created, if the group may have state. It receives the journal's partition count.
     var checkUpgrade: @Sendable (Int32) -> Problem? = { _ in nil }
     /// Runs before any topic is created. It receives the partition counts of the existing topics.
-    var checkIdentity: @Sendable ([String: Int32]) -> Problem? = { _ in nil }
+    package var checkIdentity: @Sendable ([String: Int32]) -> Problem? = { _ in nil }
     var retention: ErasureRetention?
     /// If this is false, the existing topics are only checked.
-    var createsTopics = true
+    package var createsTopics = true
 
-    static let defaultPartitions: Int32 = 12
+    package static let defaultPartitions: Int32 = 12
 
     typealias Outcome = Swift.Result<(Result, cluster: String), Problem>
 
@@ -306,7 +307,7 @@ struct TopicPreparation: Sendable {
 }
 
 extension TopicPreparation {
-    init(_ configuration: Configuration, _ admin: KafkaAdmin) {
+    package init(_ configuration: Configuration, _ admin: KafkaAdmin) {
         self.init(
             inputs: configuration.directInputs, sources: configuration.inputSources.map(\.topic),
             eventPartitions: configuration.eventPartitions, outputs: configuration.outputs,

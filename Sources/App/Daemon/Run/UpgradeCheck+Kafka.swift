@@ -35,7 +35,7 @@ extension UpgradeCheck {
 
 extension IdentityCheck {
     /// Runs the check, and returns any problem that stops start-up or calls for a retry.
-    func problem(existing: [String: Int32], _ client: ClientOptions) -> TopicPreparation.Problem? {
+    package func problem(existing: [String: Int32], _ client: ClientOptions) -> TopicPreparation.Problem? {
         guard isNeeded(existing: existing) else { return nil }
         let reader: PartitionReader
         do throws(TransportFailure) {

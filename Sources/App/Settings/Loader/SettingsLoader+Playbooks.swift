@@ -2,7 +2,7 @@
 // warning, a tag or a segment change. It may have several arms, which are variants of its action, and a control group
 // called the holdout.
 //
-// The Daemon target checks that the warnings, tags and other names that these sections refer to exist.
+// The Config target checks that the warnings, tags and other names that these sections refer to exist.
 import Model
 
 extension SettingsLoader {

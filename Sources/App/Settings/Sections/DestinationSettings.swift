@@ -12,7 +12,7 @@ package struct DeliverSettings: Sendable {
 /// An entry in `destinations`. A setting is nil if its default applies.
 package struct DestinationSettings: Sendable {
     package var name: Located<String>
-    /// The kind as written. The Daemon target validates it, along with the settings that depend on the kind.
+    /// The kind as written. The Config target validates it, along with the settings that depend on the kind.
     package var kindName: Located<String>?
     /// Maps each key that has a value to its location. The wrapper holds the path and location of the entry itself.
     package var entry: Located<[String: FileLocation]>

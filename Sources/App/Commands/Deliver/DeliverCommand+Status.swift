@@ -1,0 +1,101 @@
+// `rfmd deliver status` reads the message counts from each destination's queue, and, if the sender is running, asks it
+// for each destination's pause state and lag. A destination is a webhook, chat or marketing system to which the sender
+// (`rfmd deliver`) passes events.
+import Config
+import Daemon
+import Delivery
+import HTTPClient
+import History
+import Intake
+import Model
+import Options
+import Settings
+import TextIO
+import Worker
+
+extension DeliverCommand {
+    func status() throws(TextFailure) {
+        let folder = try QueueFolder(configuration)
+        let isRunning = SenderLock.isHeld(in: folder.path)
+        var statuses = configuration.settings.destinations.map { settings in
+            var destination = Destination(name: settings.name.value, kind: settings.kind)
+            destination.contact = settings.contact(socket: configuration.settings.cockpit.socket.value)
+            var status = DestinationStatus(
+                name: settings.name.value, kind: settings.kind.rawValue, state: isRunning ? "unknown" : "stopped",
+                queueLimit: settings.queueLimit ?? destination.queueLimit)
+            do throws(TextFailure) { try addCounts(to: &status, from: folder) } catch {
+                (status.state, status.reason) = ("stalled", error.text)
+            }
+            status.fill = status.counts.map(destination.fill) ?? 0
+            return status
+        }
+        if isRunning { addSenderStates(to: &statuses) }
+        if invocation.flags.contains("json") { return printOut(DestinationStatus.json(statuses) + "\n") }
+        guard !statuses.isEmpty else {
+            return printOut("\(invocation.configPath) has no destinations. See docs/tasks/deliver-events.md.\n")
+        }
+        let header = ["destination", "kind", "state"] + QueueCounts.all.map(\.name) + ["lag", "oldest"]
+        let rows = statuses.map { status -> [String] in
+            let counts = QueueCounts.all.map { status.counts?[keyPath: $0.count].description ?? "-" }
+            let rest = [status.lag?.description ?? "-", status.oldestSeconds.map { "\($0) s" } ?? "-"]
+            return [status.name, status.kind, status.state] + counts + rest
+        }
+        for line in TextTable.lines([header] + rows) { printOut(line + "\n") }
+        for status in statuses {
+            if let reason = status.reason { printOut("\(status.name): \(ShellText.escaped(reason))\n") }
+            if status.isFull { printOut("\(status.name): the queue is full, so newer events are waiting in Kafka\n") }
+        }
+        if let gone = statuses.first(where: { $0.state == "gone" }) {
+            step("resume the destination once its URL works again", "retry", gone.name).show()
+        } else if statuses.contains(where: { ($0.counts?.refused ?? 0) + ($0.counts?.inDoubt ?? 0) > 0 }) {
+            step("list the messages that were refused or are in doubt", "list").show()
+        } else if !isRunning {
+            senderStep.show()
+        }
+    }
+
+    private func addCounts(to status: inout DestinationStatus, from folder: QueueFolder) throws(TextFailure) {
+        guard let queue = try folder.existingQueue(status.name) else {
+            status.counts = QueueCounts()
+            return
+        }
+        let now = TrustedClock.systemClocks().real
+        try queue.explainingFailure { () throws(DatabaseFailure) in
+            (status.counts, status.actions) = (try queue.counts(), try queue.deliveredActions())
+            status.oldestSeconds = try queue.oldestQueuedAt(now: now).map { max(0, now - $0) / 1_000 }
+            if try queue.value(of: .goneAt) != nil { status.state = "gone" }
+        }
+    }
+
+    private func addSenderStates(to statuses: inout [DestinationStatus]) {
+        let address = configuration.settings.deliver.listen.value
+        var options = WebClient.Options(maxResponseBytes: 1 << 24)
+        options.timeoutMilliseconds = 5_000
+        let response = try? WebClient.response(
+            to: "http://\(address)/status", post: nil, header: nil, options, clock: TrustedClock.monotonic)
+        let document = Document()
+        (response?.body ?? []).withUnsafeBytes { json in
+            guard !json.isEmpty, let destinations = document.read(json)?.member("destinations") else {
+                return printError("The sender is running, but is not responding at \(address).\n")
+            }
+            for index in statuses.indices {
+                let name = statuses[index].name
+                guard let node = destinations.children.first(where: { $0.text(of: "name") == name }) else {
+                    statuses[index].reason = "the sender has not loaded this destination yet: reload the sender"
+                    continue
+                }
+                statuses[index].state = node.text(of: "state") ?? "unknown"
+                statuses[index].reason = node.text(of: "reason")
+                statuses[index].lag = node.text(of: "lag").flatMap { Int64($0) }
+            }
+        }
+        withExtendedLifetime(document) {}
+    }
+}
+
+extension Node {
+    /// Returns the member called `name` if it is a string or a number.
+    fileprivate func text(of name: StaticString) -> String? {
+        member(name).flatMap { $0.isString || $0.isNumber ? $0.asText : nil }
+    }
+}

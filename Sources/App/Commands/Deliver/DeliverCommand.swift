@@ -1,0 +1,143 @@
+// `rfmd deliver` checks its command line, and runs the sender or a subcommand. The sender is the process that passes
+// rfmd's events on to destinations: webhooks, chats and marketing systems.
+import Config
+import Daemon
+import Delivery
+import Glibc
+import Model
+import Options
+import Settings
+import TextIO
+import Worker
+
+struct DeliverCommand {
+    let invocation: Invocation
+    let configuration: Configuration
+
+    /// Each subcommand's operand syntax, allowed operand count, and options other than `--config`.
+    private static let subcommands: [String: (operands: String, count: ClosedRange<Int>, options: Set<String>)] = [
+        "test": ("NAME", 1...1, ["to"]), "sync": ("NAME", 1...1, []), "status": ("", 0...0, ["json"]),
+        "list": ("[NAME]", 0...1, ["all", "json", "state", "since"]), "show": ("NAME NUMBER", 2...2, ["json"]),
+        "retry": ("NAME [NUMBER...|--all]", 1...Int.max, ["all", "state", "since", "dry-run"]),
+        "discard": ("NAME NUMBER...|--all", 1...Int.max, ["all", "state", "since", "dry-run"]),
+    ]
+
+    static func run(_ invocation: Invocation) -> Int32 {
+        do throws(CommandExit) {
+            try checkUsage(invocation)
+            guard let subcommand = invocation.operands.first else {
+                return SenderProcess(configPath: invocation.configPath).run { invocation.loadedConfiguration() }
+            }
+            try invocation.requireConfigurationFile()
+            let configuration = try Configuration.required(invocation.configPath, isForKafka: false)
+            let command = DeliverCommand(invocation: invocation, configuration: configuration)
+            switch subcommand {
+            case "test": try command.test()
+            case "sync": try command.sync()
+            case "status": try CommandExit.reporting(invocation, command.status)
+            default: try QueueReview(command).run(subcommand)
+            }
+            return ExitCode.success
+        } catch { return error.code }
+    }
+
+    private static func checkUsage(_ invocation: Invocation) throws(CommandExit) {
+        let given = invocation.givenOptions.subtracting(["config"])
+        guard let name = invocation.operands.first else {
+            if let option = given.min() { throw .usage(invocation, "--\(option) needs a subcommand, such as list") }
+            return
+        }
+        guard let subcommand = subcommands[name] else {
+            throw .usage(
+                invocation, "unknown subcommand '\(name)': expected test, status, list, show, retry, discard or sync")
+        }
+        guard subcommand.count.contains(invocation.operands.count - 1) else {
+            throw .usage(
+                invocation,
+                subcommand.operands.isEmpty ? "\(name) takes no operands" : "expected \(name) \(subcommand.operands)")
+        }
+        if let option = given.subtracting(subcommand.options).min() {
+            throw .usage(invocation, "--\(option) does not apply to \(name)")
+        }
+    }
+
+    var names: [String] { configuration.settings.destinations.map(\.name.value) }
+
+    func unknownDestination(_ name: String) -> CommandExit {
+        let hint =
+            names.isEmpty
+            ? "\(invocation.configPath) has no destinations" : "the destinations are \(names.joined(separator: ", "))"
+        return .usage(invocation, "there is no destination '\(name)': \(hint)")
+    }
+
+    func step(_ purpose: String, _ words: String...) -> NextStep {
+        NextStep(purpose, invocation.suggestedCommand(["deliver"], operands: words))
+    }
+
+    /// Suggests watching the sender, or starting it if it is not running.
+    var senderStep: NextStep {
+        if SenderLock.isHeld(in: configuration.settings.deliver.folder.value) {
+            return step("check the delivery status", "status")
+        }
+        let isService = invocation.configPath == OptionTable.defaultConfig && access("/run/systemd/system", F_OK) == 0
+        return isService ? NextStep("start the sender", "systemctl start rfmd-deliver") : step("start the sender")
+    }
+
+    private func test() throws(CommandExit) {
+        let name = invocation.operands[1]
+        guard names.contains(name) else { throw unknownDestination(name) }
+        let found: Destination?
+        do throws(SettingsProblems) { found = try configuration.destinations(named: name).first?.destination } catch {
+            printProblems(error)
+            throw CommandExit(code: ExitCode.configuration)
+        }
+        guard let destination = found else { throw unknownDestination(name) }
+        let address = invocation.value("to")
+        if let address, address.isEmpty || !destination.kind.isMarketing {
+            throw .usage(invocation, "--to needs an address, and applies only to marketing systems")
+        }
+        let written = configuration.settings.destinations.filter { $0.name.value == name }
+        configuration.printAdvice(written.compactMap(configuration.identifierAdvice))
+        if address == nil, let identifier = destination.identifier, identifier != destination.kind.identifiers.first {
+            printError("warning: this does not test the identifier '\(identifier)': add --to with one of your own\n")
+        }
+        let now = TrustedClock.systemClocks().real
+        try check(destination.sendSample(to: address, now: now), from: destination, type: EventType.test.rawValue)
+        printOut("\(name) accepted a sample event for the customer \(address ?? Destination.sampleCustomer).\n")
+        // If an arm (variant) of a playbook (automated campaign) sends its actions here, test an action too.
+        if let route = configuration.actionRoutes.first(where: { $0.destination == name }) {
+            let arms = configuration.settings.playbooks.first { $0.name.value == route.playbook }?.arms ?? []
+            let parameters = arms.first { ($0.name ?? route.arm) == route.arm }?.action.parameters ?? [:]
+            // Wait before the second sample, because a chat bot accepts at most one message a second.
+            if destination.kind.isChat { TrustedClock().sleep(1_100) }
+            let verdict = destination.sendSampleAction(
+                of: .init(playbook: route.playbook, arm: route.arm), parameters: parameters, to: address, now: now)
+            try check(verdict, from: destination, type: EventType.actionDue.rawValue)
+            printOut("\(name) accepted a sample action for \(route.playbook) / \(route.arm).\n")
+        }
+        senderStep.show()
+    }
+
+    /// Returns normally if the receiver accepted the sample. Otherwise it explains the verdict and throws.
+    private func check(_ verdict: Verdict, from destination: Destination, type: String) throws(CommandExit) {
+        let name = destination.name
+        let (reason, advice): (String, String)
+        switch verdict {
+        case .done(let refused) where refused.isEmpty: return
+        case .done(let refused): (reason, advice) = (refused.values.first ?? "", "Check the receiver's settings")
+        case .rejected(let text) where destination.kind.isMarketing, .refused(let text):
+            (reason, advice) = (text, "Check that the receiver accepts events of type \(type)")
+        case .rejected(let text):
+            reason = text
+            advice =
+                "Check the secret, the clocks of both machines, and that the receiver accepts events of type \(type)"
+        case .slowDown: (reason, advice) = ("the receiver is rate limiting requests", "Try again later")
+        case .unavailable(let text): (reason, advice) = (text, "Check that the receiver is running and reachable")
+        case .unknown(let text): (reason, advice) = (text, "The sample may have arrived: check the receiver")
+        case .misconfigured(let text): (reason, advice) = (text, "Check the destination's URL and secrets")
+        case .gone(let text): (reason, advice) = (text, "The receiver has retired this URL: configure a new one")
+        }
+        printError("rfmd deliver: \(name) did not confirm the sample: \(destination.redacted(reason))\n\(advice).\n")
+        throw CommandExit(code: ExitCode.failure)
+    }
+}

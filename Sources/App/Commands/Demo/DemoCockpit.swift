@@ -1,0 +1,95 @@
+// Runs the cockpit (rfmd's web UI) and the webhook sender for `rfmd demo`. The cockpit follows the simulation, and then
+// shows the shop until the user stops it.
+import Cockpit
+import Codec
+import Config
+import Daemon
+import Demo
+import Glibc
+import HTTPServer
+import Model
+import Rules
+import Telemetry
+import Worker
+
+struct DemoCockpit {
+    private let service: CockpitService
+    private let sender: DeliveryService
+    private let receiver: DemoReceiver
+    /// The names of the customer segmentations. The page shows a trend chart for each.
+    private let ladders: [String]
+    /// How long to wait for the history before showing the link anyway.
+    private static let maxWaitMilliseconds: Int64 = 30_000
+    /// The interval between simulated visits. The visits keep the shop's event time current, and the page shows that
+    /// time to the minute.
+    private static let visitIntervalMilliseconds: Int64 = 60_000
+
+    /// Starts a cockpit for `daemon`, which keeps running. `configuration` is the daemon's configuration, and must list
+    /// `receiver` as a destination.
+    init(_ configuration: Configuration, _ daemon: Service, _ page: PageServer, _ receiver: DemoReceiver)
+        throws(TextFailure)
+    {
+        let health = HealthEndpoints(stallLimitMilliseconds: DaemonProcess.stallLimitMilliseconds, configuration)
+        health.attach(daemon)
+        let monitor = DaemonMonitor(at: "the demo") { path in
+            let parts = path.split(separator: "?")
+            let request = HTTPRequest(String(parts[0]), parts.count > 1 ? [String(parts[1]): ""] : [:])
+            guard case .whole(let bytes) = health.respond(request).body else { return "" }
+            return String(decoding: bytes, as: UTF8.self)
+        }
+        let logger = Logger(minimum: .error)
+        let sender = try DeliveryService(configuration, logger)
+        do throws(TextFailure) {
+            service = try CockpitService(
+                configuration, monitor, logger, source: .demo, page: page.serve,
+                senderStatus: { .success(sender.statusJSON) })
+        } catch {
+            sender.stop()
+            throw error
+        }
+        (self.sender, self.receiver) = (sender, receiver)
+        ladders = configuration.version.ladders.map(\.name)
+    }
+
+    /// Shows the shop as it is now, without a history. Call it a few times a second during the simulation.
+    func follow() { service.follow() }
+
+    /// Polls the sender, and shows any webhook calls that have arrived since the last poll. Call it a few times a
+    /// second during the simulation.
+    func pollSender(show: (String) -> Void) {
+        sender.poll()
+        receiver.takeReceipts().forEach(show)
+    }
+
+    /// Starts recording the history, and runs until `shouldStop` returns true. Calls `onReady` only when all of the
+    /// page's data is available, because the page caches its first trend response for several minutes.
+    func run(_ shop: DemoShop, shouldStop: () -> Bool, show: (String) -> Void, onReady: () -> Void) throws(TextFailure)
+    {
+        let startedAt = TrustedClock.monotonic()
+        var visitedAt = startedAt
+        var isReady = false
+        while !shouldStop() {
+            service.poll()
+            pollSender(show: show)
+            let now = TrustedClock.monotonic()
+            if !isReady, isComplete || now - startedAt > DemoCockpit.maxWaitMilliseconds {
+                isReady = true
+                onReady()
+            }
+            if now - visitedAt >= DemoCockpit.visitIntervalMilliseconds {
+                visitedAt = now
+                try shop.sendVisits()
+            }
+            usleep(100_000)
+        }
+    }
+
+    private var isComplete: Bool {
+        service.isCaughtUp(within: 5_000) && ladders.allSatisfy(service.hasTrend) && service.hasCampaignResults
+    }
+
+    func stop() {
+        sender.stop()
+        service.stop()
+    }
+}

@@ -1,0 +1,75 @@
+// `rfmd explore` shows a shop's exports or event files in the cockpit (rfmd's web UI). It needs no broker and writes no
+// files.
+import Cockpit
+import Codec
+import Config
+import Daemon
+import Glibc
+import Model
+import Offline
+import Options
+import Settings
+import TextIO
+
+enum ExploreCommand {
+    static func run(_ invocation: Invocation) -> Int32 {
+        do throws(CommandExit) {
+            // There is nothing to save or clean up, so a signal can end the process at any time.
+            var emptyMask = sigset_t()
+            sigemptyset(&emptyMask)
+            pthread_sigmask(SIG_SETMASK, &emptyMask, nil)
+            let server = try PageServer(invocation)
+            var files = try ExploredFiles(invocation, asking: Prompt())
+            printOut(files.report)
+            let shop = try CommandExit.reporting(invocation) { () throws(TextFailure) in
+                try ExploredShop(files.takeEvents(), files.configuration, until: files.end)
+            }
+            var options = Cockpit.Options(
+                customerLink: files.configuration.settings.cockpit.customerLink?.value,
+                followUp: files.configuration.settings.cockpit.followUp?.value)
+            options.fitHorizon = files.configuration.fitHorizon
+            options.shopName = files.shopName
+            options.source = .files(
+                names: files.names, until: shop.time, report: files.report + shop.report, reading: files.reading)
+            server.serve(
+                try CommandExit.reporting(invocation) { () throws(TextFailure) in
+                    try shop.cockpit(options, files.configuration.campaigns)
+                })
+            // From here on, a signal is the normal way to stop.
+            for number in [SIGINT, SIGTERM] { signal(number) { _ in _exit(ExitCode.success) } }
+            let zoneHint = files.locale.isZoneChosen ? "" : "If the shop is in another time zone, add --zone\n"
+            printOut(shop.report + zoneHint + "\nOpen the cockpit: \(server.link)\nPress Ctrl-C to stop.\n")
+            if hasOutputFailed { return ExitCode.failure }
+            NextStep.print(nextStep(invocation, files))
+            while true { withExtendedLifetime(server) { _ = pause() } }
+        } catch { return error.code }
+    }
+
+    private static func nextStep(_ invocation: Invocation, _ files: ExploredFiles) -> String {
+        let version = files.configuration.version
+        let config = "--config \(ShellText.word(invocation.value("config") ?? "rfmd.yaml"))"
+        var commands: [String] = []
+        if invocation.value("config") == nil {
+            let zone = files.locale.isZoneChosen ? " --zone \(ShellText.word(version.zone.name))" : ""
+            commands.append(
+                "\(NextStep.program) init --brokers localhost:9092 --topic shop.events --create-topic "
+                    + "--currency \(version.money.currency)\(zone)"
+                    + files.portraitExports.map { " --export \(ShellText.word($0))" }.joined())
+        }
+        if !files.locale.rates.isEmpty {
+            let rates = files.locale.rates.map { "\($0): \"\($1)\"" }.joined(separator: ", ")
+            commands.append("# In the configuration's money section, add: rates: { \(rates) }")
+        }
+        commands.append("\(NextStep.program) run \(config)    # keeps running: continue in another terminal")
+        if files.hasEventFiles {
+            commands.append(
+                "# Produce the event files to the topic, keyed by customer id (docs/tasks/connect-a-shop.md).")
+        }
+        if let arguments = files.importArguments {
+            commands.append("\(NextStep.program) import \(arguments) \(config) --send --fit")
+        }
+        commands.append("\(NextStep.program) cockpit \(config)")
+        return "to keep these customers up to date and receive their events, run rfmd with Kafka:\n"
+            + commands.map { "  \($0)" }.joined(separator: "\n")
+    }
+}

@@ -1,0 +1,129 @@
+// `rfmd fit` computes a fit: the churn model and the population statistics that rules can refer to. It derives them
+// from event files, a state file or the running daemon's state.
+import Analysis
+import Cockpit
+import Codec
+import Config
+import Daemon
+import Engine
+import HTTPServer
+import Model
+import Offline
+import Options
+import Rules
+import TextIO
+
+enum FitCommand {
+    static func run(_ invocation: Invocation) -> Int32 {
+        do throws(CommandExit) {
+            if try FitPublishing.run(invocation) { return ExitCode.success }
+            let output = invocation.value("output")
+            let isJSON = invocation.flags.contains("json")
+            if isJSON && output == "-" { throw .usage(invocation, "--json and '--output -' cannot be combined") }
+            let (report, file) = try fit(invocation, output: output == "-" ? nil : output)
+            let text = FitFile.text(report.fit)
+            try CommandExit.reporting(invocation) { () throws(TextFailure) in
+                try file?.write { $0.buffer.append(text: text) }
+            }
+            if output == "-" {
+                printError(report.text)
+                printOut(text)
+            } else if isJSON {
+                printOut(String(decoding: report.json, as: UTF8.self) + "\n")
+            } else {
+                printOut(report.text + (output.map { "\nWrote \($0).\n" } ?? ""))
+            }
+            nextStep(invocation).show(afterMachineOutput: isJSON || output == "-")
+            return ExitCode.success
+        } catch { return error.code }
+    }
+
+    private static func nextStep(_ invocation: Invocation) -> NextStep {
+        let isLive = invocation.operands.isEmpty && invocation.givenOptions.isDisjoint(with: ["input", "state"])
+        guard isLive else {
+            return invocation.stepOnSameOrders("test the model against the shop's order history", "backtest")
+        }
+        let command =
+            if let file = invocation.value("output"), file != "-" {
+                invocation.suggestedCommand(["fit", "--apply", "--from", file])
+            } else {
+                invocation.suggestedCommand(["fit", "--apply"], keeping: ["config", "horizon"])
+            }
+        return NextStep("apply the fit", command)
+    }
+
+    /// Computes a fit from the data given on the command line. Opens the output file first, so that a bad path is
+    /// reported before a long run rather than after it.
+    private static func fit(_ invocation: Invocation, output: String?) throws(CommandExit) -> (FitReport, AtomicFile?) {
+        let state = invocation.value("state")
+        let inputs =
+            invocation.operands + invocation.all("input").map { $0.split(separator: "=").last ?? "" }.map { String($0) }
+        let file = try CommandExit.reporting(invocation) { () throws(TextFailure) in
+            try output.map { path throws(TextFailure) in
+                try AtomicFile(
+                    path, option: "--output", inputs: inputs + [state, invocation.value("config")].compactMap(\.self))
+            }
+        }
+        let horizon = try invocation.horizon()
+        if !inputs.isEmpty {
+            if state != nil { throw .usage(invocation, "pass either event files or --state, not both") }
+            return (try fitFiles(invocation, horizon: horizon), file)
+        }
+        if invocation.value("until") != nil {
+            throw .usage(invocation, "--until needs event files: without them, the fit always uses the latest state")
+        }
+        return (try fitState(invocation, horizon: horizon), file)
+    }
+
+    private static func fitFiles(_ invocation: Invocation, horizon: Int64?) throws(CommandExit) -> FitReport {
+        let configuration = try invocation.configurationForFiles()
+        let until = try invocation.endOfDayOrTime("until", in: configuration.version.zone)
+        if let until, !(Limits.earliestTime...Limits.latestTime).contains(until) {
+            throw .usage(
+                invocation,
+                "--until must be from \(CivilTime.text(Limits.earliestTime)) to \(CivilTime.text(Limits.latestTime))")
+        }
+        let replayer = Replayer(configuration, try invocation.replayPlan(configuration), cutoff: until)
+        try CommandExit.reporting(invocation) { () throws(TextFailure) in
+            try replayer.run(until: until)
+            try replayer.requireUsableRecords()
+        }
+        if let summary = replayer.rejectionSummary { printError("rfmd fit: \(summary)\n") }
+        let fit = Fit(
+            [replayer.engine], rules: configuration.rules, currency: configuration.version.money.currency,
+            horizon: horizon ?? configuration.fitHorizon)
+        return FitReport(fit, [replayer.engine], version: configuration.version)
+    }
+
+    private static func fitState(_ invocation: Invocation, horizon: Int64?) throws(CommandExit) -> FitReport {
+        if invocation.value("state") == nil { try invocation.requireConfigurationFile() }
+        let (runner, configuration) = try invocation.stateRunner()
+        defer { runner.printWarnings() }
+        return try CommandExit.reporting(invocation) { () throws(TextFailure) in
+            try runner.fit(configuration, horizon: horizon)
+        }
+    }
+}
+
+extension CustomerQueryRunner {
+    /// Computes a fit from the state. The fit includes the statistics needed by `configuration` or by the running
+    /// rules. If no model could be fitted, it includes the reason instead.
+    ///
+    /// The report counts the customers who would change segment if `configuration` and the fit were both applied. With
+    /// `keepsRunningRules`, or without a configuration, it counts those who would change because of the fit alone.
+    func fit(
+        _ configuration: Configuration?, horizon: Int64? = nil, keepsRunningRules: Bool = false
+    ) throws(TextFailure) -> FitReport {
+        var parameters = ["as": "binary", "rules": keepsRunningRules ? "running" : "given"]
+        parameters["horizon"] = (horizon ?? configuration?.fitHorizon).map { "\($0)d" }
+        let response = try send(HTTPRequest("/v1/fit", parameters, post: configuration?.version.encoded ?? []))
+        if response.status == 200, let report = response.body.withUnsafeBytes(FitReport.init(encoded:)) {
+            return report
+        }
+        let isOtherVersion = [200, 404].contains(response.status)
+        throw TextFailure(
+            text: isOtherVersion
+                ? "the cockpit is running a different version of rfmd: restart it"
+                : response.text.split(separator: "\n").joined(separator: "\n"))
+    }
+}

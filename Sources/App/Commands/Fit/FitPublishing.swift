@@ -1,0 +1,165 @@
+// Implements the --apply, --restore, --list and --scheduled options of `rfmd fit`. A fit is a churn model plus
+// population statistics. It is published to a Kafka topic, and every daemon in the consumer group loads it from there.
+// A scheduled fit that would move too many customers to another segment is "held back": it is published but not
+// activated.
+import Analysis
+import Codec
+import Config
+import Daemon
+import Glibc
+import Model
+import Options
+import Rules
+import Settings
+import TextIO
+import Worker
+
+struct FitPublishing {
+    private let configuration: Configuration
+    private let topic: VersionsTopic
+
+    /// Pairs the option that selects each action with the other options that the action accepts, apart from --config.
+    private static let actions = [
+        ("apply", ["from", "horizon"]), ("restore", []), ("list", ["json"]), ("scheduled", []),
+    ]
+
+    /// Runs the action selected on the command line. Returns false if no action was selected.
+    static func run(_ invocation: Invocation) throws(CommandExit) -> Bool {
+        guard let action = try action(invocation) else { return false }
+        let horizon = try invocation.horizon()
+        let step = try run(action, invocation, horizon: horizon)
+        step.show(afterMachineOutput: action == "scheduled" || invocation.flags.contains("json"))
+        return true
+    }
+
+    private static func run(_ action: String, _ invocation: Invocation, horizon: Int64?) throws(CommandExit) -> NextStep
+    {
+        let path = invocation.configPath
+        if action == "scheduled", access(path, F_OK) != 0, errno == ENOENT {
+            printNothingToDo("there is no configuration at \(path)")
+            return NextStep("create a configuration", invocation.suggestedCommand(["init", path], keeping: []))
+        }
+        try invocation.requireConfigurationFile()
+        // Load the configuration without secrets for this check, so that the systemd timer needs secrets only if the
+        // rules use a fit.
+        if action != "list", try !Configuration.required(path, isForKafka: false).rules.needsFit {
+            printNothingToDo("no rule in \(path) needs a fit")
+            return NextStep(
+                "see rules that use a fit", invocation.suggestedCommand(["presets", "adaptive"], keeping: []))
+        }
+        let configuration = try Configuration.required(path)
+        var fitFromFile: Fit?
+        do throws(SettingsProblems) {
+            if let file = invocation.value("from") { fitFromFile = try FitFile.load(file, for: configuration) }
+        } catch {
+            printProblems(error)
+            throw CommandExit(code: ExitCode.configuration)
+        }
+        return try CommandExit.reporting(invocation) { () throws(TextFailure) -> NextStep in
+            guard let topic = try VersionsTopic(configuration) else {
+                let reason = "there is no topic '\(configuration.outputs.versions)' yet: start rfmd to create it"
+                guard action == "scheduled" else { throw TextFailure(text: reason) }
+                printNothingToDo(reason)
+                return NextStep("start the daemon", invocation.startCommand)
+            }
+            let publishing = FitPublishing(configuration: configuration, topic: topic)
+            if action == "list" {
+                let list = FitList(try topic.read(), configuration)
+                printOut(invocation.flags.contains("json") ? list.json : list.text)
+                return NextStep("see what a new fit would change", invocation.suggestedCommand(["fit"]))
+            }
+            if let id = invocation.value("restore") {
+                try publishing.restore(id)
+            } else if let fitFromFile {
+                try publishing.activate(fitFromFile)
+            } else if action == "apply" {
+                try publishing.activate(publishing.fitLiveState(horizon: horizon))
+            } else {
+                try publishing.refitIfDue()
+            }
+            return NextStep("see which fit is in force", invocation.suggestedCommand(["fit", "--list"]))
+        }
+    }
+
+    private static func action(_ invocation: Invocation) throws(CommandExit) -> String? {
+        let given = invocation.givenOptions
+        guard let (action, options) = actions.first(where: { given.contains($0.0) }) else {
+            if given.contains("from") { throw .usage(invocation, "--from needs --apply") }
+            return nil
+        }
+        if !invocation.operands.isEmpty {
+            throw .usage(
+                invocation,
+                "--\(action) takes no event files: first save a fit from them with '--output FILE', then use '--apply --from FILE'"
+            )
+        }
+        if let other = given.subtracting(options + [action, "config"]).min() {
+            throw .usage(invocation, "--\(action) and --\(other) cannot be combined")
+        }
+        if given.isSuperset(of: ["from", "horizon"]) {
+            throw .usage(invocation, "--from and --horizon cannot be combined")
+        }
+        return action
+    }
+
+    private static func printNothingToDo(_ reason: String) { printOut("Nothing to do: \(reason).\n") }
+
+    // MARK: Manual actions
+
+    private func fitLiveState(horizon: Int64?) throws(TextFailure) -> Fit {
+        let runner = CustomerQueryRunner(configuration)
+        defer { runner.printWarnings() }
+        let report = try runner.fit(configuration, horizon: horizon)
+        printOut(report.text + "\n")
+        return report.fit
+    }
+
+    private func restore(_ id: String) throws(TextFailure) {
+        guard let record = try topic.read().records.first(where: { $0.fit.id == id }) else {
+            throw TextFailure(
+                text: "there is no fit '\(ShellText.escaped(id))': 'rfmd fit --list' shows the published fits")
+        }
+        try activate(record.fit)
+    }
+
+    private func activate(_ fit: Fit) throws(TextFailure) {
+        let shortfall = fit.shortfall(for: configuration.compiled).map { "it \($0)" }
+        if let reason = shortfall ?? fit.reasonNotToApply(for: configuration.rules) {
+            throw TextFailure(text: "the fit \(fit.id) was not applied: \(reason)")
+        }
+        try topic.publish(fit)
+        printOut("Published the fit \(fit.id). Every running daemon in the group will load it within seconds.\n")
+    }
+
+    // MARK: Scheduled refits
+
+    private func refitIfDue() throws(TextFailure) {
+        let policy = RefitPolicy(
+            configuration: configuration, fits: try topic.read(), now: TrustedClock.systemClocks().real)
+        if let reason = policy.reasonToWait { return FitPublishing.printNothingToDo(reason) }
+        if let partition = try BacklogCheck.partition(configuration) {
+            return FitPublishing.printNothingToDo("the daemon has not processed the backlog in \(partition) yet")
+        }
+        // The configuration file may hold rules that were never reloaded, so count the customers who would move under
+        // the running rules.
+        let report = try CustomerQueryRunner(configuration).fit(configuration, keepsRunningRules: true)
+        if try topic.read().records != policy.fits.records {
+            return FitPublishing.printNothingToDo("another fit was published in the meantime")
+        }
+        let share = report.moves.largestShare
+        switch policy.decision(for: report.fit, movedShare: share) {
+        case .discard(let reason): FitPublishing.printNothingToDo(reason)
+        case .publish:
+            printOut(report.text + "\n")
+            try activate(report.fit)
+        case .holdBack:
+            try topic.publish(
+                report.fit, heldBackShare: UInt16((share * Double(FitRecord.shareDenominator)).rounded(.up)))
+            printOut(
+                report.text
+                    + "\nThis refit is held back, because it would move more than \(configuration.settings.fit.maxMovedPercent) % "
+                    + "of the buyers on a ladder, or change their warnings (fit.max_moved).\nTo apply it, run 'rfmd fit --restore \(report.fit.id)'.\n"
+            )
+        }
+    }
+}

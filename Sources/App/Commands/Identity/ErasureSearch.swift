@@ -1,0 +1,225 @@
+// Searches for a customer id in every configured store that this machine can reach.
+import Codec
+import Config
+import Engine
+import Glibc
+import History
+import Intake
+import KafkaTransport
+import Model
+import Offline
+import Rules
+import Settings
+import SnapshotStore
+import Worker
+
+struct ErasureSearch {
+    private typealias Place = ErasureReport.Place
+
+    private let configuration: Configuration
+    private let outputs: OutputTopics
+    private let matcher: IDMatcher
+    private var report: ErasureReport
+
+    /// The wall-clock time in ms.
+    static var now: Int64 { TrustedClock.systemClocks().real }
+
+    init(_ configuration: Configuration, id: String) {
+        (self.configuration, outputs) = (configuration, configuration.outputs)
+        (matcher, report) = (IDMatcher(id), ErasureReport(id: id))
+    }
+
+    mutating func run(logDirectories: [String]) -> ErasureReport {
+        searchState()
+        searchSnapshots()
+        searchTopics()
+        for folder in Set([configuration.settings.cockpit.folder.value, configuration.settings.deliver.folder.value])
+            .sorted()
+        {
+            searchDatabases(in: folder)
+        }
+        for directory in logDirectories { searchSegments(in: directory) }
+        if logDirectories.isEmpty {
+            report.notSearched.append("the brokers' segment files: add --log-dir DIR on each broker")
+        }
+        if !matcher.isDistinctive {
+            report.notSearched.append(
+                "the raw bytes of databases, where an id shorter than \(IDMatcher.distinctiveBytes) bytes can occur by chance"
+            )
+        }
+        report.notSearched += [
+            "snapshots, databases and segment files on other machines",
+            "the shop's own topics, subscribers, backups, exported lists, logs and evidence files",
+        ]
+        return report
+    }
+
+    /// Returns the sorted names in a folder. If the folder cannot be listed, adds the reason to the report and returns
+    /// nil.
+    private mutating func names(in folder: String, _ kind: ErasureReport.Place.Kind) -> [String]? {
+        if let names = FileCalls.system.names(folder) { return names.sorted() }
+        let code = errno
+        if code == ENOENT && kind != .segment {
+            report.notSearched.append("\(folder), which does not exist on this machine")
+        } else {
+            report.places.append(Place(kind: kind, name: folder, failure: String(cString: strerror(code))))
+        }
+        return nil
+    }
+
+    private mutating func searchState() {
+        let name = "customer state (via the cockpit)"
+        let cockpit = CockpitClient(configuration)
+        switch LiveCustomer.find(report.id, cockpit) {
+        case .found, .visitor: report.places.append(Place(kind: .state, name: name, hits: 1))
+        case .absent: report.places.append(Place(kind: .state, name: name))
+        case .unknown(let reason) where cockpit.isReachable:
+            report.places.append(Place(kind: .state, name: name, failure: reason))
+        case .unknown(let reason): report.notSearched.append("the daemon's current state: \(reason)")
+        }
+    }
+
+    // MARK: Snapshots
+
+    private mutating func searchSnapshots() {
+        let (folder, group) = (configuration.settings.snapshots.folder.value, configuration.settings.kafka.group)
+        guard names(in: folder, .snapshot) != nil else { return }
+        do throws(SnapshotFailure) {
+            let places = try SnapshotScan.files(in: folder, group: group).map { searchSnapshot($0, group: group) }
+            add(places, otherwise: Place(kind: .snapshot, name: "\(places.count.counted("file")) in \(folder)"))
+        } catch { report.places.append(Place(kind: .snapshot, name: folder, failure: error.text)) }
+    }
+
+    /// Adds the files that had a match or an error to the report. If there are none, adds `summary` instead.
+    private mutating func add(_ files: [Place], otherwise summary: Place) {
+        let notable = files.filter { $0.hits > 0 || $0.failure != nil }
+        report.places += notable.isEmpty ? [summary] : notable
+    }
+
+    private func searchSnapshot(_ path: String, group: String) -> Place {
+        var place = Place(kind: .snapshot, name: path)
+        do throws(SnapshotFailure) {
+            try SnapshotScan.read(path, group: group) {
+                (index: Int, chunk: UnsafeRawBufferPointer) throws(SnapshotFailure) in
+                // The first chunk is the header, which names the customers whose merge is under way.
+                if index == 0 {
+                    if matcher.isInBinary(chunk) { place.hits += 1 }
+                    return
+                }
+                do throws(Engine.CorruptState) { place.hits += try SnapshotIDs.count(matcher.id, in: chunk) } catch {
+                    throw .damaged(file: path, reason: error.reason)
+                }
+            }
+        } catch { place.failure = error.text }
+        return place
+    }
+
+    // MARK: Topics
+
+    /// Every topic that rfmd may have written, including those of features that have since been turned off.
+    private var ownTopics: [String] {
+        let named = outputs.allOutputs(ladders: configuration.version.ladders, using: .all, hasIntake: true).map(
+            \.topic)
+        return Set(named + [outputs.downgrades, outputs.alerts]).subtracting(configuration.inputTopics).sorted()
+    }
+
+    private func matches(_ topic: String, key: UnsafeRawBufferPointer?, value: UnsafeRawBufferPointer?) -> Bool {
+        switch topic {
+        case outputs.intake: return IntakeStateSearch.ids(key: key, value: value).contains(matcher.id)
+        // These topics should not contain any customer ids, and are not keyed by customer.
+        case outputs.journal, outputs.versions, outputs.erased, outputs.alerts:
+            return value.map(matcher.isInBinary) ?? false
+        case outputs.deadLetters:
+            return key.map(matcher.isInDeadLetter) == true || value.map(matcher.isInDeadLetter) == true
+        default: return key?.elementsEqual(matcher.id) == true || value.map(matcher.isInValue) == true
+        }
+    }
+
+    private mutating func searchTopics() {
+        do throws(TextFailure) {
+            let topics = try LiveTopics(configuration, forIdentity: true)
+            defer { topics.close() }
+            if let erasure = try topics.erased()[matcher.id] {
+                (report.erasedAt, report.returnedAt) = (erasure.erasedAt, erasure.returnedAt)
+                if erasure.returnedAt == nil, let policy = configuration.erasure {
+                    report.deadline = erasure.erasedAt + policy.within
+                }
+            }
+            let places = ownTopics.filter { topics.counts[$0] != nil }.map { searchTopic($0, topics) }
+            report.places += places
+        } catch { report.places.append(Place(kind: .topic, name: "all topics", failure: error.text)) }
+    }
+
+    private func searchTopic(_ topic: String, _ topics: LiveTopics) -> Place {
+        var place = Place(kind: .topic, name: topic)
+        do throws(TextFailure) {
+            try topics.forEachRecord(of: topic) { record, _ in
+                if matches(topic, key: record.key, value: record.value) { place.hits += 1 }
+            }
+        } catch { place.failure = error.text }
+        return place
+    }
+
+    // MARK: Databases
+
+    /// Searches the SQLite files in a folder. `DatabaseSearch` must see a database before its WAL and its damaged
+    /// copies. Sorting guarantees this order, because their names begin with the database's name.
+    private mutating func searchDatabases(in folder: String) {
+        var search = DatabaseSearch(matcher)
+        for name in names(in: folder, .database) ?? [] where name.contains(".db") && !name.hasSuffix("-shm") {
+            let isDatabase = name.hasSuffix(".db")
+            guard isDatabase || matcher.isDistinctive else { continue }
+            var place = Place(kind: .database, name: "\(folder)/\(name)")
+            if isDatabase {
+                do throws(DatabaseFailure) { place.hits = try search.rows(in: place.name) } catch {
+                    place.failure = error.text
+                }
+            }
+            if place.hits == 0 && matcher.isDistinctive {
+                do throws(TextFailure) { place.hits = try search.occurrences(in: place.name) } catch {
+                    place.failure = error.text
+                }
+            }
+            report.places.append(place)
+        }
+    }
+
+    // MARK: Segment files
+
+    /// Returns the topic name from a broker's `TOPIC-PARTITION` folder name. While the broker is deleting or moving the
+    /// folder, the name ends in `.ID-delete`, `.ID-future` or `.ID-stray`.
+    static func topic(ofFolder name: String) -> String? {
+        var name = name[...]
+        if ["-delete", "-future", "-stray"].contains(where: { name.hasSuffix($0) }), let dot = name.lastIndex(of: ".") {
+            name = name[..<dot]
+        }
+        guard let dash = name.lastIndex(of: "-"), Int32(name[name.index(after: dash)...]) != nil else { return nil }
+        return String(name[..<dash])
+    }
+
+    private mutating func searchSegments(in directory: String) {
+        guard let folders = names(in: directory, .segment) else { return }
+        let topics = ownTopics
+        var files: [Place] = []
+        for folder in folders {
+            guard let topic = ErasureSearch.topic(ofFolder: folder), topics.contains(topic) else { continue }
+            // A segment that is being deleted or compacted has another suffix after .log.
+            for name in names(in: "\(directory)/\(folder)", .segment) ?? [] where name.contains(".log") {
+                files.append(searchSegment("\(directory)/\(folder)/\(name)", of: topic))
+            }
+        }
+        let failure =
+            files.isEmpty ? "it has no segments for rfmd's topics: use a folder from the broker's log.dirs" : nil
+        add(
+            files,
+            otherwise: Place(kind: .segment, name: "\(files.count.counted("file")) in \(directory)", failure: failure))
+    }
+
+    private func searchSegment(_ path: String, of topic: String) -> Place {
+        var place = Place(kind: .segment, name: path)
+        do throws(SegmentFile.Failure) {
+            try SegmentFile.read(path) { key, value in if matches(topic, key: key, value: value) { place.hits += 1 } }
+        } catch { place.failure = error.reason }
+        return place
+    }
+}

@@ -1,0 +1,51 @@
+// Command-line helpers shared by `rfmd erase` and `rfmd merge`. They check operands, prompt for confirmation and format
+// customer ids.
+import Codec
+import Daemon
+import Model
+import Options
+import TextIO
+
+extension Invocation {
+    func checkCustomerIDs() throws(CommandExit) {
+        if operands.contains(where: { Array($0.utf8).withUnsafeBytes(\.isPlaceholderCustomer) && !$0.isEmpty }) {
+            throw CommandExit.usage(
+                self, "a placeholder such as 0, undefined or deleted@site.invalid is not a valid customer id")
+        }
+        if operands.allSatisfy({ (1...Limits.customerIDBytes).contains($0.utf8.count) }) { return }
+        throw CommandExit.usage(self, "a customer id must be 1 to \(Limits.customerIDBytes) bytes long")
+    }
+
+    /// Ends the command because the configuration does not enable the feature that it needs.
+    func missingFeature(_ example: String) -> CommandExit {
+        printError(
+            "rfmd \(command): this feature is turned off. Add '\(example)' to \(configPath), and restart all instances.\n"
+        )
+        return CommandExit(code: ExitCode.configuration)
+    }
+
+    /// Returns only if --yes was given or the user agrees.
+    func confirm(_ question: String) throws(CommandExit) {
+        if flags.contains("yes") { return }
+        guard let prompt = Prompt() else {
+            throw CommandExit.usage(
+                self, "this cannot be undone, and there is no terminal for a confirmation prompt: add --yes")
+        }
+        let answer = prompt.ask("\(question) (yes/no)", suggestion: "no") {
+            ["y", "yes", "n", "no"].contains($0.lowercased()) ? nil : "Answer yes or no."
+        }
+        if answer?.lowercased().hasPrefix("y") == true { return }
+        printError("rfmd \(command): nothing was changed\n")
+        throw CommandExit(code: ExitCode.failure)
+    }
+}
+
+enum IDText {
+    /// Returns an id as a shell word. Ids come from the shop's records, so terminal control characters are replaced.
+    static func word(_ id: some Collection<UInt8>) -> String {
+        let scalars = String(decoding: id, as: UTF8.self).unicodeScalars
+        return ShellText.word(String(String.UnicodeScalarView(scalars.map { $0.isTerminalControl ? "\u{FFFD}" : $0 })))
+    }
+
+    static func list(_ ids: [[UInt8]]) -> String { ids.map { word($0) }.joined(separator: ", ") }
+}

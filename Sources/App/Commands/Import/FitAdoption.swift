@@ -1,0 +1,96 @@
+// Waits until the daemon is certain to use a published fit for every record that is sent from now on. A fit is a churn
+// model plus population statistics.
+//
+// This is certain in two cases. The first is that the consumer group has no members, because a daemon that starts later
+// reads the fits after it joins the group.
+//
+// The second is that every shard already uses rules that have a fit. A shard is one partition's customer state. It
+// records each committed batch, together with the rules version in use, in its partition of the journal topic. It also
+// writes such a record when the version changes, even if it has no customers. The last record in each journal partition
+// therefore shows which rules the shard uses.
+import Codec
+import Config
+import Glibc
+import KafkaTransport
+import Model
+import Offline
+import TextIO
+import Worker
+
+struct FitAdoption {
+    private let client: any Brokers
+    private let topics: OutputTopics
+    /// Longer than the default session timeout of 45 s, because a stopped daemon remains a group member until its
+    /// session expires.
+    private static let timeoutMilliseconds: Int64 = 90_000
+    private static let noticeMilliseconds: Int64 = 5_000
+
+    init(_ configuration: Configuration) {
+        (client, topics) = (ClientOptions(configuration, instance: "import"), configuration.outputs)
+    }
+
+    /// Returns once the fit has been adopted, and throws on timeout. Call it after the fit has been published.
+    func wait() throws(TextFailure) {
+        let isAdopted: Bool
+        do throws(TransportFailure) { isAdopted = try poll() } catch {
+            throw TextFailure(
+                text:
+                    "nothing was sent: cannot check that the fit is in force: \(client.failure(error).text)"
+            )
+        }
+        if isAdopted { return }
+        throw TextFailure(
+            text:
+                "nothing was sent: the running rfmd did not apply the fit within \(FitAdoption.timeoutMilliseconds / 1_000) s. "
+                + "Use `rfmd status` to check that it is running this configuration and has no lag, then run the same command again"
+        )
+    }
+
+    private func poll() throws(TransportFailure) -> Bool {
+        let reader = try client.reader()
+        defer { reader.close() }
+        let start = TrustedClock.monotonic()
+        var hasPrintedNotice = false
+        while true {
+            let waited = TrustedClock.monotonic() - start
+            let isLate = waited > FitAdoption.timeoutMilliseconds
+            do throws(TransportFailure) {
+                if try !client.groupHasMembers() { return true }
+                if try allShardsHaveAFit(reader, until: start + FitAdoption.timeoutMilliseconds) { return true }
+            } catch {
+                // A group's coordinator may be moving, or may not have been chosen yet.
+                guard case .retriable = error, !isLate else { throw error }
+            }
+            if isLate { return false }
+            if waited > FitAdoption.noticeMilliseconds && !hasPrintedNotice {
+                printError("Waiting for the running rfmd to apply the fit\n")
+                hasPrintedNotice = true
+            }
+            usleep(500_000)
+        }
+    }
+
+    private func allShardsHaveAFit(_ reader: PartitionReader, until deadline: Int64) throws(TransportFailure) -> Bool {
+        // A read waits for open transactions, so it needs a time limit of its own.
+        let progress: () throws(TransportFailure) -> Void = { () throws(TransportFailure) in
+            if TrustedClock.monotonic() > deadline + FitAdoption.noticeMilliseconds {
+                throw .retriable("the daemon still has an open transaction")
+            }
+        }
+        var fitted: Set<Digest> = []
+        let versions = TopicPartition(topic: topics.versions, partition: 0)
+        try reader.read(versions, from: 0, end: reader.range(of: versions).end, progress: progress) { record in
+            guard record.key?.starts(with: "\(Version.kind):".utf8) == true, let value = record.value,
+                Version(encoded: value)?.fit != nil
+            else { return }
+            fitted.insert(Digest(of: value))
+        }
+        guard !fitted.isEmpty, let shards = try client.topics()[topics.journal] else { return false }
+        for shard in 0..<shards {
+            let journal = TopicPartition(topic: topics.journal, partition: shard)
+            let version = try reader.lastRecord(ofJournal: journal, progress: progress)?.version
+            guard let version, fitted.contains(version) else { return false }
+        }
+        return true
+    }
+}

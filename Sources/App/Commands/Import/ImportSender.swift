@@ -1,0 +1,185 @@
+// Produces imported orders to a topic that a running rfmd reads in its native event format. The records are keyed by
+// customer id and marked as backfill, so they update state without emitting events. If the configuration has an intake
+// (the mapping and repartition stage), they go to the intake's output topic. With `identity` or `erasure` they go to
+// the requests topic, so that the intake can link their customer ids and drop the orders of erased customers.
+import Codec
+import Config
+import Import
+import Intake
+import KafkaTransport
+import Model
+import Offline
+import Options
+import Settings
+import TextIO
+import Worker
+
+struct ImportSender {
+    private let configuration: Configuration
+    private let client: any Brokers
+    private let progress = ProgressLine()
+    private let invocation: Invocation
+
+    private var hasIntake: Bool { !configuration.sources.isEmpty }
+
+    init(_ configuration: Configuration, _ invocation: Invocation) {
+        (self.configuration, self.invocation) = (configuration, invocation)
+        client = ClientOptions(configuration, instance: "import")
+    }
+
+    /// Sends all events. Status messages are passed to `report`.
+    func send(_ importer: Importer, report: (String) -> Void) throws(TextFailure) {
+        let mappings = configuration.version.mappings
+        // Prefer the intake's events topic, because its retention is unlimited.
+        guard let topic = hasIntake ? configuration.topicForEvents : configuration.directNativeInput else {
+            throw TextFailure(
+                text:
+                    "nothing was sent: no configured input accepts rfmd's native events. Add one: - { topic: shop.history }"
+            )
+        }
+        let live = try LiveTopics(configuration)
+        defer { live.close() }
+        guard let partitions = live.counts[topic] else {
+            throw TextFailure(
+                text: "nothing was sent: there is no topic '\(topic)' yet. \(advice(onMissing: topic, live))")
+        }
+        // The import must reuse the live customer ids, which are not known until the intake has caught up.
+        let sources = configuration.inputSources.map(\.topic).flatMap(live.counts.partitions)
+        let lag = sources.isEmpty ? [:] : try client.ask(client.ofIntake.reader().lag(in: sources, timeout: 5_000))
+        if let source = lag.keys.map(\.topic).min() {
+            let count = lag.values.reduce(0) { $0 + $1.count }
+            let unread = count.counted("unread record", "unread records, for example")
+            throw TextFailure(
+                text:
+                    "nothing was sent: the intake has \(unread) in '\(source)', so the live customer ids are not "
+                    + "known. Start rfmd, and send again when `rfmd status` shows no lag")
+        }
+        if configuration.settings.routesCustomers {
+            importer.use(
+                configuration.identity == nil ? AliasTable() : try live.aliases(),
+                configuration.erasure == nil ? ErasedList() : try live.erased())
+        }
+        let scan = LiveTopicScan(importer, configuration.version.money, movesOrders: configuration.identity != nil)
+        if configuration.settings.routesCustomers { try scan.readRequests(topic, of: live) }
+        for mapping in mappings where live.counts[mapping.topic] != nil {
+            try scan.read(mapping.topic, of: live, by: mapping) { progress.update("'\(mapping.topic)'", $0) }
+        }
+        progress.end()
+        let registration = ImportOwnerRegistration(configuration, shop: invocation.value("shop"), client)
+        do throws(TransportFailure) {
+            try scan.readStoredOwners(registration, events: configuration.outputs.events)
+        } catch {
+            guard case .denied(let text) = error else { throw client.failure(error) }
+            report("Orders whose events were deleted cannot be matched with the files: \(text)\n")
+        }
+        let joinReport = try scan.reconcile()
+        // The intake repartitions requests itself, so any partitioner will do.
+        let found =
+            configuration.settings.routesCustomers ? KeyPartitioner.allCases.first : scan.partitioner(among: partitions)
+        guard let partitioner = found else {
+            throw TextFailure(
+                text:
+                    "nothing was sent: the producers of the inputs use a partitioner that rfmd does not recognise. Write the "
+                    + "events to a file (--output), and produce them with the same partitioner and the header rfm-backfill"
+            )
+        }
+        report(joinReport)
+        let erased = importer.erasedCounts
+        if erased.orders + erased.profiles > 0 {
+            report(
+                "Left out: \(erased.orders.counted("order")) and \(erased.profiles.counted("profile")) of erased customers\n"
+            )
+        }
+        if invocation.flags.contains("fit") {
+            try ImportFitter(configuration).activateFitIfMissing(
+                importer, input: hasIntake ? configuration.outputs.events : topic,
+                configOption: invocation.configOption, report: report)
+        }
+        do throws(TransportFailure) {
+            // Register the customers before sending the orders. Otherwise an order that the shop updates in between
+            // could be attributed to two customers.
+            let isRegistered = try registration.register(importer)
+            let count = try write(importer, to: topic, partitions, partitioner)
+            let hint =
+                isRegistered
+                ? ""
+                : "The customers of these orders could not be registered with the intake: this user needs Write permission on '\(configuration.outputs.intake)' and on the transactional ids "
+                    + "'\(client.group)/'. Until they are registered, a refund that carries only the id of one of these orders becomes a dead letter\n"
+            let (orders, refunds, cancellations) = importer.eventCounts
+            let profiles = importer.profileCount - erased.profiles
+            var links = 0
+            importer.forEachPostponedLink { _ in links += 1 }
+            let kinds =
+                "\(orders.counted("order")), \(refunds.counted("refund"))"
+                + (cancellations > 0 ? ", \(cancellations.counted("cancellation"))" : "")
+                + (profiles > 0 ? ", \(profiles.counted("profile"))" : "")
+                + (links > 0 ? ", \(links.counted("link"))" : "")
+            report("\(count.counted("event was", "events were")) sent to '\(topic)': \(kinds)\n\(hint)")
+            // This user need not be allowed to read the dead letters.
+            if isRegistered, let advice = try? replayAdvice(importer, live) { report(advice) }
+        } catch {
+            throw TextFailure(
+                text:
+                    "\(client.failure(error).text)\nRun the same command again: events that were already sent are not counted twice."
+            )
+        }
+    }
+
+    /// Returns advice on the refunds that were rejected because their orders had not been imported yet, if any.
+    private func replayAdvice(_ importer: Importer, _ live: LiveTopics) throws(TransportFailure) -> String? {
+        let inputs = configuration.sources(ofShop: invocation.value("shop")).filter(\.tracksOwners).map(\.topic)
+        let outputs = configuration.outputs
+        guard !inputs.isEmpty, let partitions = live.counts[outputs.deadLetters] else { return nil }
+        let queue = try DeadLetterQueue(client, outputs, topics: [outputs.deadLetters: partitions]) { _ in }
+        defer { queue.close() }
+        var waiting: [String: Int] = [:]
+        try queue.forEachDeadLetter { letter in
+            let parts = letter.message.split(separator: "\(RecordMapper.unknownOrderPrefix) '")
+            if parts.count > 1, inputs.contains(letter.source.topic), !letter.isReplayed, letter.supersededBy == nil {
+                waiting[String(parts[1].prefix { $0 != "'" }), default: 0] += 1
+            }
+            return true
+        }
+        var count = 0
+        importer.forEachOrder(since: .min) { order, _, _ in count += waiting[order] ?? 0 }
+        if count == 0 { return nil }
+        return
+            "\(count.counted("dead letter is a refund or change", "dead letters are refunds or changes")) of these orders. "
+            + "Unless the files already include them, run: rfmd dlq replay --reason missing_field\(invocation.configOption)\n"
+    }
+
+    /// Returns advice on how to create a missing topic. The daemon creates the intake's topics, but never an input that
+    /// it reads directly.
+    private func advice(onMissing topic: String, _ live: LiveTopics) -> String {
+        if hasIntake { return "Start `rfmd run\(invocation.configOption)` first to create it" }
+        // All inputs must have the same number of partitions.
+        let partitions = configuration.version.mappings.compactMap { live.counts[$0.topic] }.first
+        return
+            "Create it, and run the same command again:\n  kafka-topics.sh --bootstrap-server \(client.bootstrap.commandLineWord) "
+            + "--create --topic \(topic.commandLineWord)\(partitions.map { " --partitions \($0)" } ?? "")"
+    }
+
+    // MARK: Sending
+
+    private func write(
+        _ importer: Importer, to topic: String, _ partitions: Int32, _ partitioner: KeyPartitioner
+    ) throws(TransportFailure) -> Int {
+        let producer = try client.producer(name: "import")
+        defer { producer.close() }
+        var count = 0
+        try importer.forEachEvent { (event) throws(TransportFailure) in
+            let key = Array(event.customer.utf8)
+            let index = key.withUnsafeBytes { partitioner.partition(of: $0, among: partitions) }
+            // In the intake's output topic, use the event time as the Kafka timestamp. If backfill records carried the
+            // current time, timers would fire before the live sources were read. In other topics, use the current time,
+            // because retention may delete records with old timestamps.
+            let timestamp = topic == configuration.outputs.events ? event.time : nil
+            try producer.send(
+                to: TopicPartition(topic: topic, partition: index), key: key, value: event.json,
+                header: ("rfm-backfill", event.isAlreadyKnown ? "told" : "true"), timestamp: timestamp)
+            count += 1
+        }
+        try producer.flush()
+        return count
+    }
+}

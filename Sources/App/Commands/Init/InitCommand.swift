@@ -1,0 +1,125 @@
+// `rfmd init` writes an initial configuration. With --brokers, it samples the topic to choose the format and the
+// currency.
+import Config
+import Daemon
+import Glibc
+import Import
+import Model
+import Options
+import Settings
+import TextIO
+
+enum InitCommand {
+    static func run(_ invocation: Invocation) -> Int32 {
+        do throws(CommandExit) {
+            if invocation.flags.contains("schema") {
+                guard invocation.givenOptions.count == 1, invocation.operands.isEmpty else {
+                    throw .usage(
+                        invocation,
+                        "--schema prints to standard output and cannot be combined with a file or other options")
+                }
+                printOut(ConfigurationSchema.text)
+                return ExitCode.success
+            }
+            if invocation.flags.contains("create-topic") && invocation.value("brokers") == nil {
+                throw .usage(invocation, "--create-topic needs --brokers, such as --brokers localhost:9092")
+            }
+            if let name = invocation.value("format"), !BuiltInFormats.names.contains(name) {
+                let hint = Spelling.hint(name, among: BuiltInFormats.names)
+                let message = "--format: unknown format '\(name)'\(hint); 'rfmd formats' lists the formats"
+                throw .usage(invocation, ShellText.escaped(message))
+            }
+            try write(invocation)
+            return ExitCode.success
+        } catch { return error.code }
+    }
+
+    private static func write(_ invocation: Invocation) throws(CommandExit) {
+        var draft = ConfigurationDraft(
+            brokers: invocation.value("brokers") ?? "localhost:9092", topic: invocation.value("topic") ?? "shop.events",
+            zone: invocation.value("zone") ?? ZoneLoader.machineZone,
+            chosenCurrency: invocation.value("currency")?.uppercased(),
+            chosenFormat: invocation.value("format"), schemaPath: installedSchema())
+        let configuration = try load(draft, invocation)
+        var createdTopic = false
+        let file = try CommandExit.reporting(invocation) { () throws(TextFailure) in
+            let file = try NewConfigurationFile(invocation.operands.first ?? NewConfigurationFile.defaultName)
+            draft.state = file.state
+            draft.exportedNames = try names(inExports: invocation.all("export"))
+            guard invocation.value("brokers") != nil else { return file }
+            let sample = try TopicSample.read(configuration, createsTopic: invocation.flags.contains("create-topic"))
+            (draft.isCompacted, createdTopic) = (sample.isCompacted, sample.isNew)
+            draft.detection = try FormatDetection(
+                sample, currency: configuration.settings.money.currency.value, zone: draft.zone,
+                format: draft.chosenFormat)
+            return file
+        }
+        _ = try load(draft, invocation)
+        try CommandExit.reporting(invocation) { () throws(TextFailure) in try file.write(draft.text) }
+        let sentences =
+            (createdTopic ? ["Created the topic '\(draft.topic)'."] : []) + draft.findings
+            + (file.path.map { ["Wrote \($0)."] } ?? [])
+        let report = sentences.map { TextTable.wrapped(ShellText.escaped($0), indent: 0) + "\n" }.joined()
+        // If the configuration went to standard output, print the report to standard error to keep them apart.
+        if file.path == nil { printError(report) } else { printOut(report) }
+        if draft.guessesFormat, draft.detection != nil {
+            let warning =
+                "warning: the format is only a guess. Unless you will send native events, change the input's format "
+                + "before the first start, or write the file again with an option such as --format shopify."
+            printError(TextTable.wrapped(warning, indent: 0) + "\n")
+        }
+        NextStep.print(nextSteps(draft, path: file.path ?? NewConfigurationFile.defaultName))
+    }
+
+    /// Returns the well-known customer attributes and order dimensions found in these files or folders, or nil if there
+    /// are no paths.
+    private static func names(inExports paths: [String]) throws(TextFailure) -> PortraitSchema? {
+        var schema = PortraitSchema()
+        for path in paths {
+            for table in try DiskFile.paths(at: path).tables {
+                let file = try DiskFile(table)
+                do throws(Refusal) { schema = schema.adding(try PortraitSchema(foundIn: file)) } catch {
+                    throw TextFailure(text: "--export: \(error.message)")
+                }
+            }
+        }
+        return paths.isEmpty ? nil : schema
+    }
+
+    /// Loads a draft, and reports each of its problems as a usage error for the option that caused it.
+    private static func load(_ draft: ConfigurationDraft, _ invocation: Invocation) throws(CommandExit) -> Configuration
+    {
+        let options = [
+            "kafka.bootstrap": "--brokers", "inputs[0].topic": "--topic", "time.zone": "--zone",
+            "money.currency": "--currency",
+        ]
+        do throws(SettingsProblems) {
+            return try Configuration.load(text: Array(draft.text.utf8), file: "", isForKafka: false)
+        } catch {
+            let lines = error.problems.map { problem in
+                ShellText.escaped((options[problem.key].map { "\($0): " } ?? "") + problem.message)
+            }
+            throw .usage(invocation, lines.joined(separator: "\nrfmd init: "))
+        }
+    }
+
+    private static func nextSteps(_ draft: ConfigurationDraft, path: String) -> String {
+        let config = "--config \(ShellText.word(path))"
+        let check = "rfmd validate \(config) --topic \(ShellText.word(draft.topic))"
+        if draft.needsMapping { return "edit \(path), and check how the records are read with:\n  \(check)" }
+        var steps = ["rfmd run \(config)", "rfmd import orders.csv \(config) --send --fit", "rfmd cockpit \(config)"]
+        var actions = "start the daemon. Then, in another terminal, import your order history and start the cockpit:"
+        if draft.hasRecords {
+            steps.insert(check, at: 0)
+            actions = "check how the records are read, and \(actions)"
+        }
+        return ([TextTable.wrapped(actions, indent: 6)] + steps).joined(separator: "\n  ")
+    }
+
+    /// Returns the path of the JSON Schema that was installed with this executable, if there is one.
+    private static func installedSchema() -> String? {
+        resolvedPath("/proc/self/exe").flatMap {
+            resolvedPath("\(NewConfigurationFile.split($0).folder)../share/rfmd/\(ConfigurationSchema.fileName)")
+        }
+    }
+}

@@ -1,0 +1,92 @@
+// The file that `rfmd init` creates, and the paths next to it where rfmd will keep its state.
+import Glibc
+import Model
+import Options
+import TextIO
+
+struct StatePaths {
+    let snapshots: String
+    let cockpit: String
+    let deliver: String
+    let socket: String
+    /// The longest path that fits in a Unix socket address, in bytes.
+    private static let maxSocketBytes = 107
+
+    /// `folder` is the absolute path of the folder that contains the configuration file, and `name` is the file's name.
+    /// Returns nil for the systemd service's folder, where the default paths apply.
+    init?(folder: String, name: String) {
+        let prefix = folder.hasSuffix("/") ? folder : folder + "/"
+        if prefix.hasPrefix(NewConfigurationFile.split(OptionTable.defaultConfig).folder) { return nil }
+        let stem = prefix + name[..<(name.dropFirst().lastIndex(of: ".") ?? name.endIndex)]
+        // The state folders are all directly in `folder`, because the cockpit (rfmd's web UI) does not create parent
+        // folders.
+        (snapshots, cockpit, deliver) = ("\(stem)-snapshots", "\(stem)-cockpit", "\(stem)-deliver")
+        let adjacentSocket = "\(cockpit).socket"
+        socket =
+            adjacentSocket.utf8.count <= StatePaths.maxSocketBytes
+            ? adjacentSocket : "/tmp/rfmd-cockpit-\(String(UInt64.random(in: 0...UInt64.max), radix: 16)).socket"
+    }
+}
+
+struct NewConfigurationFile {
+    static let defaultName = "rfmd.yaml"
+    /// The path as the user gave it. It is nil for standard output.
+    let path: String?
+    let state: StatePaths?
+
+    /// Checks that the file can be created, and creates its folder if needed. `-` means standard output.
+    init(_ operand: String) throws(TextFailure) {
+        path = operand == "-" ? nil : operand
+        let (folder, name) = NewConfigurationFile.split(path ?? NewConfigurationFile.defaultName)
+        if let path {
+            var status = stat()
+            if name.isEmpty || (stat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFDIR) {
+                throw TextFailure(
+                    text: "'\(path)' is not a file name: name a file, such as \(NewConfigurationFile.defaultName)")
+            }
+            if lstat(path, &status) == 0 { throw NewConfigurationFile.failure(path, EEXIST) }
+            for slash in folder.indices.dropFirst() where folder[slash] == "/" {
+                let parent = String(folder[..<slash])
+                if mkdir(parent, 0o755) != 0 && errno != EEXIST { throw NewConfigurationFile.failure(parent, errno) }
+            }
+            if access(folder, W_OK | X_OK) != 0 { throw NewConfigurationFile.failure(path, errno) }
+        }
+        guard let absolute = resolvedPath(folder) else { throw NewConfigurationFile.failure(operand, errno) }
+        state = StatePaths(folder: absolute, name: name)
+    }
+
+    /// Splits a path after its last slash.
+    static func split(_ path: String) -> (folder: String, name: String) {
+        guard let slash = path.lastIndex(of: "/") else { return ("./", path) }
+        return (String(path[...slash]), String(path[slash...].dropFirst()))
+    }
+
+    /// Creates the file. It fails if another process has created it since the check.
+    func write(_ text: String) throws(TextFailure) {
+        guard let path else { return printOut(text) }
+        let descriptor = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o644)
+        if descriptor < 0 { throw NewConfigurationFile.failure(path, errno) }
+        defer { close(descriptor) }
+        let output = Output(descriptor: descriptor, name: "'\(path)'")
+        output.buffer.append(text: text)
+        output.flush()
+        guard let failure = output.failure else { return }
+        unlink(path)
+        throw TextFailure(text: failure)
+    }
+
+    private static func failure(_ path: String, _ code: Int32) -> TextFailure {
+        TextFailure(
+            text: code == EEXIST
+                ? "'\(path)' already exists, and is never overwritten: name another file, or '-' for standard output"
+                : "cannot create '\(path)': \(String(cString: strerror(code)))")
+    }
+}
+
+/// Returns the absolute path of an existing file, with symbolic links resolved. On failure, returns nil and sets
+/// `errno`.
+func resolvedPath(_ path: String) -> String? {
+    guard let resolved = realpath(path, nil) else { return nil }
+    defer { free(resolved) }
+    return String(cString: resolved)
+}

@@ -1,0 +1,46 @@
+// Loads the configuration file given on the command line. If none was given and the default file is missing, explains
+// what to do.
+import Config
+import Daemon
+import Glibc
+import Options
+import Settings
+import TextIO
+
+extension Invocation {
+    /// The value of --config, or else the default path.
+    var configPath: String { value("config") ?? OptionTable.defaultConfig }
+
+    /// Whether --config was omitted and the default file is missing.
+    var lacksConfiguration: Bool { value("config") == nil && access(configPath, F_OK) != 0 && errno == ENOENT }
+
+    /// Loads the configuration. If it is missing or invalid, prints the reason and returns nil.
+    func loadedConfiguration(isForKafka: Bool = true, secrets: SecretReading = .all) -> Configuration? {
+        do throws(CommandExit) { try requireConfigurationFile() } catch { return nil }
+        return loadConfiguration(configPath, isForKafka: isForKafka, secrets: secrets)
+    }
+
+    /// Ends the command with advice if it has no configuration file to read.
+    func requireConfigurationFile() throws(CommandExit) {
+        guard lacksConfiguration else { return }
+        let subject =
+            command == "whatif" ? "the running configuration to compare against" : "your configuration"
+        let hasLocalFile = access("rfmd.yaml", F_OK) == 0
+        var choices = [["--config \(hasLocalFile ? "./rfmd.yaml" : "FILE")", "specifies \(subject)"]]
+        let options = OptionTable.commands.first { $0.name == command }?.options.map(\.name) ?? []
+        // Suggest --state only where it can replace a configuration. Saved lists and published fits (churn models) need
+        // a configuration, and for `rfmd replay` --state names an output file.
+        let needsConfiguration = !givenOptions.isDisjoint(with: ["list", "deliver", "apply", "restore"])
+        if options.contains("state"), !["replay", "deliver"].contains(command), !needsConfiguration {
+            choices.append([
+                "--state FILE", "reads an event file, or a snapshot from 'rfmd replay --state NAME.snapshot'",
+            ])
+        }
+        if !hasLocalFile { choices.append(["rfmd init", "creates a configuration"]) }
+        choices.append(["rfmd explore FILE", "shows an order export in the cockpit, and needs no configuration"])
+        printError(
+            "rfmd \(command): no --config was given, and \(OptionTable.defaultConfig) does not exist\n"
+                + TextTable.lines(choices).map { "  \($0)\n" }.joined())
+        throw CommandExit(code: ExitCode.configuration)
+    }
+}

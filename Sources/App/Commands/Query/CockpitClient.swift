@@ -1,0 +1,69 @@
+// Sends HTTP requests over a Unix socket to the local cockpit (rfmd's web UI and query server).
+import Cockpit
+import Config
+import HTTPClient
+import HTTPServer
+import Model
+import Settings
+import Worker
+
+struct CockpitClient {
+    /// Receives a successful response's body in parts, instead of `Response.body`. It returns false to stop reading.
+    typealias Sink = ([UInt8]) -> Bool
+
+    struct Response {
+        var status: Int
+        var body: [UInt8]
+        /// Warnings about the result in `body`, as sentences for the user.
+        var caveats: [String]
+
+        var text: String { String(decoding: body, as: UTF8.self) }
+
+        /// Returns the text of a successful response. Any other response is thrown as an error message.
+        func successText() throws(TextFailure) -> String {
+            if status == 200 { return text }
+            throw TextFailure(text: text.hasSuffix("\n") ? String(text.dropLast()) : text)
+        }
+    }
+
+    private let configuration: Configuration
+    private static let maxResponseBytes = 1 << 30
+    /// The timeout for a request, or for each part of a streamed response, in milliseconds.
+    private static let timeoutMilliseconds = 120_000
+
+    init(_ configuration: Configuration) { self.configuration = configuration }
+
+    private var socket: String { configuration.settings.cockpit.socket.value }
+
+    /// Whether a cockpit accepts connections on the socket.
+    var isReachable: Bool { LocalSocket.isListening(socket) }
+
+    /// Explains why the cockpit cannot be reached.
+    var unreachableReason: String {
+        LocalSocket.isForbidden(socket)
+            ? "this user does not have permission to open \(socket)" : "no cockpit is running on this machine"
+    }
+
+    func send(_ request: HTTPRequest, to sink: Sink? = nil) throws(TextFailure) -> Response {
+        guard isReachable else {
+            throw TextFailure(
+                text:
+                    "cannot reach the cockpit at \(socket): start it (systemctl start rfmd-cockpit, or rfmd cockpit), or run this command as a user with permission to open the socket"
+            )
+        }
+        var options = WebClient.Options(maxResponseBytes: CockpitClient.maxResponseBytes)
+        (options.socket, options.timeoutMilliseconds) = (socket, CockpitClient.timeoutMilliseconds)
+        if request.method == "DELETE" { options.method = request.method }
+        let parameters = request.parameters.sorted { $0.key < $1.key }.map {
+            "\($0.key.percentEncoded)=\($0.value.percentEncoded)"
+        }
+        let path = request.path.split(separator: "/").map { String($0).percentEncoded }.joined(separator: "/")
+        let url = "http://localhost/\(path)?\(parameters.joined(separator: "&"))"
+        do throws(TextFailure) {
+            let response = try WebClient.response(
+                to: url, post: request.method == "POST" ? request.body : nil, header: Cockpit.caveatHeader, options,
+                clock: TrustedClock.monotonic, onPart: sink)
+            return Response(status: response.status, body: response.body, caveats: response.headerValues)
+        } catch { throw TextFailure(text: "the request to the cockpit at \(socket) failed: \(error.text)") }
+    }
+}

@@ -1,0 +1,71 @@
+// Loads the file that --state names. It is either a saved state, or a file of events, which is replayed first. If the
+// rules need a fit (a churn model and population statistics), the events are replayed twice: once to compute the fit,
+// and once to apply the rules with it.
+import Analysis
+import Cockpit
+import Codec
+import Config
+import Engine
+import Glibc
+import Import
+import Model
+import Offline
+import Options
+import Rules
+import TextIO
+import Worker
+
+extension Invocation {
+    func state(at path: String) throws(CommandExit) -> StaticShard {
+        guard Invocation.holdsEvents(path) else {
+            return try CommandExit.reporting(self) { () throws(TextFailure) in try SavedState.read(path) }
+        }
+        var configuration = try configurationForFiles()
+        var replayer = try replay(path, configuration)
+        if configuration.rules.needsFit {
+            let fit = Fit(
+                [replayer.engine], rules: configuration.rules, currency: configuration.version.money.currency,
+                horizon: configuration.fitHorizon)
+            if let reason = fit.reasonNotToApply(for: configuration.rules) {
+                printError("There is no fit, so the rules use their fallbacks: \(fit.missingModelReason ?? reason)\n")
+            } else {
+                configuration.use(fit)
+                replayer = try replay(path, configuration)
+            }
+        }
+        let rejected = replayer.counts.reasons.reduce(0, +)
+        if rejected > 0 {
+            let list = suggestedCommand(["replay"], operands: [path])
+            printError("Left out: \(rejected.counted("rejected record")). To see why, run: \(list)\n")
+        }
+        return StaticShard(replayer.engine, replayer.version)
+    }
+
+    private func replay(_ path: String, _ configuration: Configuration) throws(CommandExit) -> Replayer {
+        // Make error messages about the file suggest `rfmd replay`, because only that command reads converted events
+        // from a pipe.
+        var reading = self
+        (reading.command, reading.operands) = ("replay", [path])
+        let replayer = Replayer(configuration, try reading.replayPlan(configuration))
+        try CommandExit.reporting(self) { () throws(TextFailure) in
+            try replayer.run(until: nil)
+            try replayer.requireUsableRecords()
+        }
+        return replayer
+    }
+
+    /// Whether `path` is a regular file that contains JSON events, as opposed to a customer dump. Pipes are excluded,
+    /// because they cannot be read twice.
+    private static func holdsEvents(_ path: String) -> Bool {
+        var status = stat()
+        guard stat(path, &status) == 0, status.st_mode & S_IFMT == S_IFREG, let file = try? DiskFile(path) else {
+            return false
+        }
+        var start = [UInt8](repeating: 0, count: min(file.size, 1 << 16))
+        _ = start.withUnsafeMutableBytes { try? file.read(at: 0, into: $0) }
+        let isDump = ["first_seen", "last_event", "spend_total"].allSatisfy {
+            start.firstRange(of: "\"\($0)\":".utf8) != nil
+        }
+        return !isDump && !start.starts(with: "RFMDSNAP".utf8) && EventFileStart(file).isJSON
+    }
+}

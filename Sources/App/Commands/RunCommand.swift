@@ -1,0 +1,14 @@
+// `rfmd run` loads the configuration and runs the daemon.
+import Daemon
+import Options
+
+enum RunCommand {
+    static func run(_ invocation: Invocation) -> Int32 {
+        guard let configuration = invocation.loadedConfiguration() else { return ExitCode.configuration }
+        let step = NextStep("start the cockpit in another terminal", invocation.suggestedCommand(["cockpit"]))
+        let allowsRebuild = invocation.flags.contains("rebuild")
+        return DaemonProcess(configuration, from: invocation.configPath, allowsRebuild: allowsRebuild) {
+            step.show(afterMachineOutput: true)
+        }.run()
+    }
+}

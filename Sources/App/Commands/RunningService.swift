@@ -1,0 +1,68 @@
+// Scans /proc for running daemons (`rfmd run`) and senders (`rfmd deliver`), and finds their configuration files.
+import Glibc
+import Options
+import TextIO
+
+struct RunningService {
+    enum Role: String { case daemon, sender }
+
+    let process: pid_t
+    let role: Role
+    /// The path of the configuration, as given on the process's command line.
+    private let path: String
+
+    /// Succeeds only if the process is `rfmd run` or `rfmd deliver`. Its executable must be named `rfmd`, or have the
+    /// same name as the current executable.
+    init?(_ process: pid_t) {
+        guard let name = Files.contents(of: "/proc/\(process)/comm"),
+            name == "rfmd\n" || name == Files.contents(of: "/proc/self/comm"),
+            let commandLine = Files.contents(of: "/proc/\(process)/cmdline")
+        else { return nil }
+        // The arguments are NUL-terminated, and the first is the program name.
+        let arguments = commandLine.utf8.split(separator: 0, omittingEmptySubsequences: false).dropFirst().dropLast()
+        guard
+            case .run(let invocation) = CommandLineParser.parse(arguments.map { String(decoding: $0, as: UTF8.self) }),
+            invocation.command == "run" || invocation.command == "deliver" && invocation.operands.isEmpty
+        else { return nil }
+        role = invocation.command == "run" ? .daemon : .sender
+        (self.process, path) = (process, invocation.configPath)
+    }
+
+    /// Returns the processes that would read the file at `path` on reload, sorted by process id.
+    static func all(_ role: Role, reading path: String) -> [RunningService] {
+        guard let folder = opendir("/proc") else { return [] }
+        defer { closedir(folder) }
+        var found: [RunningService] = []
+        while let entry = readdir(folder) {
+            let name = withUnsafePointer(to: &entry.pointee.d_name) {
+                String(cString: UnsafeRawPointer($0).assumingMemoryBound(to: CChar.self))
+            }
+            if let service = pid_t(name).flatMap(RunningService.init), service.role == role, service.reads(path) {
+                found.append(service)
+            }
+        }
+        return found.sorted { $0.process < $1.process }
+    }
+
+    /// Returns whether `file` is the process's configuration file. The configuration path is resolved against that
+    /// process's root and working directory, because it may refer to a different file there, as in a container. Only
+    /// the process's user and root may access those directories.
+    func reads(_ file: String) -> Bool {
+        isSameFile(file, "/proc/\(process)/\(path.hasPrefix("/") ? "root" : "cwd")/\(path)")
+    }
+
+    /// A path that the current process can use to open the configuration file, or nil if there is none.
+    var configurationPath: String? {
+        if reads(path) { return path }
+        guard let resolved = realpath("/proc/\(process)/cwd/\(path)", nil) else { return nil }
+        defer { free(resolved) }
+        return String(cString: resolved)
+    }
+}
+
+/// Returns whether both paths lead to the same existing file.
+func isSameFile(_ one: String, _ other: String) -> Bool {
+    var (first, second) = (stat(), stat())
+    return stat(one, &first) == 0 && stat(other, &second) == 0 && first.st_dev == second.st_dev
+        && first.st_ino == second.st_ino
+}

@@ -1,0 +1,156 @@
+// `rfmd status` and `rfmd top` fetch the status of the running daemon from the address in `http.listen`.
+import Config
+import Daemon
+import Glibc
+import HTTPClient
+import HTTPServer
+import Model
+import Options
+import Settings
+import TextIO
+import Worker
+
+struct StatusCommand {
+    private let address: ListenAddress
+    private var url: String { "http://\(address.text(port: address.port))" }
+
+    static func run(_ invocation: Invocation) -> Int32 {
+        let path = invocation.configPath
+        // A user who only checks the status does not need permission to read the Kafka password.
+        guard let configuration = invocation.loadedConfiguration(isForKafka: false) else {
+            return ExitCode.configuration
+        }
+        do throws(TextFailure) {
+            guard let listen = configuration.settings.listen, let address = ListenAddress(listen.value) else {
+                throw TextFailure(
+                    text:
+                        "\(path) does not set the daemon's HTTP address. Add http: { listen: \"127.0.0.1:9469\" } to it, and restart rfmd"
+                )
+            }
+            if address.port == 0 {
+                throw TextFailure(
+                    text:
+                        "http.listen uses port 0, so the port changes on every start. Set a fixed port such as 9469, and restart rfmd"
+                )
+            }
+            let command = StatusCommand(address: address)
+            if invocation.command == "top" { return try command.top() }
+            let status = try command.fetch()
+            let isJSON = invocation.flags.contains("json")
+            printOut(isJSON ? status.json : status.text(at: command.url, rows: .max))
+            let step =
+                status.hasDeadLetters
+                ? NextStep("see why records were rejected", invocation.suggestedCommand(["dlq", "list"]))
+                : NextStep("watch the daemon", invocation.suggestedCommand(["top"]))
+            step.show(afterMachineOutput: isJSON)
+            return ExitCode.success
+        } catch {
+            printError("rfmd \(invocation.command): \(error.text)\n")
+            return ExitCode.failure
+        }
+    }
+
+    private static let maxResponseBytes = 16 << 20
+    /// The timeout of one HTTP request, in milliseconds.
+    private static let timeoutMilliseconds = 5_000
+
+    private func fetch() throws(TextFailure) -> DaemonStatus {
+        do throws(TextFailure) {
+            let metrics = try fetch("/metrics")
+            guard metrics.contains("rfmd_build_info") else {
+                throw TextFailure(text: "the server at this address is not rfmd")
+            }
+            return DaemonStatus(
+                scrapedAt: Double(TrustedClock.monotonic()) / 1_000, metrics: metrics,
+                readiness: try fetch("/readyz?verbose"))
+        } catch {
+            throw TextFailure(
+                text:
+                    "cannot reach the daemon at \(url): \(error.text). Is it running (systemctl status rfmd), and was it restarted after "
+                    + "http.listen was set?")
+        }
+    }
+
+    private func fetch(_ path: String) throws(TextFailure) -> String {
+        var options = WebClient.Options(maxResponseBytes: StatusCommand.maxResponseBytes)
+        options.timeoutMilliseconds = StatusCommand.timeoutMilliseconds
+        let response = try WebClient.response(to: url + path, options, clock: TrustedClock.monotonic)
+        return String(decoding: response.body, as: UTF8.self)
+    }
+
+    // MARK: rfmd top
+
+    private func top() throws(TextFailure) -> Int32 {
+        guard isatty(STDOUT_FILENO) == 1 else {
+            throw TextFailure(
+                text:
+                    "needs a terminal; use 'rfmd status' to print the status once, or 'rfmd status --json' in scripts")
+        }
+        var previous = try fetch()
+        let signals = StopSignals()
+        let screen = Screen()
+        defer { screen.close() }
+        screen.show(previous.text(at: url, rows: screen.rows))
+        while !screen.waitForQuit(milliseconds: 1_000, signals) {
+            do throws(TextFailure) {
+                let status = try fetch()
+                screen.show(status.text(at: url, since: previous, rows: screen.rows))
+                previous = status
+            } catch { screen.show("\(error.text)\n\nRetrying every second. Press q to quit.\n") }
+            if hasOutputFailed { break }
+        }
+        return ExitCode.success
+    }
+}
+
+/// A full-screen view on the terminal's alternate screen. Closing it restores the previous contents.
+private final class Screen {
+    private var saved = termios()
+    private let hasKeyboard: Bool
+
+    init() {
+        hasKeyboard = isatty(STDIN_FILENO) == 1 && tcgetattr(STDIN_FILENO, &saved) == 0
+        if hasKeyboard {
+            // Deliver key presses without waiting for Enter, and do not echo them.
+            var rawMode = saved
+            rawMode.c_lflag &= ~tcflag_t(ICANON | ECHO)
+            tcsetattr(STDIN_FILENO, TCSANOW, &rawMode)
+        }
+        printOut("\u{1B}[?1049h\u{1B}[?25l")
+    }
+
+    func close() {
+        printOut("\u{1B}[?25h\u{1B}[?1049l")
+        if hasKeyboard { tcsetattr(STDIN_FILENO, TCSANOW, &saved) }
+    }
+
+    private var size: winsize {
+        var size = winsize()
+        _ = ioctl(STDOUT_FILENO, UInt(TIOCGWINSZ), &size)
+        return size
+    }
+
+    /// The number of rows left for the shard table, which appears below the summary.
+    var rows: Int { size.ws_row == 0 ? 12 : max(1, Int(size.ws_row) - 19) }
+
+    /// Redraws the screen. Text that does not fit is cut off, so that the screen does not scroll.
+    func show(_ text: String) {
+        let size = size
+        let (height, width) = (size.ws_row == 0 ? 40 : Int(size.ws_row), size.ws_col == 0 ? 200 : Int(size.ws_col))
+        let lines = text.split(separator: "\n", omittingEmptySubsequences: false).prefix(height - 1)
+        printOut("\u{1B}[H" + lines.map { "\($0.prefix(width))\u{1B}[K" }.joined(separator: "\r\n") + "\u{1B}[J")
+    }
+
+    /// Waits for up to `milliseconds`. Returns true if the user pressed q or Ctrl-C, or a stop signal arrived.
+    func waitForQuit(milliseconds: Int64, _ signals: StopSignals) -> Bool {
+        let until = TrustedClock.monotonic() + milliseconds
+        while TrustedClock.monotonic() < until {
+            if signals.wait(milliseconds: 50) { return true }
+            var input = pollfd(fd: STDIN_FILENO, events: Int16(POLLIN), revents: 0)
+            guard hasKeyboard, poll(&input, 1, 0) > 0 else { continue }
+            var key: UInt8 = 0
+            if read(STDIN_FILENO, &key, 1) != 1 || key == UInt8(ascii: "q") || key == UInt8(ascii: "Q") { return true }
+        }
+        return false
+    }
+}

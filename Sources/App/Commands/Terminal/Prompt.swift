@@ -1,0 +1,67 @@
+// Prompts the user at the terminal. Questions go to standard error, so that they never mix with a result.
+import Glibc
+import Model
+import TextIO
+
+struct Prompt {
+    private let readLine: () -> String?
+    private let write: (String) -> Void
+
+    /// Returns nil if the session is not interactive. Standard error must be a terminal. Answers are read from standard
+    /// input if it is also a terminal, or from the controlling terminal if standard input is a pipe or a file.
+    init?() {
+        guard isatty(STDERR_FILENO) == 1 else { return nil }
+        if isatty(STDIN_FILENO) == 1 {
+            self.init(readLine: { Prompt.line(from: STDIN_FILENO) }, write: { printError($0) })
+            return
+        }
+        var status = stat()
+        guard fstat(STDIN_FILENO, &status) == 0, [S_IFIFO, S_IFREG].contains(status.st_mode & S_IFMT),
+            tcgetpgrp(STDERR_FILENO) == getpgrp()
+        else { return nil }
+        self.init(
+            readLine: {
+                let terminal = open("/dev/tty", O_RDONLY | O_CLOEXEC)
+                if terminal < 0 { return nil }
+                defer { close(terminal) }
+                return Prompt.line(from: terminal)
+            }, write: { printError($0) })
+    }
+
+    init(readLine: @escaping () -> String?, write: @escaping (String) -> Void) {
+        (self.readLine, self.write) = (readLine, write)
+    }
+
+    /// Repeats the question until the answer is valid. `check` returns nil for a valid answer, and an error message
+    /// otherwise. An empty answer selects `suggestion`. Returns nil at end of input.
+    func ask(_ question: String, suggestion: String?, check: (String) -> String?) -> String? {
+        while true {
+            show("\(question) \(suggestion.map { "[\($0)] " } ?? "")")
+            guard let line = readLine() else {
+                show("\n")
+                return nil
+            }
+            let typed = String(line.drop(while: \.isWhitespace).reversed().drop(while: \.isWhitespace).reversed())
+            guard let answer = typed.isEmpty ? suggestion : typed else { continue }
+            guard let problem = check(answer) else { return answer }
+            show("\(problem)\n")
+        }
+    }
+
+    /// Prints `text` without terminal control characters, because it may quote a file.
+    func show(_ text: String) {
+        write(
+            String(String.UnicodeScalarView(text.unicodeScalars.map { $0 != "\n" && $0.isTerminalControl ? " " : $0 })))
+    }
+
+    /// Reads one byte at a time, so that type-ahead input is left for the next question.
+    private static func line(from descriptor: Int32) -> String? {
+        var bytes: [UInt8] = []
+        var byte: UInt8 = 0
+        while read(descriptor, &byte, 1) == 1 {
+            if byte == UInt8(ascii: "\n") { return String(decoding: bytes, as: UTF8.self) }
+            bytes.append(byte)
+        }
+        return nil
+    }
+}

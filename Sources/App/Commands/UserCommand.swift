@@ -1,0 +1,71 @@
+// `rfmd cockpit user` manages the user accounts of rfmd's web UI, the cockpit. It sends each change to the running
+// cockpit, so that a new password takes effect at once.
+import Codec
+import Config
+import Daemon
+import Glibc
+import HTTPServer
+import Model
+import Options
+import TextIO
+
+enum UserCommand {
+    static func run(_ invocation: Invocation, _ configuration: Configuration) -> Int32 {
+        let client = CockpitClient(configuration)
+        do throws(TextFailure) {
+            guard invocation.operands.count > 1 else {
+                let list = try client.send(HTTPRequest("/people")).successText()
+                let rows = list.split(separator: "\n").map { $0.split(separator: "\t").map { String($0) } }
+                for line in TextTable.lines([["name", "may"]] + rows) { printOut(line + "\n") }
+                let command = invocation.suggestedCommand(["cockpit", "user", "NAME"])
+                NextStep("add a user, or change a password", command).show()
+                return ExitCode.success
+            }
+            let name = invocation.operands[1]
+            let body = ByteBuffer()
+            body.append(contentsOf: "{\"name\":")
+            body.appendJSON(name)
+            if !invocation.flags.contains("remove") {
+                guard let password = password(for: name) else { return ExitCode.usage }
+                body.append(contentsOf: ",\"password\":")
+                body.appendJSON(password)
+            }
+            body.append(contentsOf: "}")
+            let role = invocation.flags.contains("look") ? ["may": "look"] : [:]
+            _ = try client.send(HTTPRequest("/people", role, post: body.array)).successText()
+            NextStep("list the users who can sign in", invocation.suggestedCommand(["cockpit", "user"])).show()
+            return ExitCode.success
+        } catch {
+            printError("rfmd cockpit user: \(error.text)\n")
+            return ExitCode.failure
+        }
+    }
+
+    /// Reads a password. At a terminal, it prompts twice with echo off. Otherwise it reads the first line of standard
+    /// input. On failure it prints an error and returns nil.
+    private static func password(for name: String) -> String? {
+        guard isatty(STDIN_FILENO) == 1 else { return readLine() ?? reportMissingPassword() }
+        var saved = termios()
+        tcgetattr(STDIN_FILENO, &saved)
+        var silent = saved
+        silent.c_lflag &= ~tcflag_t(ECHO)
+        tcsetattr(STDIN_FILENO, TCSAFLUSH, &silent)
+        defer { tcsetattr(STDIN_FILENO, TCSAFLUSH, &saved) }
+        printError("Password for \(name): ")
+        let first = readLine()
+        printError("\nRepeat the password: ")
+        let second = readLine()
+        printError("\n")
+        guard let first, first == second else {
+            printError("rfmd cockpit user: the passwords do not match. Nothing was changed\n")
+            return nil
+        }
+        return first
+    }
+
+    private static func reportMissingPassword() -> String? {
+        printError(
+            "rfmd cockpit user: pass the password on standard input, for example: rfmd cockpit user mei < file\n")
+        return nil
+    }
+}

@@ -1,0 +1,68 @@
+import Config
+import Daemon
+import Glibc
+import KafkaTransport
+// Runs the daemon's start-up checks of the topics for `rfmd validate`, without creating anything. An operator thus learns
+// of a refusal before stopping the running daemon.
+import Model
+import Offline
+import Settings
+import Worker
+
+enum StartCheck {
+    case passed
+    case refused(String)
+    /// The brokers could not be asked, for this reason.
+    case unavailable(String)
+
+    private static let timeoutMilliseconds: Int64 = 15_000
+
+    /// Whether a daemon runs with this file or has left snapshots. Any other file may be a draft for another machine,
+    /// whose brokers must not be contacted unasked.
+    static func isInstalled(_ configuration: Configuration, at path: String) -> Bool {
+        if !RunningService.all(.daemon, reading: path).isEmpty { return true }
+        guard let folder = opendir(configuration.settings.snapshots.folder.value) else { return false }
+        defer { closedir(folder) }
+        while let entry = readdir(folder) {
+            let isSnapshot = withUnsafeBytes(of: &entry.pointee.d_name) {
+                String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self).hasSuffix(".snapshot")
+            }
+            if isSnapshot { return true }
+        }
+        return false
+    }
+
+    static func run(_ configuration: Configuration) -> StartCheck {
+        let kafka = configuration.settings.kafka
+        if !kafka.unreadCredentials.isEmpty { return .unavailable("only the service can read the credentials") }
+        if let reason = BrokerProbe.failure(kafka.bootstrap) { return .unavailable("\(kafka.bootstrap): \(reason)") }
+        let client = ClientOptions(configuration, instance: "validate")
+        let admin: KafkaAdmin
+        do throws(TransportFailure) { admin = try client.admin() } catch {
+            return .unavailable(client.failure(error).text)
+        }
+        var preparation = TopicPreparation(configuration, admin)
+        preparation.createsTopics = false
+        let identity = IdentityCheck(
+            group: client.group, topics: configuration.outputs, configured: configuration.version,
+            directInputs: configuration.directInputs)
+        preparation.checkIdentity = { identity.problem(existing: $0, client) }
+        let lookup = TopicLookup(preparation)
+        let deadline = TrustedClock.monotonic() + timeoutMilliseconds
+        var result: StartCheck?
+        var delayReason = "\(kafka.bootstrap) did not respond in time"
+        while result == nil && TrustedClock.monotonic() < deadline {
+            switch lookup.poll() {
+            case .prepared?: result = .passed
+            case .refused(let text, _)?: result = .refused(text)
+            case .noBroker(let text)?: delayReason = text
+            case .retrying?, nil: usleep(20_000)
+            }
+        }
+        // After a timeout, the lookup's thread may still use the client. Both end with the process.
+        guard let result else { return .unavailable(delayReason) }
+        lookup.stop()
+        admin.close()
+        return result
+    }
+}

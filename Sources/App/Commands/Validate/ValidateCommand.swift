@@ -1,0 +1,274 @@
+// `rfmd validate` checks a configuration, lists its Kafka requirements, and shows how the first records of an input are
+// mapped.
+import Codec
+import Config
+import Daemon
+import Glibc
+import Model
+import Offline
+import Options
+import Rules
+import Settings
+import TextIO
+
+struct ValidateCommand {
+    private let path: String
+    private let configuration: Configuration
+    private let input: OfflineInput
+    /// The maximum number of records to inspect.
+    private static let maxRecords = 1_000
+    /// This many records at the start are always shown, even if they resemble earlier ones.
+    private static let alwaysShownCount = 3
+    /// The maximum number of record categories that are shown and counted separately.
+    private static let maxCategories = 12
+
+    static func run(_ invocation: Invocation) -> Int32 {
+        let path = invocation.configPath
+        let (sample, topic) = (invocation.value("sample"), invocation.value("topic"))
+        if sample != nil && topic != nil { return usage("use either --sample FILE or --topic TOPIC, not both") }
+        if invocation.value("input") != nil && sample == nil && topic == nil {
+            return usage("--input needs --sample or --topic: it selects the mapping for their records")
+        }
+        if let flag = ["acls", "connect"].first(where: invocation.flags.contains), sample != nil || topic != nil {
+            return usage("--\(flag) cannot be combined with --sample or --topic")
+        }
+        // Only --topic and --connect depend on the brokers, so only then must all secrets be readable.
+        let secrets: SecretReading = topic == nil && !invocation.flags.contains("connect") ? .available : .all
+        guard let configuration = invocation.loadedConfiguration(isForKafka: sample == nil, secrets: secrets) else {
+            if (try? Configuration.load(path, isForKafka: false))?.settings.kafka.bootstrap.isEmpty == true {
+                printError(
+                    "\(path) is sufficient for the commands that work on files: explore, replay, fit, backtest, suggest, "
+                        + "and query and explain with --state.\n")
+            }
+            return ExitCode.configuration
+        }
+        for (location, key, message) in configuration.validationWarnings {
+            printError("\(path):\(location.line):\(location.column): warning: \(key): \(message)\n")
+        }
+        configuration.printAdvice(configuration.advice)
+        if sample == nil && topic == nil {
+            guard checkDestinations(configuration) else { return ExitCode.configuration }
+            guard checkStart(configuration, invocation) else { return ExitCode.failure }
+            // Scripts read the topics and ACLs from standard output. At a terminal they would bury the verdict.
+            let showsRequirements = invocation.flags.contains("acls") || isatty(STDOUT_FILENO) != 1
+            let requirements =
+                showsRequirements
+                ? KafkaRequirements(configuration).text
+                : "\nAdd --acls to list the topics that rfmd creates and the ACLs that it needs.\n"
+            printOut("\(path): ok\n\(changeNote(configuration))\(fitNote(configuration))\(requirements)")
+            daemonStep(invocation).show()
+            return ExitCode.success
+        }
+        let topics = configuration.inputTopics
+        let name = invocation.value("input") ?? topic ?? topics[0]
+        guard let input = configuration.input(name) else {
+            let option = invocation.value("input") == nil ? "--topic" : "--input"
+            let advice =
+                option == "--topic" ? ". Name one of them with --input to read the topic with that input's mapping" : ""
+            return usage(
+                "\(option): '\(name)' is not a configured input; the inputs are \(topics.sorted().joined(separator: ", "))\(advice)"
+            )
+        }
+        do throws(TextFailure) {
+            let validate = ValidateCommand(path: path, configuration: configuration, input: input)
+            if let sample { try validate.inspect(file: sample) } else { try validate.inspect(topic: topic ?? name) }
+            var step = daemonStep(invocation)
+            if let sample, sample != "-" {
+                let command = invocation.suggestedCommand(
+                    ["explore"], keeping: ["config", "input"], operands: [sample])
+                step = NextStep("see these customers in the cockpit", command)
+            }
+            NextStep("if the records are read as you expect, \(step.purpose)", step.command).show()
+            return ExitCode.success
+        } catch {
+            printError("rfmd validate: \(error.text)\n")
+            return ExitCode.failure
+        }
+    }
+
+    /// Returns false if the daemon would refuse to start with the existing topics, or if --connect cannot check them.
+    private static func checkStart(_ configuration: Configuration, _ invocation: Invocation) -> Bool {
+        let (path, isRequired) = (invocation.configPath, invocation.flags.contains("connect"))
+        // --acls must work before the ACLs are granted.
+        guard isRequired || !invocation.flags.contains("acls") && StartCheck.isInstalled(configuration, at: path)
+        else { return true }
+        switch StartCheck.run(configuration) {
+        case .passed: return true
+        case .refused(let reason):
+            printError("\(path): rfmd would refuse to start: \(reason)\n")
+            return false
+        case .unavailable(let reason):
+            printError("\(path): \(isRequired ? "" : "warning: ")the topics were not checked: \(reason)\n")
+            return !isRequired
+        }
+    }
+
+    /// Checks the destination secrets that this user can read, and warns about the rest. Returns false if any secret is
+    /// invalid.
+    private static func checkDestinations(_ configuration: Configuration) -> Bool {
+        let problems = configuration.destinationProblems()
+        for (problem, isUnavailable) in problems {
+            guard isUnavailable, let location = problem.location else {
+                printError("\(problem.description)\n")
+                continue
+            }
+            printError(
+                "\(problem.file):\(location.line):\(location.column): warning: \(problem.key): could not be checked, "
+                    + "but 'rfmd deliver' needs it: \(ShellText.escaped(problem.message))\n")
+        }
+        return problems.allSatisfy(\.isUnavailable)
+    }
+
+    /// Returns the suggested next step for a valid configuration.
+    private static func daemonStep(_ invocation: Invocation) -> NextStep {
+        if RunningService.all(.daemon, reading: invocation.configPath).isEmpty {
+            return NextStep("start the daemon", invocation.startCommand)
+        }
+        return NextStep(
+            "preview what a reload of the running daemon would change",
+            invocation.suggestedCommand(["whatif"], operands: [invocation.configPath]))
+    }
+
+    /// Returns a paragraph that lists the changed declarations, playbooks and destinations. Returns an empty
+    /// string if there are no known changes.
+    private static func changeNote(_ configuration: Configuration) -> String {
+        let lines = configuration.portraitChanges.map { "  \(TextTable.wrapped($0.text, indent: 2))\n" }
+        return lines.isEmpty
+            ? "" : "\nChanges from the configuration that the daemon last used:\n\n\(lines.joined())"
+    }
+
+    /// Returns a paragraph that explains why the rules need a fit (the result of `rfmd fit`). Returns an empty string
+    /// if they do not need one.
+    private static func fitNote(_ configuration: Configuration) -> String {
+        let rules = configuration.rules
+        guard rules.needsFit else { return "" }
+        let needs = [
+            rules.needsModel ? "the churn model" : nil, rules.statistics.isEmpty ? nil : "population statistics",
+        ]
+        let text =
+            "These rules need a fit, because they use \(needs.compactMap { $0 }.joined(separator: " and ")). Until there "
+            + "is one, comparisons with fitted values are false. Create it with 'rfmd fit --apply' (docs/presets.md)."
+        return "\n\(TextTable.wrapped(text, indent: 0))\n"
+    }
+
+    private static func usage(_ text: String) -> Int32 {
+        printError("rfmd validate: \(text)\nTry 'rfmd validate --help'.\n")
+        return ExitCode.usage
+    }
+
+    private func inspect(file: String) throws(TextFailure) {
+        let option = input.topic == configuration.inputTopics[0] ? "" : "--input \(ShellText.word(input.topic)) "
+        let fileRecords = FileRecords(
+            [file], input, command: "rfmd validate \(ShellText.word(path)) \(option)--sample", config: path)
+        try inspectRecords([fileRecords], "'\(file)'")
+    }
+
+    private func inspect(topic: String) throws(TextFailure) {
+        let live = try LiveTopics(configuration)
+        defer { live.close() }
+        try inspectRecords(
+            try live.records(of: topic, limit: ValidateCommand.maxRecords), "the topic '\(topic)'")
+    }
+
+    // MARK: Inspecting records
+
+    private func inspectRecords(_ sources: [any OfflineRecords], _ name: String) throws(TextFailure) {
+        let inspector = RecordInspector(configuration, input)
+        var (recordCount, eventCount) = (0, 0)
+        var categories: [(category: String, count: Int)] = []
+        // The number of reports that fall outside the first `maxCategories` categories.
+        var others = 0
+        printOut("\(name), read as the input '\(input.topic)'\n")
+        // Merge the partitions by timestamp, so that a refund follows its order even if they are in different
+        // partitions.
+        var next: [OfflineRecord?] = []
+        for source in sources { next.append(try source.next()) }
+        while recordCount < ValidateCommand.maxRecords {
+            let first = next.indices.filter { next[$0] != nil }.min {
+                next[$0]?.timestamp ?? 0 < next[$1]?.timestamp ?? 0
+            }
+            guard let first, let record = next[first] else { break }
+            recordCount += 1
+            let reports = try inspector.reports(of: record)
+            var isNew = recordCount <= ValidateCommand.alwaysShownCount
+            for report in reports {
+                if case .event = report.outcome { eventCount += 1 }
+                if let index = categories.firstIndex(where: { $0.category == report.category }) {
+                    categories[index].count += 1
+                } else if categories.count < ValidateCommand.maxCategories {
+                    categories.append((report.category, 1))
+                    isNew = true
+                } else {
+                    others += 1
+                }
+            }
+            if isNew { show(record, reports) }
+            next[first] = try sources[first].next()
+        }
+        if recordCount == 0 { throw TextFailure(text: "\(name) holds no records") }
+        printOut("\n\(recordCount.counted("record")):\n")
+        for (category, count) in categories + (others > 0 ? [("others", others)] : []) {
+            let number = String(count)
+            let padding = String(repeating: " ", count: max(0, 6 - number.count))
+            printOut("\(padding)\(number)  \(TextTable.wrapped(ShellText.escaped(category), indent: 8))\n")
+        }
+        advise(inspector)
+        printOut(inspector.patterns.advice)
+        if eventCount == 0 { throw TextFailure(text: "none of these records can be used") }
+    }
+
+    private func show(_ record: OfflineRecord, _ reports: [RecordReport]) {
+        var text = "\n\(record.origin.file == nil ? record.location : "line \(record.line)")\n"
+        for report in reports {
+            switch report.outcome {
+            case .skipped: text += ValidateCommand.line("skipped", report.explanation)
+            case .rejected: text += ValidateCommand.line("rejected", report.explanation)
+            case .event:
+                for line in report.lines {
+                    let name = TextTable.padded(line.name, 8)
+                    let (value, jsonPath) = (ShellText.escaped(line.value), ShellText.escaped(line.path))
+                    let whole = "  \(name)  \(TextTable.padded(value, 32))  \(jsonPath)"
+                    if jsonPath.isEmpty {
+                        text += "  \(name)  \(value)\n"
+                    } else if whole.count <= TextTable.width {
+                        text += "\(whole)\n"
+                    } else {
+                        text += "  \(name)  \(value)\n" + ValidateCommand.line("", jsonPath)
+                    }
+                }
+            }
+        }
+        printOut(text)
+    }
+
+    private static func line(_ name: String, _ text: String) -> String {
+        "  \(TextTable.padded(name, 8))  \(TextTable.wrapped(ShellText.escaped(text), indent: 12))\n"
+    }
+
+    // MARK: Advice
+
+    /// Prints suggested changes to the configuration. If the records cannot be read directly, it shows where to enable
+    /// the intake (the mapping and repartition stage).
+    private func advise(_ inspector: RecordInspector) {
+        guard input.source == nil else { return printOut(MappingAdvice(inspector).text) }
+        var reason: String?
+        if let mismatch = inspector.firstKeyMismatch {
+            reason =
+                "\(inspector.keyMismatches.counted("record has", "records have")) a key that is not the customer id. For example, the key is '\(mismatch.key)' and the customer is '\(mismatch.customer)'."
+        } else if let need = IntakeReason.allCases.first(where: { inspector.intakeNeeds[$0] != nil }) {
+            let count = inspector.intakeNeeds[need] ?? 0
+            reason =
+                "\(count.counted("record")) cannot be read directly: \(need.explanation)."
+        }
+        if let reason {
+            let location = configuration.settings.inputs.first { $0.topic.value == input.topic }?.topic.location
+            let text =
+                "\(reason) Such records need the intake. Add this line to the input (\(path):\(location?.line ?? 1)):"
+            printOut("\n\(TextTable.wrapped(ShellText.escaped(text), indent: 0))\n\n    intake: true\n")
+        } else if inspector.unknownKeys > 0 {
+            let text =
+                "The file has no record keys. In Kafka, each record's key must be its customer id; use --topic to check. If the keys differ, add this line to the input: intake: true"
+            printOut("\n\(TextTable.wrapped(text, indent: 0))\n")
+        }
+    }
+}

@@ -1,0 +1,56 @@
+// Reads and writes `rfm.versions` for commands. The topic holds the consumer group's fits and its contact ledger.
+import Codec
+import Config
+import Intake
+import KafkaTransport
+import Model
+import Offline
+import Rules
+import Worker
+
+struct VersionsTopic {
+    private let client: any Brokers
+    private let name: String
+
+    /// Returns nil if the topic does not exist. Only the daemon creates it, because it must be compacted.
+    init?(_ configuration: Configuration) throws(TextFailure) {
+        let (client, name) = (ClientOptions(configuration, instance: "fit"), configuration.outputs.versions)
+        if try client.ask(client.topics())[name] == nil { return nil }
+        (self.client, self.name) = (client, name)
+    }
+
+    func read() throws(TextFailure) -> PublishedFits {
+        var fits = PublishedFits(group: client.group)
+        _ = try client.ask(fits.read(name, client.reader()))
+        return fits
+    }
+
+    /// Publishes a fit, and returns once the brokers have stored it.
+    func publish(_ fit: Fit, heldBackShare: UInt16? = nil) throws(TextFailure) {
+        let record = FitRecord(fit, publishedAt: TrustedClock.systemClocks().real, heldBackShare: heldBackShare)
+        try write([(Array(record.key(group: client.group).utf8), record.encoded)])
+    }
+
+    /// Copies each survivor's contact history to their aliases. After a recount, an alias may be a customer again.
+    /// If the rules keep contacts, also pauses actions if the state that is about to be deleted may know more than the ledger.
+    func prepareRecount(_ configuration: Configuration, aliases list: [AliasTable.Alias]) throws(TextFailure) {
+        let topics = configuration.outputs
+        let shards = configuration.version.keepsContacts ? try client.ask(client.topics())[topics.journal] ?? 0 : 0
+        let ledger = list.isEmpty ? nil : ContactLedger(group: client.group, now: TrustedClock.systemClocks().real)
+        let pause = try client.ask(
+            ActionPause.beforeRecount(group: client.group, topics, shards: shards, client.reader(), loading: ledger))
+        let aliases = AliasTable(list)
+        var records = list.compactMap { alias in
+            ledger?[aliases.survivor(of: alias.id)].flatMap { history in
+                alias.id.withUnsafeBytes { ledger?.add(history, for: $0, writer: ContactLedger.intakeWriter) }
+            }
+        }
+        if let pause { records.append(pause) }
+        if !records.isEmpty { try write(records) }
+    }
+
+    /// Returns once the brokers have stored the records.
+    func write(_ records: [(key: [UInt8], value: [UInt8])]) throws(TextFailure) {
+        try client.ask(client.write(records, to: name))
+    }
+}

@@ -1,0 +1,162 @@
+// Converts the configuration's `destinations` section into the types that the sender (`rfmd deliver`) uses. A
+// destination is a webhook, chat or marketing system that receives events. Only this step reads the destinations'
+// secrets. A ladder is a segmentation of customers, and its rungs are the segments.
+import Codec
+import Delivery
+import Glibc
+import HTTPClient
+import Model
+import Rules
+import Settings
+import Worker
+
+package struct ConfiguredDestination: Equatable {
+    package var destination: Destination
+    package var topics: DestinationTopics
+}
+
+extension Configuration {
+    /// A problem with a secret or a file. `isUnavailable` means that this process cannot read the secret or file,
+    /// though another process might be able to.
+    package typealias DestinationProblem = (problem: SettingsProblem, isUnavailable: Bool)
+
+    /// Returns the destinations with their secrets, which only `rfmd deliver` needs. If `name` is given, only that
+    /// destination is read.
+    package func destinations(named name: String? = nil) throws(SettingsProblems) -> [ConfiguredDestination] {
+        var problems: [DestinationProblem] = []
+        let destinations = settings.destinations.filter { name == nil || $0.name.value == name }.map {
+            ConfiguredDestination(destination: destination($0, &problems), topics: topics(of: $0))
+        }
+        guard problems.isEmpty else { throw SettingsProblems(problems: problems.map(\.problem)) }
+        return destinations
+    }
+
+    /// Reads every destination's secrets, and returns only the problems.
+    package func destinationProblems() -> [DestinationProblem] {
+        var problems: [DestinationProblem] = []
+        for written in settings.destinations { _ = destination(written, &problems) }
+        return problems
+    }
+
+    /// Returns a destination's topics without reading its secrets, or nil if there is no such destination.
+    package func topics(ofDestination name: String) -> DestinationTopics? {
+        settings.destinations.first { $0.name.value == name }.map(topics(of:))
+    }
+
+    package func topics(of written: DestinationSettings) -> DestinationTopics {
+        let (chosen, outputs) = (ChosenEvents(written, settings), outputs)
+        let others = [
+            (chosen.hasWarnings, outputs.warnings), (chosen.hasDowngrades, outputs.downgrades),
+            (chosen.hasTags, outputs.tags), (chosen.hasAlerts, outputs.alerts), (chosen.hasIdentity, outputs.identity),
+        ]
+        return DestinationTopics(
+            events: chosen.ladders.map(outputs.topic(ofLadder:)) + others.filter(\.0).map(\.1),
+            ladders: settings.ladders.map { outputs.topic(ofLadder: $0.name.value) }
+                + (settings.tags.isEmpty ? [] : [outputs.tags]),
+            actions: chosen.routes.isEmpty ? nil : outputs.actions)
+    }
+
+    /// Warns about each destination that subscribes to alerts when no cockpit (rfmd's web UI) is configured to publish
+    /// them.
+    var unpublishedAlertWarnings: [(location: FileLocation, key: String, message: String)] {
+        if settings.cockpit.publishesAlerts { return [] }
+        let message = "no cockpit publishes alerts with this configuration: set 'cockpit.alerts: true' for one cockpit"
+        return settings.destinations.compactMap { $0.events.first { $0.value == "alerts" } }.map {
+            ($0.location, $0.key, message)
+        }
+    }
+
+    private var cockpitLink: String {
+        if let url = settings.deliver.cockpitURL { return url.value }
+        // A browser cannot open a wildcard address.
+        let listen = settings.cockpit.listen.value
+        guard let port = listen.wholeMatch(of: /(?:0\.0\.0\.0|\[::\]):(\d+)/)?.1 else { return "http://\(listen)" }
+        return "http://\(settings.cockpit.hostNames.first?.value ?? Configuration.hostName()):\(port)"
+    }
+
+    private func destination(_ written: DestinationSettings, _ problems: inout [DestinationProblem]) -> Destination {
+        func report(_ location: FileLocation, _ key: String, _ message: String, isUnavailable: Bool = false) {
+            problems.append(
+                (SettingsProblem(file: settings.file, location: location, key: key, message: message), isUnavailable))
+        }
+        func read(_ deferred: DeferredSecret?, _ problem: (Secret) -> String? = { _ in nil }) -> Secret? {
+            guard let deferred else { return nil }
+            do throws(DeferredSecret.Failure) {
+                let secret = Secret(try deferred.read())
+                if let message = problem(secret) { report(deferred.location, deferred.key, message) }
+                return secret
+            } catch {
+                report(deferred.location, deferred.key, error.message, isUnavailable: error.isUnavailable)
+                return nil
+            }
+        }
+        var destination = Destination(name: written.name.value, kind: written.kind)
+        destination.sharesKind = written.kind == .segment && settings.destinations.count { $0.kind == .segment } > 1
+        destination.identifier = written.identifier?.value ?? (written.kind.isMarketing ? written.contact?.value : nil)
+        destination.contact = written.contact(socket: settings.cockpit.socket.value)
+        destination.policy.consent = version.contact.consent
+        destination.policy.requiresConsent = version.contact.requiresConsent
+        let getsActions = actionRoutes.contains { $0.destination == written.name.value }
+        if getsActions {
+            for playbook in version.playbooks { destination.actions.consents[playbook.name] = playbook.consent }
+        }
+        // A marketing system with `contact` gets the current consents with each contact.
+        if written.kind.isMarketing ? written.contact == nil : written.kind.isChat || getsActions {
+            destination.watchedConsents = rules.consentFields.map { rules.schema.attributes[$0].name }
+        }
+        destination.tags = written.kind.isMarketing ? settings.tags.map(\.name.value) : []
+        destination.digestInterval = written.digestInterval ?? destination.digestInterval
+        destination.language = written.language.flatMap { .init(rawValue: $0.rawValue) } ?? destination.language
+        destination.keyword = written.keyword
+        destination.rate = written.rate.flatMap { Double($0.value) }
+        destination.concurrency = written.concurrency
+        destination.timeout = written.timeout ?? destination.timeout
+        destination.certificates = written.certificates?.value
+        destination.queueLimit = written.queueLimit ?? destination.queueLimit
+        destination.startsAtEarliest = written.startsAtEarliest
+        destination.url = read(written.url) { WebPool.problem(withURL: $0.revealed()) }
+        destination.secrets = written.secrets.compactMap { deferred in
+            read(deferred) { secret in
+                written.kind == .webhook && Webhook.key(of: secret) == nil
+                    ? "expected whsec_ followed by at least 16 bytes in base64, such as the output of 'openssl rand -base64 32'"
+                    : nil
+            }
+        }
+        destination.key = read(written.key) { key in
+            let text = key.revealed()
+            return text.hasPrefix("/") && access(text, F_OK) == 0
+                ? "expected the key itself, but this is the path of a file; write { file: PATH } to read the key from it"
+                : nil
+        }
+        destination.siteID = read(written.siteID)
+        destination.proxy = read(written.proxy) { proxy in
+            proxy.revealed().wholeMatch(of: /((https?|socks4a?|socks5h?):\/\/)?[^\s\/]+\/?/.ignoresCase()) == nil
+                ? "expected the address of a proxy, such as http://proxy.example:3128" : nil
+        }
+        if let file = written.certificates, access(file.value, R_OK) != 0 {
+            let reason = String(cString: strerror(errno))
+            report(file.location, file.key, "cannot read '\(file.value)': \(reason)", isUnavailable: true)
+        }
+
+        func values(_ filter: DestinationSettings.Filter) -> [String] { written.filters[filter]?.map(\.value) ?? [] }
+        destination.filter.types = values(.types)
+        destination.filter.ladders = values(.ladders)
+        destination.filter.rungs = values(.rungs)
+        destination.filter.from = values(.from)
+        destination.filter.to = values(.to)
+        destination.filter.warnings = values(.warnings)
+        destination.filter.tags = values(.tags)
+        destination.filter.causes = values(.causes)
+        destination.actions.routes = ChosenEvents(written, settings).routes
+        if !destination.actions.routes.isEmpty {
+            (destination.actions.quiet, destination.actions.zone) = (version.contact.quiet, version.zone)
+        }
+        for ladder in settings.ladders {
+            let labels = ladder.rungs.map { ($0.name, $0.labels[destination.language.rawValue] ?? $0.name) }
+            destination.rungLabels[ladder.name.value] = Dictionary(labels) { first, _ in first }
+        }
+        destination.currency = settings.money.currency.value
+        destination.cockpitLink = cockpitLink
+        return destination
+    }
+}

@@ -1,0 +1,99 @@
+// The parts of a configuration that concern the intake, the stage that converts records from source topics to rfmd's
+// native events and repartitions them by customer. The shards read the intake's output along with any inputs that need
+// no conversion. Each shard holds one partition's customer state.
+import Codec
+import Intake
+import Model
+import Rules
+import Settings
+import Worker
+
+extension Configuration {
+    /// Returns the mappings of the topics that shards read. These are the direct inputs, plus the intake's events topic
+    /// if any input uses the intake.
+    static func mappings(_ settings: Settings, _ sources: [SourceMapping]) -> [Mapping] {
+        let direct = settings.inputs.filter { $0.intake == nil }.map { directMapping($0, settings) }
+        var events = Mapping.native(topic: eventsTopic(settings)).readingNativePortraits(settings.schema)
+        if settings.visitors != nil { events.anonymous = .pointers(["/anonymous"]) }
+        if settings.routesCustomers, let input = settings.inputs.first {
+            events.clickDeduplicationMilliseconds = input.clickDeduplicationMilliseconds
+        }
+        return sources.isEmpty
+            ? direct : direct + [settings.readsUnsubscribes ? events.readingNativeFeedback() : events]
+    }
+
+    static func directMapping(_ input: InputSettings, _ settings: Settings) -> Mapping {
+        mapping(input).readingPortraits(settings.schema, of: input)
+            .readingFeedback(of: input, isEnabled: settings.readsUnsubscribes).rejectingErasures(of: input)
+            .markingVisitors(of: input, settings)
+    }
+
+    /// Groups the sources into shops. Orders and refunds may arrive in separate topics, so the sources of one shop
+    /// share an index that maps each order to its owner, the customer who placed it. Each source also gets the declared
+    /// attributes, dimensions and actions, and skips the feedback that the configuration does not need.
+    static func connectShops(_ sources: [SourceMapping], _ settings: Settings, _ problems: Problems) -> [SourceMapping]
+    {
+        let sources = sources.map { $0.routingCustomers(settings) }
+        let shopsMovingOrders = Set(sources.filter(\.movesOrders).map(\.shop))
+        let shopsTrackingOwners = Set(sources.filter(\.tracksOwners).map(\.shop))
+        let shopsFindingCustomersByOrder = Set(sources.filter(\.findsCustomersByOrder).map(\.shop))
+        var unnamedShops: Set<String> = []
+        // Check the inputs that use the index but name no shop, so that their shop defaults to their format. Several
+        // such inputs with the same format may belong to different shops, whose order ids may overlap.
+        //
+        // Some formats use the index only to keep an order with its customer or to move it to another customer. Each of
+        // their inputs becomes a separate shop. Other formats need the index to find a record's customer, perhaps from
+        // an order in another topic. For those formats, the user must name the shops.
+        var standaloneTopics: Set<String> = []
+        for (index, input) in settings.inputs.enumerated() {
+            guard let intake = input.intake, (intake.inlineMapping.shop ?? intake.format?.shop) == nil,
+                let shop = sources.first(where: { $0.topic == input.topic.value })?.shop,
+                shopsTrackingOwners.contains(shop) || shopsMovingOrders.contains(shop)
+            else { continue }
+            if !shopsFindingCustomersByOrder.contains(shop) {
+                if settings.inputs.count(where: { other in
+                    sources.contains { $0.topic == other.topic.value && $0.shop == shop }
+                }) > 1 {
+                    standaloneTopics.insert(input.topic.value)
+                }
+                continue
+            }
+            if unnamedShops.insert(shop).inserted { continue }
+            problems.add(
+                input.topic.location, "inputs[\(index)].shop",
+                "is required when several inputs have the format '\(shop)': use one name for all topics of a shop and a different name for each shop, "
+                    + "because shops may use the same order ids")
+        }
+        return sources.map {
+            var source = $0
+            source.schema = settings.schema
+            source.readsOnlyUnsubscribes = settings.campaigns.feedback == nil
+            if !settings.readsUnsubscribes {
+                source.events = source.events.map { $0.kind == .feedback ? .init(kind: .skip, when: $0.when) : $0 }
+            }
+            source.providesOwners = shopsTrackingOwners.contains(source.shop)
+            if standaloneTopics.contains(source.topic) { source.shop = source.topic }
+            return source
+        }
+    }
+
+    /// The names of the topics that rfmd writes.
+    package var outputs: OutputTopics {
+        OutputTopics(settings.outputs.topics.mapValues(\.value), ladders: version.ladders.map(\.name))
+    }
+
+    package static func eventsTopic(_ settings: Settings) -> String {
+        settings.outputs.topics["events"]?.value ?? "rfm.events"
+    }
+
+    /// The topics that shards read directly, without the intake.
+    package var directInputs: [String] { settings.inputs.filter { $0.intake == nil }.map(\.topic.value) }
+
+    /// The topics that shards or the intake read. A dead letter is replayed to the topic that its record came from,
+    /// which is one of these.
+    package var topicsRead: Set<String> { Set(version.mappings.map(\.topic) + sources.map(\.topic)) }
+
+    /// The partition count of the intake's events topic. It is ignored if a directly read input already determines the
+    /// count.
+    package var eventPartitions: Int32? { settings.partitions.map { Int32($0) } }
+}

@@ -1,0 +1,66 @@
+// Finds the configuration changes that a reload cannot apply, because their keys are read only at startup.
+import Codec
+import Intake
+import Rules
+import Settings
+import Worker
+
+extension Configuration {
+    /// Returns the keys that differ from `running` and require a restart. Rules and input mappings can be reloaded. The
+    /// sections `cockpit`, `deliver` and `destinations` are not compared, because other processes read them. `started`
+    /// holds the topic names that the process started with and still writes to. They can differ from those in
+    /// `running`, because an earlier reload may have renamed a topic that was not in use at the time.
+    package func keysRequiringRestart(after running: Configuration, writingTo started: OutputTopics? = nil) -> [String]
+    {
+        var keys: [String] = []
+        func compare<Value: Equatable>(_ key: String, _ value: (Configuration) -> Value) {
+            if value(self) != value(running) { keys.append(key) }
+        }
+        compare("instance") { $0.settings.instance?.value }
+        compare("kafka.bootstrap") { $0.settings.kafka.bootstrap }
+        compare("kafka.group") { $0.settings.kafka.group }
+        compare("kafka.properties") {
+            $0.settings.kafka.properties.map { [$0.name, $0.value.value] }.sorted { $0[0] < $1[0] }
+        }
+        compare("schema_registry") { configuration in
+            configuration.settings.schemaRegistry.map { registry in
+                [registry.url, registry.username, registry.password, registry.certificates].map { $0?.value }
+            }
+        }
+        compare("http.listen") { $0.settings.listen?.value }
+        compare("inputs (which topics are read, and which of them through the intake)") {
+            [$0.directInputs.sorted(), $0.sources.map(\.topic).sorted()]
+        }
+        compare("identity (whether it is set)") { $0.identity != nil }
+        // The retention settings of rfmd's topics depend on `erasure.within`.
+        compare("erasure (whether it is set, and erasure.within)") { $0.erasure?.within }
+        let ladders = version.ladders + running.version.ladders
+        // Compare the optional topics of both configurations, because removing the last tag or playbook still emits
+        // events to its topic.
+        let optional = version.optionalOutputs.union(running.version.optionalOutputs)
+        func topics(_ outputs: OutputTopics) -> [String] {
+            outputs.allOutputs(ladders: ladders, using: optional, hasIntake: true).map(\.topic)
+        }
+        if topics(outputs) != topics(started ?? running.outputs) { keys.append("outputs.topics") }
+        compare("outputs.format") { $0.settings.outputs.format }
+        compare("snapshots") { configuration in
+            let snapshots = configuration.settings.snapshots
+            return [snapshots.folder.value, String(snapshots.interval), String(snapshots.keep)]
+        }
+        compare("workers") { $0.settings.workers }
+        compare("partitions") { $0.settings.partitions }
+        compare("emit_from") { $0.writtenEmitFrom }
+        return keys
+    }
+
+    /// `emit_from` as written. The resolved value is not compared, because its default depends on `time.clock`, which a
+    /// reload may change.
+    private var writtenEmitFrom: String? {
+        switch settings.emitFrom {
+        case nil: nil
+        case .firstStart?: "first-start"
+        case .earliest?: "earliest"
+        case .timestamp(let text, _)?: text
+        }
+    }
+}

@@ -1,0 +1,90 @@
+// Computes and checks the topic settings that make Kafka delete all of an erased customer's records within the
+// `erasure.within` deadline.
+import Intake
+import KafkaTransport
+import Model
+import Settings
+import TextIO
+import Worker
+
+package struct ErasureRetention: Sendable {
+    private let policy: ErasurePolicy
+    private let outputs: OutputTopics
+    private let bootstrap: String
+    /// How long a record stays in the intake's output topic, in ms. The intake is the mapping and repartition stage.
+    /// That topic has unlimited retention, and rfmd trims it. This delay covers the time until rfmd has deleted the
+    /// record and has written a no-op record, which lets the broker close the segment.
+    private let trimDelay: Int64
+
+    /// Returns nil if `erasure` is not configured.
+    package init?(_ configuration: Configuration) {
+        guard let policy = configuration.erasure else { return nil }
+        let snapshots = configuration.settings.snapshots
+        self.policy = policy
+        outputs = configuration.outputs
+        bootstrap = configuration.settings.kafka.bootstrap
+        trimDelay = Int64(snapshots.keep + 3) * max(policy.period, snapshots.interval)
+    }
+
+    /// Returns the settings for one of rfmd's own topics. The result is empty for topics that hold no ids.
+    private func settings(of topic: String) -> [(String, String)] {
+        if [outputs.journal, outputs.versions, outputs.erased].contains(topic) { return [] }
+        let (period, day) = (policy.period, CivilTime.millisecondsPerDay)
+        var values: [(String, Int64)] = [("segment.ms", topic == outputs.intake ? min(period, 3_600_000) : period)]
+        if topic == outputs.intake {
+            values.append(("max.compaction.lag.ms", period))
+            values.append(("delete.retention.ms", min(period, day)))
+        } else if topic != outputs.events {
+            values.append(("retention.ms", min(14 * day, policy.within / 2)))
+        }
+        values.append(("file.delete.delay.ms", min(period, 60_000)))
+        return values.map { ($0.0, String($0.1)) }
+    }
+
+    func applied(to topic: TopicSpecification) -> TopicSpecification {
+        let added = settings(of: topic.name)
+        var result = topic
+        result.configuration = topic.configuration.filter { old in !added.contains { $0.0 == old.0 } } + added
+        return result
+    }
+
+    /// Returns an error message if any existing topic would keep an erased id for too long. `configurations` maps topic
+    /// names to their configurations.
+    package func problem(_ configurations: [String: [String: String]]) -> String? {
+        if let intake = configurations[outputs.intake], intake["max.compaction.lag.ms"] == nil {
+            return "the brokers do not support max.compaction.lag.ms, so '\(outputs.intake)' could keep an erased id "
+                + "for ever: erasure needs brokers that have this setting (docs/tasks/prepare-kafka.md)"
+        }
+        let topics = configurations.filter { keepsTooLong($0.key, $0.value) }.keys.sorted()
+        if topics.isEmpty { return nil }
+        let commands = topics.map { topic -> String in
+            // A managed service may reject the whole command for a setting that it fixes, even at the same value.
+            let changed = settings(of: topic).filter { configurations[topic]?[$0.0] != $0.1 }
+            let values = changed.map { "\($0.0)=\($0.1)" }.joined(separator: ",")
+            return "kafka-configs.sh --bootstrap-server \(ShellText.word(bootstrap)) --alter --entity-type topics "
+                + "--entity-name \(topic) --add-config \(values)"
+        }
+        let names = topics.map { "'\($0)'" }.joined(separator: ", ")
+        return "\(names) would keep an erased id for longer than erasure.within. Raise that setting, or run: "
+            + commands.joined(separator: " && ")
+    }
+
+    /// Returns a warning if Redpanda uploads the compacted topic that holds ids. This is no refusal, because the
+    /// outcome depends on the version of Tiered Storage, and on whether the cluster has it enabled.
+    package func tieringWarning(_ configurations: [String: [String: String]]) -> String? {
+        guard configurations[outputs.intake]?["redpanda.remote.write"] == "true" else { return nil }
+        return "'\(outputs.intake)' has redpanda.remote.write=true, so erased ids can stay in object storage, where "
+            + "compaction may not reach them: turn Tiered Storage off for this topic"
+    }
+
+    private func keepsTooLong(_ topic: String, _ configuration: [String: String]) -> Bool {
+        if settings(of: topic).isEmpty { return false }
+        func limit(_ key: String) -> Int64 {
+            guard let value = Int64(configuration[key] ?? ""), value >= 0 else { return .max }
+            return value
+        }
+        if topic == outputs.intake { return limit("max.compaction.lag.ms") > policy.within / 2 }
+        let kept = topic == outputs.events ? trimDelay : limit("retention.ms")
+        return limit("segment.ms") > policy.within - kept
+    }
+}

@@ -1,0 +1,84 @@
+// The topics that rfmd creates for itself, and their settings. Besides the output and dead-letter topics, these are the
+// journal, the rules versions topic, the intake's two topics, and the topics that `identity` and `erasure` need. The
+// journal records each committed batch. The intake is the mapping and repartition stage.
+import KafkaTransport
+import Model
+import Rules
+import Worker
+
+package struct OwnTopics {
+    package let outputs: OutputTopics
+    package let ladders: [LadderSource]
+    package let optionalOutputs: OptionalOutputs
+    /// Whether any input goes through the intake.
+    package let hasIntake: Bool
+    package var retention: ErasureRetention?
+
+    package init(
+        outputs: OutputTopics, ladders: [LadderSource], optionalOutputs: OptionalOutputs, hasIntake: Bool,
+        retention: ErasureRetention?
+    ) {
+        self.outputs = outputs
+        self.ladders = ladders
+        self.optionalOutputs = optionalOutputs
+        self.hasIntake = hasIntake
+        self.retention = retention
+    }
+
+    /// Returns the topics to create. Every setting that `TopicPreparation.ownTopicProblem` checks is set explicitly, so
+    /// that it does not depend on the brokers' defaults.
+    package func specifications(
+        partitions: Int32, maxInputMessageBytes: Int, _ brokers: [String: String]
+    ) -> [TopicSpecification] {
+        let baseSettings = [("message.timestamp.type", "LogAppendTime"), ("cleanup.policy", "delete")]
+        let events = outputs.eventTopics(ladders: ladders, using: optionalOutputs).sorted()
+        var topics = events.map { TopicSpecification(name: $0, partitions: partitions, configuration: baseSettings) }
+        let compacted = [baseSettings[0], ("cleanup.policy", "compact")]
+        topics += [
+            TopicSpecification(
+                name: outputs.deadLetters, partitions: partitions,
+                configuration: baseSettings + [
+                    ("max.message.bytes", String(maxInputMessageBytes + Limits.deadLetterMarginBytes))
+                ]),
+            TopicSpecification(
+                name: outputs.journal, partitions: partitions,
+                configuration: baseSettings + [("retention.ms", "-1"), ("retention.bytes", "-1")]),
+            TopicSpecification(name: outputs.versions, partitions: 1, configuration: compacted),
+        ]
+        if hasIntake { topics += intakeTopics(partitions, brokers) }
+        if !optionalOutputs.isDisjoint(with: [.identity, .erasure]) {
+            topics.append(TopicSpecification(name: outputs.requests, partitions: 1, configuration: baseSettings))
+        }
+        if optionalOutputs.contains(.identity) {
+            topics.append(TopicSpecification(name: outputs.relay, partitions: partitions, configuration: baseSettings))
+        }
+        if optionalOutputs.contains(.erasure) {
+            topics.append(TopicSpecification(name: outputs.erased, partitions: 1, configuration: compacted))
+        }
+        return topics.map { retention?.applied(to: $0) ?? $0 }
+    }
+
+    private func intakeTopics(_ partitions: Int32, _ brokers: [String: String]) -> [TopicSpecification] {
+        // Events keep the timestamps of their source records, which may be years old, so the timestamp bounds are
+        // lifted. Brokers before 3.6 have a single bound for both directions, which is unlimited by default.
+        let bounds = ["message.timestamp.before.max.ms", "message.timestamp.after.max.ms"].filter {
+            brokers["log.\($0)"] != nil
+        }
+        return [
+            TopicSpecification(
+                name: outputs.events, partitions: partitions,
+                configuration: [
+                    ("message.timestamp.type", "CreateTime"), ("cleanup.policy", "delete"), ("retention.ms", "-1"),
+                    ("retention.bytes", "-1"),
+                ] + bounds.map { ($0, String(Int64.max)) }),
+            // The intake overwrites keys in this topic a few times a second, so these settings make compaction run
+            // frequently.
+            TopicSpecification(
+                name: outputs.intake, partitions: 1,
+                configuration: [
+                    ("message.timestamp.type", "LogAppendTime"), ("cleanup.policy", "compact"),
+                    ("segment.ms", "3600000"), ("segment.bytes", "16777216"), ("min.cleanable.dirty.ratio", "0.1"),
+                ]),
+        ]
+    }
+}

@@ -1,0 +1,44 @@
+import Cockpit
+import Codec
+import Config
+import KafkaTransport
+import Model
+// Derives the cockpit's options from the configuration.
+import Rules
+import Settings
+import Worker
+
+extension Cockpit.Options {
+    package init(_ configuration: Configuration) {
+        let settings = configuration.settings.cockpit
+        self.init(customerLink: settings.customerLink?.value, followUp: settings.followUp?.value) { ladders in
+            let client = ClientOptions(configuration, instance: "\(configuration.instance)-cockpit")
+            do throws(TransportFailure) {
+                return .success(try client.endOffsets(of: configuration.outputs, ladders))
+            } catch { return .failure(.init(text: error.text)) }
+        }
+        fitHorizon = configuration.fitHorizon
+        shopName = settings.report.shop
+        publicURL = configuration.settings.deliver.cockpitURL?.value
+    }
+
+    package init(
+        customerLink: String? = nil, followUp: String? = nil,
+        ends: @escaping EndOffsetFetcher = { _ in .failure(.init(text: "a state file has no event topics")) }
+    ) {
+        self.init(
+            customerLink: customerLink, followUpRule: followUp, version: programVersion,
+            startedAt: TrustedClock.systemClocks().real,
+            compileRules: { file in
+                if let version = file.withUnsafeBytes({ Version(encoded: $0) }), let rules = try? version.ruleset() {
+                    return .success((version, rules))
+                }
+                do throws(SettingsProblems) {
+                    let loaded = try Configuration.load(text: file, file: "the configuration", isForKafka: false)
+                    return .success((loaded.version, loaded.rules))
+                } catch {
+                    return .failure(.init(text: error.problems.map(\.description).joined(separator: "\n")))
+                }
+            }, fetchEndOffsets: ends)
+    }
+}

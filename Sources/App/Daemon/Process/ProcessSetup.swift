@@ -1,0 +1,75 @@
+// Prepares the process at start-up: resource limits, the allocator, standard streams and crash handling.
+import CMemory
+import Glibc
+import Model
+
+package enum ProcessSetup {
+    /// Whether systemd started this process.
+    static var isSystemdService: Bool {
+        getenv("NOTIFY_SOCKET") != nil || getenv("SYSTEMD_EXEC_PID").map { atoi($0) == getpid() } ?? false
+    }
+
+    /// Opens /dev/null on each closed standard stream. Otherwise the next file or socket would get that descriptor and
+    /// receive the program's output. Writing to such a stream still fails, as it should.
+    package static func reserveStandardStreams() {
+        for descriptor in STDIN_FILENO...STDERR_FILENO where fcntl(descriptor, F_GETFD) < 0 {
+            _ = open("/dev/null", descriptor == STDIN_FILENO ? O_WRONLY : O_RDONLY)
+        }
+    }
+
+    /// Installs a handler that prints one line instead of a stack trace when the process crashes or runs out of memory.
+    /// The system still writes a core file if it is configured to. Set $SWIFT_BACKTRACE to get the stack trace.
+    package static func installCrashHandler() {
+        if let setting = getenv("SWIFT_BACKTRACE"), !String(cString: setting).contains("enable=no") { return }
+        var all = sigset_t()
+        sigemptyset(&all)
+        for number in [SIGILL, SIGTRAP, SIGABRT, SIGBUS, SIGFPE, SIGSEGV] {
+            var action = sigaction()
+            action.__sigaction_handler.sa_handler = ProcessSetup.crashHandler
+            action.sa_flags = Int32(bitPattern: UInt32(SA_RESETHAND)) | SA_ONSTACK
+            sigaction(number, &action, nil)
+            sigaddset(&all, number)
+        }
+        // Unblock these signals, because the parent process may have blocked some of them.
+        sigprocmask(SIG_UNBLOCK, &all, nil)
+    }
+
+    /// The crash handler, which may only call async-signal-safe functions. It raises the signal again, so that the
+    /// default action terminates the process when the handler returns. A signal sent from outside, for example by
+    /// systemd's watchdog, needs this because there is no faulting instruction to trigger it again.
+    private static let crashHandler: @convention(c) (Int32) -> Void = { number in
+        let text: StaticString =
+            "rfmd: crashed because of a bug or a lack of memory. Set SWIFT_BACKTRACE=enable=yes for a stack trace.\n"
+        _ = write(STDERR_FILENO, text.utf8Start, text.utf8CodeUnitCount)
+        _ = raise(number)
+    }
+
+    /// Makes the allocator keep freed memory. librdkafka allocates a megabyte or more for every response and several
+    /// small blocks for every message, and frees them soon after. If that memory were returned to the system, the
+    /// kernel would zero the same pages again and again (docs/development/performance.md).
+    static func keepFreedMemory() { rfmd_keep_freed(Int32(Limits.freedBytesKept)) }
+
+    /// Raises the open file limit to its maximum. Returns an error message if that limit or the address space limit is
+    /// too low for the broker connections and workers.
+    package static func checkResourceLimits() -> String? {
+        var files = rlimit()
+        let kind = __rlimit_resource_t(RLIMIT_NOFILE.rawValue)
+        if getrlimit(kind, &files) == 0 {
+            files.rlim_cur = files.rlim_max
+            _ = setrlimit(kind, &files)
+            if files.rlim_max < UInt(Limits.minOpenFiles) {
+                return "the open file limit is \(files.rlim_max), but rfmd needs at least \(Limits.minOpenFiles): "
+                    + "raise the service's LimitNOFILE=, or ulimit -n"
+            }
+        }
+        var memory = rlimit()
+        if getrlimit(__rlimit_resource_t(RLIMIT_AS.rawValue), &memory) == 0,
+            memory.rlim_cur < UInt(Limits.minAddressSpaceBytes)
+        {
+            return
+                "the address space is limited to \(memory.rlim_cur >> 20) MiB, but rfmd needs at least \(Limits.minAddressSpaceBytes >> 20) MiB "
+                + "for threads and buffers: raise the service's LimitAS=, or ulimit -v. To limit memory usage, use MemoryMax="
+        }
+        return nil
+    }
+}

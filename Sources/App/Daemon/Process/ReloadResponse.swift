@@ -1,0 +1,17 @@
+// Carries the result of a reload from a service to `rfmd reload`.
+import Glibc
+import Telemetry
+
+/// The result of a reload, which the daemon reports to the process that sent it SIGHUP.
+package enum ReloadResponse {
+    /// The first line of the response to a successful reload. Each further line describes a change.
+    package static let applied = "taken"
+    private static let maxBytes = 32_000
+
+    package static func address(of process: pid_t) -> String { "@rfmd-reload-\(process)" }
+
+    /// Sends the response. It is dropped if the signal came from a program that is not listening, such as `kill`.
+    static func send(_ text: String, to process: pid_t) {
+        _ = LocalDatagram.send(String(decoding: text.utf8.prefix(maxBytes), as: UTF8.self), to: address(of: process))
+    }
+}

@@ -1,0 +1,288 @@
+// `rfmd run`: starts and supervises the workers, and reports to the service manager and the log.
+import Codec
+import Config
+import Engine
+import Glibc
+import HTTPServer
+import KafkaTransport
+import Model
+import Settings
+import SnapshotStore
+import Telemetry
+import Worker
+
+package struct DaemonProcess {
+    private let configuration: Configuration
+    private let allowsRebuild: Bool
+    private let logger: Logger
+    private let notifier: ServiceNotifier
+    private let startup: StartupNotifier
+    private let signals: StopSignals
+    private let reload: Reload
+    private let onReady: () -> Void
+
+    /// The main loop of a worker or of the intake (the mapping and repartition stage) counts as stalled if it has not
+    /// completed an iteration for this many milliseconds.
+    package static let stallLimitMilliseconds: Int64 = 20_000
+    static let timeoutExtensionSeconds: UInt64 = 60
+
+    package init(_ configuration: Configuration, from path: String, allowsRebuild: Bool, onReady: @escaping () -> Void)
+    {
+        self.configuration = configuration
+        self.allowsRebuild = allowsRebuild
+        self.onReady = onReady
+        let logger = Logger()
+        self.logger = logger
+        notifier = ServiceNotifier()
+        startup = StartupNotifier(notifier)
+        let reload = Reload(configuration, from: path, logger, notifier, startup)
+        self.reload = reload
+        // This must happen before any thread starts, so that only the main thread receives the signals.
+        signals = StopSignals(onHangup: { reload.request(by: $0) })
+    }
+
+    package func run() -> Int32 {
+        let settings = configuration.settings
+        var client = ClientOptions(
+            bootstrap: settings.kafka.bootstrap, group: settings.kafka.group, instance: configuration.instance,
+            properties: settings.kafka.properties.map { ($0.name, $0.value.value) }, onLog: librdkafkaHandler)
+        logger.notice(
+            .starting, "rfmd is starting",
+            [
+                ("version", programVersion), ("engine", String(Engine.revision)), ("instance", client.instance),
+                ("group", client.group),
+                ("rules", configuration.version.digest.short), ("workers", String(settings.workers)),
+            ])
+        configuration.logWarnings(to: logger)
+        do throws(Stop) {
+            if let problem = ProcessSetup.checkResourceLimits() { throw .failed(problem) }
+            let health = HealthEndpoints(stallLimitMilliseconds: DaemonProcess.stallLimitMilliseconds, configuration)
+            let server = try listen(health)
+            defer { withExtendedLifetime(server) {} }
+            ProcessSetup.keepFreedMemory()
+            let storage = try makeSnapshotStorage(client.instance)
+            let (topics, cluster) = try prepareTopics(client, storage)
+            for warning in topics.warnings { logger.warning(warning.code, warning.message) }
+            client.maxRecordBytes = topics.maxInputMessageBytes
+            client.maxBatchBytes = topics.maxBatchBytes
+            MemoryLimit.logBudget(configuration.version, partitions: Int(topics.partitions), logger)
+            let environment = Service.Environment(
+                client: client, outputs: configuration.outputs, cluster: cluster, partitions: topics.partitions,
+                sourcePartitions: topics.sourcePartitions,
+                messageBytes: min(max(topics.maxInputMessageBytes, 1 << 20), Limits.unconfirmedKilobytes << 10)
+                    + Limits.deadLetterMarginBytes,
+                allowsRebuild: allowsRebuild)
+            let service = Service(configuration, environment, storage: storage, logger: logger)
+            service.start()
+            health.attach(service)
+            reload.attach(service, health)
+            return supervise(service)
+        } catch {
+            switch error {
+            case .requested:
+                notifier.stopping()
+                logger.notice(.stoppingBeforeStart, "stopping before the workers have started")
+                logger.notice(.stopped, "stopped")
+                return ExitCode.success
+            case .failed(let text, let exitCode): return fail(text, exitCode)
+            }
+        }
+    }
+
+    /// Why start-up was aborted before the workers started.
+    private enum Stop: Error {
+        case requested
+        case failed(String, exitCode: Int32 = ExitCode.failure)
+    }
+
+    private func fail(_ text: String, _ exitCode: Int32 = ExitCode.failure) -> Int32 {
+        logger.log(.error, .fatalError, "rfmd cannot continue", [("reason", text)], id: text)
+        notifier.status(text)
+        return exitCode
+    }
+
+    private var librdkafkaHandler: @Sendable (Int32, String, String) -> Void {
+        // librdkafka's verbose output is hidden unless the operator has set its `debug` property.
+        let verboseLevel: LogLevel =
+            configuration.settings.kafka.properties.contains { $0.name == "debug" } ? .info : .debug
+        return { [logger] level, facility, text in
+            logger.log(
+                level <= 4 ? .warning : verboseLevel, .librdkafka, "librdkafka",
+                [("facility", facility), ("text", text)],
+                id: "librdkafka \(facility)")
+        }
+    }
+
+    // MARK: Start-up
+
+    private func listen(_ health: HealthEndpoints) throws(Stop) -> HTTPServer? {
+        guard let listen = configuration.settings.listen, let address = ListenAddress(listen.value) else { return nil }
+        ProcessMetrics.recordStart()
+        do throws(HTTPFailure) {
+            let server = try HTTPServer(at: address) { health.respond($0) }
+            logger.notice(
+                .httpListening, "serving metrics and health checks over HTTP", [("at", "\(server.address)/metrics")])
+            return server
+        } catch { throw .failed("http.listen: cannot listen on \(listen.value): \(error.text)") }
+    }
+
+    /// Opens the snapshot folder. This runs before anything is created in Kafka, so that an unwritable folder fails
+    /// early.
+    private func makeSnapshotStorage(_ instance: String) throws(Stop) -> FileSnapshotStorage {
+        do throws(SnapshotFailure) {
+            return try FileSnapshotStorage(folder: configuration.settings.snapshots.folder.value, instance: instance)
+        } catch { throw .failed(error.text) }
+    }
+
+    /// Creates or checks the topics, waiting indefinitely for the brokers. Before creating any topic, it checks that an
+    /// upgrade is safe. The work runs on a separate thread, so that signals are still handled.
+    private func prepareTopics(_ client: ClientOptions, _ storage: FileSnapshotStorage) throws(Stop) -> (
+        TopicPreparation.Result, String
+    ) {
+        let waitReporter = BrokerWaitReporter(client.bootstrap, logger, notifier)
+        let admin: KafkaAdmin
+        do throws(TransportFailure) {
+            admin = try client.admin { waitReporter.report($0) }
+        } catch { throw .failed(error.text) }
+        var preparation = TopicPreparation(configuration, admin)
+        if !allowsRebuild {
+            preparation.checkUpgrade = { [version = configuration.version, outputs = configuration.outputs, logger] in
+                UpgradeCheck.problem(shards: $0, version, outputs, client, storage, WorkerLog(logger: logger))
+            }
+        }
+        let identityCheck = IdentityCheck(
+            group: client.group, topics: configuration.outputs, configured: configuration.version,
+            directInputs: configuration.directInputs)
+        preparation.checkIdentity = { identityCheck.problem(existing: $0, client) }
+        let lookup = TopicLookup(preparation)
+        notifier.status("waiting for the brokers at \(client.bootstrap)")
+        var nextNotifyAt: Int64 = 0
+        while true {
+            // On a stop signal, do not wait for the thread that prepares the topics. That thread and its Kafka client
+            // end when the process exits.
+            if signals.wait(milliseconds: 100) { throw .requested }
+            reload.poll()
+            admin.poll()
+            startup.poll(at: TrustedClock.monotonic(), brokersUnreachable: waitReporter.isWaiting)
+            if TrustedClock.monotonic() >= nextNotifyAt {
+                nextNotifyAt = TrustedClock.monotonic() + notifyIntervalMilliseconds
+                notifier.watchdog()
+            }
+            switch lookup.poll() {
+            case nil: continue
+            case .noBroker(let text)?: waitReporter.reportAgain(text)
+            case .retrying(let text)?: notifier.status("retrying: \(text)")
+            case .refused(let text, let exitCode)?: throw .failed(text, exitCode: exitCode)
+            case .prepared(let result, let cluster)?:
+                lookup.stop()
+                admin.close()
+                waitReporter.finish()
+                return (result, cluster)
+            }
+        }
+    }
+
+    // MARK: Supervision
+
+    private func supervise(_ service: Service) -> Int32 {
+        var isReady = false
+        var isStopping = false
+        var stopRequested = false
+        var nextExtensionAt: Int64 = 0
+        var nextNotifyAt: Int64 = 0
+        var loggedFits: FitStatus?
+        var wasPaused = false
+        while true {
+            if signals.wait(milliseconds: 200) {
+                if stopRequested {
+                    logger.warning(
+                        .stopForced,
+                        "second stop signal: exiting immediately; uncommitted records will be reprocessed at the next start"
+                    )
+                    return ExitCode.failure
+                }
+                stopRequested = true
+                logger.notice(.stopping, "stopping: committing pending records and writing final snapshots")
+            }
+            if !isStopping { reload.poll() }
+            if !isStopping && (stopRequested || service.hasFailed) {
+                isStopping = true
+                notifier.stopping()
+                // The reason is logged now and again at exit, because the other workers may take a minute to stop.
+                if let reason = service.failure, service.endings == nil {
+                    logger.error(.workerFailed, "a worker failed: stopping the other workers", [("reason", reason)])
+                }
+                service.requestStop()
+            }
+            let isAlive = service.longestStallMilliseconds < DaemonProcess.stallLimitMilliseconds
+            if TrustedClock.monotonic() >= nextNotifyAt {
+                nextNotifyAt = TrustedClock.monotonic() + notifyIntervalMilliseconds
+                if isAlive { notifier.watchdog() }
+                notifier.status(StatusLine.text(service.workers.map(\.status), intake: service.intake?.status))
+                let fits = service.fitStatus
+                fits?.log(after: loggedFits, to: logger)
+                loggedFits = fits
+                let isPaused = service.areActionsPaused == true
+                if !exchange(&wasPaused, with: isPaused) && isPaused {
+                    logger.warning(
+                        .actionsPaused, "actions are paused",
+                        [("reason", ActionPause.reason), ("remedy", ActionPause.remedy)])
+                }
+            }
+            if !isReady && service.isReady {
+                isReady = true
+                startup.complete()
+                logger.notice(.ready, "ready: processing records")
+                onReady()
+            }
+            if !isReady && !isStopping && isAlive {
+                let brokersUnreachable = service.workers.contains { $0.status.connectionProblem != nil }
+                startup.poll(at: TrustedClock.monotonic(), brokersUnreachable: brokersUnreachable)
+            }
+            if isStopping && isAlive && TrustedClock.monotonic() >= nextExtensionAt {
+                nextExtensionAt = TrustedClock.monotonic() + 5_000
+                notifier.extendTimeout(microseconds: DaemonProcess.timeoutExtensionSeconds * 1_000_000)
+            }
+            if let endings = service.endings {
+                service.close()
+                logger.flush()
+                return reportOutcome(endings, StatusLine.totals(service.workers.map(\.status)))
+            }
+        }
+    }
+
+    /// The interval between notifications to the service manager, in milliseconds. It is well below the watchdog
+    /// timeout.
+    private var notifyIntervalMilliseconds: Int64 {
+        min(1_000, notifier.watchdogMicroseconds.map { Int64($0 / 3_000) } ?? 1_000)
+    }
+
+    private func reportOutcome(_ endings: [WorkerEnding], _ totals: [(String, String)]) -> Int32 {
+        var code = ExitCode.success
+        for ending in Set(endings.map { "\($0)" }).compactMap({ text in endings.first { "\($0)" == text } }) {
+            switch ending {
+            case .stopped: break
+            case .stoppedUncommitted(let text):
+                logger.warning(
+                    .stoppedUncommitted,
+                    "stopped without a final commit; nothing is lost, because uncommitted records will be reprocessed at the next start",
+                    [("reason", text)])
+            case .fenced(let text):
+                code = fail(
+                    "fenced by another process with the instance name '\(configuration.instance)'. If such a process exists, give each process its own "
+                        + "name with the 'instance' key. Otherwise, a slow network delivered a request twice: restart rfmd. Kafka reports: \(text)"
+                )
+            case .refused(let text), .defect(let text): code = fail(text)
+            case .misconfigured(let text): code = fail(text, ExitCode.configuration)
+            }
+        }
+        if code == ExitCode.success { logger.notice(.stopped, "stopped", totals) }
+        return code
+    }
+}
+
+extension ActionPause {
+    /// Why actions are paused, and how to go on.
+    package static let reason = "refusals and playbook entries from before the last recount or rebuild may be lost"
+    package static let remedy = "send or import your opt-outs again, and then run 'rfmd resume'"
+}

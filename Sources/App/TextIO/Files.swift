@@ -1,0 +1,39 @@
+// Reads small files, folders and spooled exports.
+import Glibc
+import History
+import Model
+
+package enum Files {
+    /// Reads up to 16 KiB of a file. The size is fixed because files in /proc and /sys report a size of 0.
+    package static func contents(of path: String) -> String? {
+        guard let file = fopen(path, "re") else { return nil }
+        defer { fclose(file) }
+        var bytes = [UInt8](repeating: 0, count: 16_384)
+        return String(decoding: bytes[..<fread(&bytes, 1, bytes.count, file)], as: UTF8.self)
+    }
+
+    /// Returns the names of a folder's entries, or nil if it cannot be opened.
+    package static func names(inFolder path: String) -> [String]? {
+        guard let folder = opendir(path) else { return nil }
+        defer { closedir(folder) }
+        var names: [String] = []
+        while let entry = readdir(folder) {
+            let name = withUnsafePointer(to: &entry.pointee.d_name) {
+                $0.withMemoryRebound(to: CChar.self, capacity: 256) { String(cString: $0) }
+            }
+            names.append(name)
+        }
+        return names
+    }
+}
+
+extension Spool {
+    package func forEachBlock(_ body: ([UInt8]) throws(TextFailure) -> Void) throws(TextFailure) {
+        for index in 0... {
+            let bytes: [UInt8]?
+            do { bytes = try block(index) } catch { throw TextFailure(text: error.temporaryFileText) }
+            guard let bytes else { return }
+            try body(bytes)
+        }
+    }
+}
