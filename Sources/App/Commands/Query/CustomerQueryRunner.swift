@@ -55,7 +55,7 @@ final class CustomerQueryRunner {
     /// Collects an export in a temporary file, for commands that must not act on a part of it.
     func download(_ request: HTTPRequest) throws(TextFailure) -> Spool {
         let spool = Spool()
-        _ = try send(request, to: spool.append).successText()
+        _ = try send(request, to: { spool.append($0) }).successText()
         return spool
     }
 
