@@ -9,6 +9,8 @@ import Worker
 extension BrokerTests {
     @Suite struct BrokerOutages {
         private static let records = TestMode.choose(short: 30_000, long: 60_000)
+        /// A stop that takes more seconds than this has waited for one of Kafka's timeouts.
+        private let promptStop = 15.0
 
         private func startLoad(_ fixture: DaemonFixture, seed: UInt64, count: Int = BrokerOutages.records) throws
             -> LoadGenerator
@@ -73,7 +75,7 @@ extension BrokerTests {
             try cluster.stop(0, with: SIGTERM)
             let stoppedWhileWaiting = try fixture.startDaemon()
             try stoppedWhileWaiting.awaitStatus("waiting for the brokers")
-            try stoppedWhileWaiting.stop()
+            try stoppedWhileWaiting.stop(seconds: promptStop)
             #expect(!stoppedWhileWaiting.isReady && stoppedWhileWaiting.log.contains("code=stopping_before_start"))
 
             let startedWhileDown = try fixture.startDaemon { $0.snapshotEvery = "1h" }
@@ -99,7 +101,7 @@ extension BrokerTests {
             let before = try snapshots(of: fixture)
             try cluster.stop(0, with: SIGTERM)
             try startedWhileDown.awaitCurrentStatus("waiting for a broker")
-            try startedWhileDown.stop()
+            try startedWhileDown.stop(seconds: promptStop)
             let written = Set(try snapshots(of: fixture)).subtracting(before)
             #expect(written.count { $0.contains(".0000000001.") } == 1, "\(written)\n\(startedWhileDown.log)")
         }
@@ -130,7 +132,7 @@ extension BrokerTests {
             try other.send([NewRecord("k", "{}")], to: fixture.outputs.journal, partition: 0)
             let daemon = try fixture.startDaemon()
             try daemon.awaitCurrentStatus("recovering")
-            try daemon.stop()
+            try daemon.stop(seconds: promptStop)
             #expect(!daemon.isReady)
             let next = try fixture.startDaemon()
             try next.awaitLog("code=hanging_transaction", count: 1)
