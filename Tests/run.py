@@ -15,6 +15,7 @@ import socket
 import subprocess
 import sys
 import tempfile
+import threading
 import time
 import typing
 import xml.etree.ElementTree
@@ -43,6 +44,8 @@ SLOW = {
 ALONE = {"ValidateAndReplay", "EndToEndBench", "Chaos"}
 # The kernel kills a process that starts with this if run.py dies.
 TIED = ["setpriv", "--pdeathsig", "KILL", "--"]
+# An error or Ctrl-C sets this, which kills the lanes.
+ABORTED = threading.Event()
 
 
 # Brokers and Kafka's tools live for so short that optimizing them costs more than it saves.
@@ -77,7 +80,10 @@ class Lane:
 
     def finish(self) -> "Lane":
         """Waits for its process, and reports how it ended."""
-        self.process.wait()
+        while self.process.poll() is None:
+            if ABORTED.wait(0.1):
+                self.process.kill()
+                return self
         self.seconds = time.monotonic() - self.began
         self.tell()
         return self
@@ -157,8 +163,9 @@ def shared_broker(folder: pathlib.Path) -> typing.Iterator[None]:
             [tools / "kafka-storage.sh", "format", "-t", "cmZtZC10ZXN0LWJyb2tlcg", "-c", properties], stdout=log, env=environment, check=True)
         with subprocess.Popen(TIED + [tools / "kafka-server-start.sh", properties], stdout=log, stderr=log, env=environment) as broker:
             try:
+                deadline = time.monotonic() + 180
                 while not is_listening(port):
-                    if broker.poll() is not None:
+                    if broker.poll() is not None or time.monotonic() > deadline:
                         sys.exit(f"the broker did not start: see {log.name}")
                     time.sleep(0.2)
                 os.environ["RFMD_TEST_BROKER_PORT"] = str(port)
@@ -182,12 +189,16 @@ def run_all(bundle: str, folder: pathlib.Path, queue: list[Share]) -> list[Lane]
             stack.callback(pool.shutdown, cancel_futures=True)
             return pool.map(run, chosen)
 
-        calculating = start(CALCULATING_LANES, [share for share in queue if share.gives_way])
-        if not os.environ.get("KAFKA_HOME"):
-            return list(calculating)
-        stack.enter_context(shared_broker(folder))
-        together = start(BROKER_LANES, [share for share in queue if not share.gives_way and share.name not in ALONE])
-        return [*together, *calculating, *(run(share) for share in queue if share.name in ALONE)]
+        try:
+            calculating = start(CALCULATING_LANES, [share for share in queue if share.gives_way])
+            if not os.environ.get("KAFKA_HOME"):
+                return list(calculating)
+            stack.enter_context(shared_broker(folder))
+            together = start(BROKER_LANES, [share for share in queue if not share.gives_way and share.name not in ALONE])
+            return [*together, *calculating, *(run(share) for share in queue if share.name in ALONE)]
+        except BaseException:
+            ABORTED.set()
+            raise
 
 
 def main() -> int:
