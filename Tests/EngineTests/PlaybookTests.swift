@@ -112,7 +112,9 @@ extension Engine {
         contact.quiet = .init(start: 21 * 60, end: 9 * 60)
         engine.install(try ruleset([waiting], contact), limits: StateLimits())
         repeat { engine.finishSlice(advancingTo: start + 13 * day) } while !engine.isSettled
-        #expect(try engine.takeChanges().map { ($0.decidedAt - start) / 3_600_000 } == [12 * 24 + 9, 12 * 24 + 9])
+        let expected: Int64 = 12 * 24 + 9
+        let hours: [Int64] = try engine.takeChanges().map { ($0.decidedAt - start) / 3_600_000 }
+        #expect(hours == [expected, expected])
     }
 
     @Test func backfillWithdrawsAnAction() throws {

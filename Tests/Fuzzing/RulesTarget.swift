@@ -91,12 +91,9 @@ private struct RulesCheck {
         var samples = [now, now + 1, end - 2, end - 1]
         let midnight = CivilTime.floorDivide(now, RulesCheck.day) * RulesCheck.day
         for days in [Int64(1), 2, 7, 14, 30, 89, 90, 91, 365] {
-            samples += customer.zone.offsets.flatMap {
-                [midnight + days * RulesCheck.day - $0 - 1, midnight + days * RulesCheck.day - $0]
-            }
-            samples += customer.orders.flatMap {
-                [$0.time + days * RulesCheck.day, $0.time + days * RulesCheck.day + 1]
-            }
+            let span = days * RulesCheck.day
+            for time in customer.zone.offsets.map({ midnight + span - $0 }) { samples += [time - 1, time] }
+            for time in customer.orders.map({ $0.time + span }) { samples += [time, time + 1] }
         }
         for _ in 0..<10 { samples.append(random.int64(now...max(now, end - 1))) }
         return samples.filter { $0 >= now && $0 < end }

@@ -63,7 +63,9 @@ public enum CivilTime {
             return aboveNine == 0 && bytes & ~digits == 0 ? bytes : nil
         }
         func twoDigits(_ bytes: UInt64, _ at: UInt64) -> Int64 {
-            Int64((bytes >> (8 * at) & 0xFF) * 10 + bytes >> (8 * at + 8) & 0xFF)
+            let pair: UInt64 = bytes >> (8 * at)
+            let ones: UInt64 = pair >> 8 & 0xFF
+            return Int64((pair & 0xFF) * 10 + ones)
         }
         guard let first = part(0, 0x2D30_302D_3030_3030, 0x00FF_FF00_FFFF_FFFF),  // 0000-00-
             let second = part(8, 0x3030_3A30_3054_3030, 0xFFFF_00FF_FF00_FFFF),  // 00T00:00

@@ -75,8 +75,10 @@ package struct Moves: Sendable, Equatable {
     /// The number of customers who would move on each ladder, and their share of all customers, from 0 to 1. Ladders
     /// with no moves are omitted.
     package var ladders: [(name: String, moved: Int, share: Double)] {
-        Dictionary(counts.map { ($0.key.ladder, $0.value) }, uniquingKeysWith: +).sorted { $0.key < $1.key }
-            .map { ($0.key, $0.value, Double($0.value) / Double(customers)) }
+        var moved: [String: Int] = [:]
+        for (move, count) in counts { moved[move.ladder, default: 0] += count }
+        let sorted = moved.sorted { $0.key < $1.key }
+        return sorted.map { ($0.key, $0.value, Double($0.value) / Double(customers)) }
     }
 
     /// The largest share of buyers affected by any one ladder or by warning events, from 0 to 1. Customers with no

@@ -85,9 +85,11 @@ extension Importer {
             if columns.isEmpty { continue }
             // A date without a time is parsed as the end of that day. The export may be from the morning, so use the
             // start of the day instead.
-            let stated: [Int64] = ([table.file.name] + table.titles)
-                .flatMap { ExportTime.times(in: $0, zone, choices.dateOrder) }.filter { $0 > Limits.earliestTime }
-                .map { zone.day(of: $0 + 1) > zone.day(of: $0) ? $0 + 1 - CivilTime.millisecondsPerDay : $0 }
+            let named = ([table.file.name] + table.titles).flatMap { ExportTime.times(in: $0, zone, choices.dateOrder) }
+            let stated = named.filter { $0 > Limits.earliestTime }.map { (time: Int64) -> Int64 in
+                let endsDay = zone.day(of: time + 1) > zone.day(of: time)
+                return endsDay ? time + 1 - CivilTime.millisecondsPerDay : time
+            }
             let exportTime = choices.exportTime ?? stated.max() ?? tables.map(\.exportTime).max()
             let times = TimeParser(table, choices.dateOrder, zone: zone, environment, Refusals())
             let latest = try ProfileReader(table, ledger, buyers: buyers, choices).read(
