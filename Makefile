@@ -46,7 +46,7 @@ run: dev
 	.build/debug/rfmd explore $(OPTIONS) -- "$${FILE/#\~\//$$HOME/}"
 else
 run: packages
-	swift build --product rfmd --scratch-path .build/demo --disable-index-store -Xswiftc -Onone
+	swift build --product rfmd --scratch-path .build/demo --disable-index-store -Xswiftc -Onone -Xswiftc -Xfrontend -Xswiftc -gnone
 	.build/demo/debug/rfmd demo $(OPTIONS)
 endif
 

@@ -10,15 +10,20 @@ let strict: [SwiftSetting] = [
     // The hot path spans several targets, so release builds optimise across modules
     // (docs/development/decisions/0003-inlining-across-targets.md).
     .unsafeFlags(["-cross-module-optimization", "-enforce-exclusivity=unchecked"], .when(configuration: .release)),
+    // One compiler process per target does less work in all than one per batch of files.
+    .unsafeFlags(
+        ["-whole-module-optimization", "-num-threads", "2", "-disable-batch-mode"], .when(configuration: .debug)),
+    .unsafeFlags(["-no-emit-module-separately-wmo", "-index-ignore-system-modules"], .when(configuration: .debug)),
+    // Line numbers are enough for backtraces and profiles. Remove this to see variables in a debugger.
+    .unsafeFlags(["-Xfrontend", "-gline-tables-only"]),
 ]
 
 /// The development build optimises the modules that every event passes through, and keeps all debug checks. The other
 /// modules compile several times faster without optimisation (docs/development/decisions/0023).
-let optimised: [SwiftSetting] = [
-    .unsafeFlags(["-O", "-assert-config", "Debug", "-gline-tables-only"], .when(configuration: .debug)),
-    .unsafeFlags(
-        ["-whole-module-optimization", "-num-threads", "2", "-disable-batch-mode"], .when(configuration: .debug)),
-]
+let optimised: [SwiftSetting] = [.unsafeFlags(["-O", "-assert-config", "Debug"], .when(configuration: .debug))]
+
+/// Even the release build does not optimise the modules that only read the command line and the configuration.
+let cold: [SwiftSetting] = [.unsafeFlags(["-Onone", "-assert-config", "Release"], .when(configuration: .release))]
 
 let strictC = ["-O2", "-Wall", "-Wextra", "-Werror"]
 
@@ -79,7 +84,7 @@ let package = Package(
 
         // Serve: answers queries about customers, and delivers their events.
         library("Serve/Analysis", ["Model", "Rules", "Engine", "Codec"], optimised),
-        library("Serve/Feed", ["Model", "Codec", "Intake", "Worker"], optimised),
+        library("Serve/Feed", ["Model", "Codec", "Intake", "Worker"]),
         library("Serve/History", ["CSQLite"]),
         library(
             "Serve/Cockpit",
@@ -90,8 +95,7 @@ let package = Package(
             assets: ["Page", "openapi.json"]),
         library(
             "Serve/Delivery",
-            ["CCrypto", "CSodium", "Model", "Rules", "Codec", "Intake", "Worker", "HTTPClient", "History", "Feed"],
-            optimised),
+            ["CCrypto", "CSodium", "Model", "Rules", "Codec", "Intake", "Worker", "HTTPClient", "History", "Feed"]),
 
         // Support: logs, metrics, HTTP and embedded files. This layer knows nothing about customers.
         library("Support/Assets", ["CAssets"]),
@@ -100,8 +104,8 @@ let package = Package(
         library("Support/HTTPClient", ["CCurl", "Model"]),
 
         // App: the configuration, the commands and the executable.
-        library("App/Settings", ["CYAML", "Model", "Assets"], assets: ["Formats", "Presets"]),
-        library("App/Options", ["CGetopt", "Model"]),
+        library("App/Settings", ["CYAML", "Model", "Assets"], cold, assets: ["Formats", "Presets"]),
+        library("App/Options", ["CGetopt", "Model"], cold),
         library("App/Demo", ["CRDKafka", "Model", "KafkaTransport"]),
         library("App/TextIO", ["Model", "History"]),
         library(
@@ -109,7 +113,7 @@ let package = Package(
             [
                 "Model", "Rules", "Engine", "Codec", "Intake", "Worker", "KafkaTransport", "Registry", "HTTPServer",
                 "HTTPClient", "Settings", "Analysis", "Delivery", "TextIO",
-            ]),
+            ], cold),
         library(
             "App/Offline",
             [
