@@ -4,15 +4,12 @@ import Daemon
 import HTTPServer
 import Model
 import Options
-import Settings
 import TextIO
 
 enum CockpitCommand {
-    static func run(_ invocation: Invocation) -> Int32 {
+    static func run(_ invocation: Invocation) throws -> Int32 {
         // The subcommands use only the running cockpit's Unix socket, so they need no secrets.
-        guard let configuration = invocation.loadedConfiguration(isForKafka: invocation.operands.isEmpty) else {
-            return ExitCode.configuration
-        }
+        let configuration = try invocation.configuration(isForKafka: invocation.operands.isEmpty)
         switch invocation.operands.first {
         case nil:
             return CockpitProcess(configuration).run(configPath: invocation.configPath) { link in

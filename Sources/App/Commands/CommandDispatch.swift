@@ -4,6 +4,7 @@ import Config
 import Daemon
 import Engine
 import Glibc
+import Model
 import Options
 import Settings
 import TextIO
@@ -48,57 +49,60 @@ private func dispatch(_ arguments: [String]) -> Int32 {
             NextStep.explore(insteadOf: arguments)?.show()
             return ExitCode.usage
         }
-        return run(invocation)
+        do { return try run(invocation) } catch let exit as CommandExit {
+            return exit.code
+        } catch let problems as SettingsProblems {
+            printProblems(problems)
+            return ExitCode.configuration
+        } catch { return invocation.failure((error as? TextFailure)?.text ?? "\(error)").code }
     }
 }
 
-private func run(_ invocation: Invocation) -> Int32 {
+/// A command fails by throwing a `TextFailure`, `SettingsProblems` or, if it has printed the reason, a `CommandExit`.
+private func run(_ invocation: Invocation) throws -> Int32 {
     switch invocation.command {
-    case "validate": return ValidateCommand.run(invocation)
-    case "formats": return EmbeddedFilesCommand<BuiltInFormats>.run(invocation)
-    case "presets": return EmbeddedFilesCommand<PresetFiles>.run(invocation)
-    case "run": return RunCommand.run(invocation)
-    case "reload": return ReloadCommand.run(invocation)
-    case "status", "top": return StatusCommand.run(invocation)
-    case "init": return InitCommand.run(invocation)
-    case "explore": return ExploreCommand.run(invocation)
-    case "demo": return DemoCommand.run(invocation)
-    case "import": return ImportCommand.run(invocation)
-    case "replay": return ReplayCommand.run(invocation)
-    case "dlq": return DLQCommand.run(invocation)
-    case "resume": return ResumeCommand.run(invocation)
-    case "recount": return RecountCommand.run(invocation)
-    case "erase": return EraseCommand.run(invocation)
-    case "merge": return MergeCommand.run(invocation)
-    case "cockpit": return CockpitCommand.run(invocation)
-    case "deliver": return DeliverCommand.run(invocation)
-    case "query": return QueryCommand.run(invocation)
-    case "explain": return QueryCommand.explain(invocation)
-    case "whatif": return QueryCommand.whatIf(invocation)
-    case "fit": return FitCommand.run(invocation)
-    case "backtest": return BacktestCommand.run(invocation, .backtest)
-    case "suggest": return BacktestCommand.run(invocation, .suggest)
-    case "campaigns": return CampaignsCommand.run(invocation)
-    case "report": return ReportCommand.run(invocation)
-    case "bench": return BenchCommand.run(invocation)
+    case "validate": return try ValidateCommand.run(invocation)
+    case "formats": try EmbeddedFilesCommand<BuiltInFormats>.run(invocation)
+    case "presets": try EmbeddedFilesCommand<PresetFiles>.run(invocation)
+    case "run": return try RunCommand.run(invocation)
+    case "reload": try ReloadCommand.run(invocation)
+    case "status", "top": try StatusCommand.run(invocation)
+    case "init": try InitCommand.run(invocation)
+    case "explore": return try ExploreCommand.run(invocation)
+    case "demo": try DemoCommand.run(invocation)
+    case "import": try ImportCommand.run(invocation)
+    case "replay": try ReplayCommand.run(invocation)
+    case "dlq": return try DLQCommand.run(invocation)
+    case "resume": try ResumeCommand.run(invocation)
+    case "recount": try RecountCommand.run(invocation)
+    case "erase": return try EraseCommand.run(invocation)
+    case "merge": try MergeCommand.run(invocation)
+    case "cockpit": return try CockpitCommand.run(invocation)
+    case "deliver": return try DeliverCommand.run(invocation)
+    case "query": return try QueryCommand.run(invocation)
+    case "explain": return try QueryCommand.explain(invocation)
+    case "whatif": return try QueryCommand.whatIf(invocation)
+    case "fit": try FitCommand.run(invocation)
+    case "backtest": try BacktestCommand.run(invocation, .backtest)
+    case "suggest": try BacktestCommand.run(invocation, .suggest)
+    case "campaigns": try CampaignsCommand.run(invocation)
+    case "report": try ReportCommand.run(invocation)
+    case "bench": try BenchCommand.run(invocation)
     case "version":
         printOut("rfmd \(programVersion), engine \(Engine.revision)\n")
-        return ExitCode.success
     case "help":
         return dispatch(invocation.operands + ["--help"])
     case "man":
         printOut(Help.manual(version: programVersion, date: programDate))
-        return ExitCode.success
     case "completion":
         guard let text = Completions.text(invocation.operands[0]) else {
-            printError("rfmd completion: '\(invocation.operands[0])' is not one of bash, zsh, fish\n")
-            return ExitCode.usage
+            throw invocation.usageError("'\(invocation.operands[0])' is not one of bash, zsh, fish")
         }
         printOut(text)
-        return ExitCode.success
     default:
         preconditionFailure("a command in the option table has no implementation")
     }
+    return ExitCode.success
 }
 
 /// Loads a configuration. If it is invalid, prints all of its problems and returns nil.

@@ -14,14 +14,20 @@ extension Invocation {
     /// Whether --config was omitted and the default file is missing.
     var lacksConfiguration: Bool { value("config") == nil && access(configPath, F_OK) != 0 && errno == ENOENT }
 
+    /// Loads the configuration, and ends the command if it is missing or invalid.
+    func configuration(isForKafka: Bool = true) throws -> Configuration {
+        try requireConfigurationFile()
+        return try Configuration.load(configPath, isForKafka: isForKafka)
+    }
+
     /// Loads the configuration. If it is missing or invalid, prints the reason and returns nil.
     func loadedConfiguration(isForKafka: Bool = true, secrets: SecretReading = .all) -> Configuration? {
-        do throws(CommandExit) { try requireConfigurationFile() } catch { return nil }
+        do { try requireConfigurationFile() } catch { return nil }
         return loadConfiguration(configPath, isForKafka: isForKafka, secrets: secrets)
     }
 
     /// Ends the command with advice if it has no configuration file to read.
-    func requireConfigurationFile() throws(CommandExit) {
+    func requireConfigurationFile() throws {
         guard lacksConfiguration else { return }
         let subject =
             command == "whatif" ? "the running configuration to compare against" : "your configuration"

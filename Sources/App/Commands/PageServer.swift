@@ -1,11 +1,9 @@
 // Serves the cockpit (rfmd's web UI and query server) for `rfmd demo` and `rfmd explore`. Anyone with the sign-in link
 // has access. This server has no user accounts, no Unix socket and no files.
 import Cockpit
-import Daemon
 import HTTPServer
 import Options
 import Synchronization
-import TextIO
 
 /// Listens until the instance is deallocated.
 final class PageServer {
@@ -29,11 +27,10 @@ final class PageServer {
 
     /// Validates `--listen` and binds immediately, so that a port conflict is reported before any slow work starts.
     /// Requests get a 503 response until `serve` is called.
-    init(_ invocation: Invocation) throws(CommandExit) {
+    init(_ invocation: Invocation) throws {
         let text = invocation.value("listen") ?? "0"
         guard let address = ListenAddress(text) ?? ListenAddress("127.0.0.1:\(text.drop { $0 == ":" })") else {
-            throw CommandExit.usage(
-                invocation,
+            throw invocation.usageError(
                 "--listen: expected a port, or an IP address with a port, such as 9470 or 0.0.0.0:9470, but got '\(text)'"
             )
         }
@@ -46,10 +43,9 @@ final class PageServer {
                 handler.respond($0)
             }
         } catch {
-            printError(
-                "rfmd \(invocation.command): cannot listen on \(address.text(port: address.port)): \(error.text). "
-                    + "Choose another address with --listen.\n")
-            throw CommandExit(code: ExitCode.failure)
+            throw invocation.failure(
+                "cannot listen on \(address.text(port: address.port)): \(error.text). "
+                    + "Choose another address with --listen.")
         }
         let port = listener.address.split(separator: ":").last ?? ""
         // Browsers share cookies across all ports on a host, so each server needs its own cookie name.

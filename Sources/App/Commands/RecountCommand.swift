@@ -2,13 +2,11 @@
 // that it reads again count as backfill, so they cause no events.
 import Codec
 import Config
-import Daemon
 import Glibc
 import KafkaTransport
 import Model
 import Offline
 import Options
-import Rules
 import Settings
 import SnapshotStore
 import TextIO
@@ -20,16 +18,10 @@ struct RecountCommand {
     private let client: any Brokers
     private let outputs: OutputTopics
 
-    static func run(_ invocation: Invocation) -> Int32 {
-        guard let configuration = invocation.loadedConfiguration() else { return ExitCode.configuration }
-        do throws(TextFailure) {
-            try RecountCommand(configuration, acceptsLoss: invocation.flags.contains("accept-loss")).run(invocation)
-        } catch {
-            printError("rfmd recount: \(error.text)\n")
-            return ExitCode.failure
-        }
+    static func run(_ invocation: Invocation) throws {
+        let configuration = try invocation.configuration()
+        try RecountCommand(configuration, acceptsLoss: invocation.flags.contains("accept-loss")).run(invocation)
         NextStep("start the daemon", invocation.startCommand).show()
-        return ExitCode.success
     }
 
     private init(_ configuration: Configuration, acceptsLoss: Bool) {

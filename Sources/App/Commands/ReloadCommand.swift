@@ -2,6 +2,7 @@
 // The command exits once they have applied or rejected the file.
 import Daemon
 import Glibc
+import Model
 import Options
 import Telemetry
 import TextIO
@@ -12,12 +13,10 @@ enum ReloadCommand {
     /// for this command.
     private static let timeoutMilliseconds: Int64 = 50_000
 
-    static func run(_ invocation: Invocation) -> Int32 {
-        let processes: [pid_t]
-        do throws(CommandExit) { processes = try targets(invocation) } catch { return error.code }
+    static func run(_ invocation: Invocation) throws {
+        let processes = try targets(invocation)
         for process in processes {
-            let code = reload(process)
-            guard code == ExitCode.success else { return code }
+            try reload(process)
             printError("The \(role(of: process)) (process \(process)) has applied the configuration.\n")
         }
         let process = processes[0]
@@ -32,83 +31,77 @@ enum ReloadCommand {
                 invocation.suggestedCommand(["query", "--config", path], keeping: [])
             ).show(afterMachineOutput: !invocation.operands.isEmpty)
         }
-        return ExitCode.success
     }
 
     private static func role(of process: pid_t) -> RunningService.Role { RunningService(process)?.role ?? .daemon }
 
     /// Returns the processes to reload, selected either by process id or by configuration file. The daemon comes first,
     /// so that a sender does not apply a file that the daemon rejects.
-    private static func targets(_ invocation: Invocation) throws(CommandExit) -> [pid_t] {
+    private static func targets(_ invocation: Invocation) throws -> [pid_t] {
         let path = invocation.configPath
         if let operand = invocation.operands.first {
             guard let process = pid_t(operand), process > 1 else {
-                throw .usage(
-                    invocation, "'\(operand)' is not a process id; to specify a configuration file, use --config")
+                throw invocation.usageError(
+                    "'\(operand)' is not a process id; to specify a configuration file, use --config")
             }
             if invocation.value("config") != nil, RunningService(process)?.reads(path) != true {
-                throw CommandExit(code: fail("process \(process) is not a daemon running with \(path)"))
+                throw invocation.failure("process \(process) is not a daemon running with \(path)")
             }
             return [process]
         }
         try invocation.requireConfigurationFile()
         guard access(path, F_OK) == 0 else {
-            printError("rfmd reload: \(path): \(String(cString: strerror(errno)))\n")
-            throw CommandExit(code: ExitCode.configuration)
+            throw invocation.failure("\(path): \(String(cString: strerror(errno)))", code: ExitCode.configuration)
         }
         let processes = RunningService.all(.daemon, reading: path).map(\.process)
         let all = processes + RunningService.all(.sender, reading: path).map(\.process)
         guard !all.isEmpty else {
-            let code = fail(
+            let exit = invocation.failure(
                 "found no daemon on this machine running with \(path). If another user runs it, reload it as that user "
                     + "or as root. For the systemd service, run 'systemctl reload rfmd'")
             NextStep("if no daemon is running, start one", invocation.startCommand).show()
-            throw CommandExit(code: code)
+            throw exit
         }
         if processes.count > 1 {
-            let code = fail("\(processes.count) daemons are running with \(path), so none was reloaded")
+            let exit = invocation.failure("\(processes.count) daemons are running with \(path), so none was reloaded")
             let commands = processes.map { invocation.suggestedCommand(["reload"], operands: [String($0)]) }
             NextStep("reload each by its process id", commands.joined(separator: "\n  ")).show()
-            throw CommandExit(code: code)
+            throw exit
         }
         if let process = all.first(where: { !StopSignals.areHandled(by: $0) }) {
-            throw CommandExit(
-                code: fail("the \(role(of: process)) (process \(process)) has only just started: try again"))
+            throw invocation.failure("the \(role(of: process)) (process \(process)) has only just started: try again")
         }
         return all
     }
 
-    private static func reload(_ process: pid_t) -> Int32 {
+    private static func reload(_ process: pid_t) throws(TextFailure) {
         // SIGHUP terminates many programs, so make sure that the process is rfmd.
         if let name = Files.contents(of: "/proc/\(process)/comm"), name != "rfmd\n" {
-            return fail("process \(process) is not rfmd")
+            throw TextFailure(text: "process \(process) is not rfmd")
         }
         guard let mailbox = LocalDatagramReceiver(at: ReloadResponse.address(of: getpid())) else {
-            return fail("cannot listen for the daemon's response: \(String(cString: strerror(errno)))")
+            throw TextFailure(text: "cannot listen for the daemon's response: \(String(cString: strerror(errno)))")
         }
         // Use sigqueue, so that the daemon can distinguish this signal from a terminal hangup.
         guard sigqueue(process, SIGHUP, sigval()) == 0 else {
-            return fail("cannot signal process \(process): \(String(cString: strerror(errno)))")
+            throw TextFailure(text: "cannot signal process \(process): \(String(cString: strerror(errno)))")
         }
         let until = TrustedClock.monotonic() + timeoutMilliseconds
         while TrustedClock.monotonic() < until {
             switch mailbox.next(milliseconds: 200) {
-            case ReloadResponse.applied?: return ExitCode.success
+            case ReloadResponse.applied?: return
             case let response? where response.hasPrefix(ReloadResponse.applied + "\n"):
                 for change in response.split(separator: "\n").dropFirst() { printError("Changed: \(change).\n") }
-                return ExitCode.success
+                return
             case let reason?:
-                return fail(
-                    "the new configuration was rejected\(role(of: process) == .daemon ? "" : " by the sender"), and the previous one stays active:\n\(reason)"
+                throw TextFailure(
+                    text:
+                        "the new configuration was rejected\(role(of: process) == .daemon ? "" : " by the sender"), and the previous one stays active:\n\(reason)"
                 )
-            case nil: if kill(process, 0) != 0 { return fail("process \(process) has exited") }
+            case nil: if kill(process, 0) != 0 { throw TextFailure(text: "process \(process) has exited") }
             }
         }
-        return fail("no response within \(timeoutMilliseconds / 1_000) s: see the \(role(of: process))'s log")
-    }
-
-    private static func fail(_ text: String) -> Int32 {
-        printError("rfmd reload: \(text)\n")
-        return ExitCode.failure
+        throw TextFailure(
+            text: "no response within \(timeoutMilliseconds / 1_000) s: see the \(role(of: process))'s log")
     }
 }

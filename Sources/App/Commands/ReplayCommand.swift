@@ -5,7 +5,6 @@ import Analysis
 import Cockpit
 import Codec
 import Config
-import Daemon
 import Engine
 import Model
 import Offline
@@ -28,33 +27,23 @@ final class ReplayCommand {
     private var emitted = 0
     private static let idPrefix = Array("replay-0-0-".utf8)
 
-    static func run(_ invocation: Invocation) -> Int32 {
-        do throws(CommandExit) {
-            let readsTopics = invocation.value("topic") != nil
-            if readsTopics { try invocation.requireConfigurationFile() }
-            var configuration =
-                try readsTopics ? Configuration.required(invocation.configPath) : invocation.configurationForFiles()
-            if let path = invocation.value("fit") {
-                do throws(SettingsProblems) { configuration.use(try FitFile.load(path, for: configuration)) } catch {
-                    printProblems(error)
-                    return ExitCode.configuration
-                }
-            }
-            var until = try invocation.endOfDayOrTime("until", in: configuration.version.zone)
-            if until == nil && readsTopics && !configuration.settings.time.usesEventClock {
-                // The topics are read up to the present, so the time since a customer's last event counts as inactivity.
-                until = TrustedClock().now()
-            }
-            let plan = try invocation.replayPlan(configuration)
-            let replay = ReplayCommand(configuration, plan)
-            replay.replayer.mutesBackfill = invocation.flags.contains("mute-backfill")
-            let inputs = plan.paths + invocation.all("fit")
-            try CommandExit.reporting(invocation) { () throws(TextFailure) in
-                try replay.run(until: until, state: invocation.value("state"), inputs: inputs)
-            }
-            NextStep.printAtTerminal(nextStep(state: invocation.value("state")))
-            return ExitCode.success
-        } catch { return error.code }
+    static func run(_ invocation: Invocation) throws {
+        let readsTopics = invocation.value("topic") != nil
+        var configuration = try readsTopics ? invocation.configuration() : invocation.configurationForFiles()
+        if let path = invocation.value("fit") {
+            configuration.use(try FitFile.load(path, for: configuration))
+        }
+        var until = try invocation.endOfDayOrTime("until", in: configuration.version.zone)
+        if until == nil && readsTopics && !configuration.settings.time.usesEventClock {
+            // The topics are read up to the present, so the time since a customer's last event counts as inactivity.
+            until = TrustedClock().now()
+        }
+        let plan = try invocation.replayPlan(configuration)
+        let replay = ReplayCommand(configuration, plan)
+        replay.replayer.mutesBackfill = invocation.flags.contains("mute-backfill")
+        let inputs = plan.paths + invocation.all("fit")
+        try replay.run(until: until, state: invocation.value("state"), inputs: inputs)
+        NextStep.printAtTerminal(nextStep(state: invocation.value("state")))
     }
 
     static func nextStep(state: String?) -> String {

@@ -3,8 +3,8 @@ import Daemon
 import Options
 
 enum RunCommand {
-    static func run(_ invocation: Invocation) -> Int32 {
-        guard let configuration = invocation.loadedConfiguration() else { return ExitCode.configuration }
+    static func run(_ invocation: Invocation) throws -> Int32 {
+        let configuration = try invocation.configuration()
         let step = NextStep("start the cockpit in another terminal", invocation.suggestedCommand(["cockpit"]))
         let allowsRebuild = invocation.flags.contains("rebuild")
         return DaemonProcess(configuration, from: invocation.configPath, allowsRebuild: allowsRebuild) {

@@ -4,7 +4,6 @@ import Analysis
 import Cockpit
 import Codec
 import Config
-import Daemon
 import HTTPServer
 import Model
 import Offline
@@ -20,23 +19,20 @@ struct BacktestCommand {
     private let horizonDays: Int64?
     private var isJSON: Bool { invocation.flags.contains("json") }
 
-    static func run(_ invocation: Invocation, _ report: HistoricalReport) -> Int32 {
-        do throws(CommandExit) {
-            let cutoffDay = try invocation.value("cut").map { text throws(CommandExit) in
-                if let day = CivilTime.day(text) { return day }
-                throw .usage(invocation, "--cut cannot be '\(text)': \(CivilTime.expectedDate)")
-            }
-            let command = BacktestCommand(
-                invocation: invocation, report: report, cutoffDay: cutoffDay, horizonDays: try invocation.horizon())
-            let readsFiles = !invocation.operands.isEmpty || invocation.value("input") != nil
-            if readsFiles && invocation.value("state") != nil {
-                throw .usage(invocation, "pass either event files or --state, not both")
-            }
-            let text = String(decoding: try readsFiles ? command.runOnFiles() : command.runOnState(), as: UTF8.self)
-            printOut(command.isJSON ? text + "\n" : layOut(text))
-            command.nextStep.show(afterMachineOutput: command.isJSON)
-            return ExitCode.success
-        } catch { return error.code }
+    static func run(_ invocation: Invocation, _ report: HistoricalReport) throws {
+        let cutoffDay = try invocation.value("cut").map { text in
+            if let day = CivilTime.day(text) { return day }
+            throw invocation.usageError("--cut cannot be '\(text)': \(CivilTime.expectedDate)")
+        }
+        let command = BacktestCommand(
+            invocation: invocation, report: report, cutoffDay: cutoffDay, horizonDays: try invocation.horizon())
+        let readsFiles = !invocation.operands.isEmpty || invocation.value("input") != nil
+        if readsFiles && invocation.value("state") != nil {
+            throw invocation.usageError("pass either event files or --state, not both")
+        }
+        let text = String(decoding: try readsFiles ? command.runOnFiles() : command.runOnState(), as: UTF8.self)
+        printOut(command.isJSON ? text + "\n" : layOut(text))
+        command.nextStep.show(afterMachineOutput: command.isJSON)
     }
 
     private var nextStep: NextStep {
@@ -56,7 +52,7 @@ struct BacktestCommand {
         return step
     }
 
-    private func runOnFiles() throws(CommandExit) -> [UInt8] {
+    private func runOnFiles() throws -> [UInt8] {
         let configuration = try invocation.configurationForFiles()
         let replayer = Replayer(configuration, try invocation.replayPlan(configuration))
         var sample = EventSample(cut: cutoffDay.map(configuration.version.zone.end(of:)))
@@ -68,21 +64,19 @@ struct BacktestCommand {
             backdatesImportedOrders: true,
             receive: { if samplesAtEnd { log.add($0, isUndated: $1) } else { sample.add($0) } },
             receiveControl: { log.add($0, of: $1) })
-        return try CommandExit.reporting(invocation) { () throws(TextFailure) in
-            try replayer.run(until: nil)
-            try replayer.requireUsableRecords()
-            if let summary = replayer.rejectionSummary { printError("rfmd \(invocation.command): \(summary)\n") }
-            log.applyDepartures()
-            sample.add(exchange(&log, with: EventLog()))
-            let history = ShopHistory(sample, version: configuration.version, now: TrustedClock().now())
-            // The history has its own copy of the events.
-            sample = EventSample()
-            return try report.render(
-                history, cut: cutoffDay, horizon: horizonDays ?? configuration.fitHorizon, asJSON: isJSON)
-        }
+        try replayer.run(until: nil)
+        try replayer.requireUsableRecords()
+        if let summary = replayer.rejectionSummary { printError("rfmd \(invocation.command): \(summary)\n") }
+        log.applyDepartures()
+        sample.add(exchange(&log, with: EventLog()))
+        let history = ShopHistory(sample, version: configuration.version, now: TrustedClock().now())
+        // The history has its own copy of the events.
+        sample = EventSample()
+        return try report.render(
+            history, cut: cutoffDay, horizon: horizonDays ?? configuration.fitHorizon, asJSON: isJSON)
     }
 
-    private func runOnState() throws(CommandExit) -> [UInt8] {
+    private func runOnState() throws -> [UInt8] {
         if invocation.value("state") == nil { try invocation.requireConfigurationFile() }
         let (runner, configuration) = try invocation.stateRunner()
         defer { runner.printWarnings() }
@@ -90,14 +84,14 @@ struct BacktestCommand {
         parameters["cut"] = cutoffDay.map(CivilTime.text(day:))
         parameters["horizon"] = (horizonDays ?? configuration?.fitHorizon).map { "\($0)d" }
         let request = HTTPRequest("/v1/\(report.rawValue)", parameters, post: configuration?.version.encoded ?? [])
-        return try CommandExit.reporting(invocation) { () throws(TextFailure) in
+        do throws(TextFailure) {
             let response = try runner.send(request)
             if response.status == 200 { return response.body }
             throw TextFailure(
                 text: response.status == 404
                     ? "the cockpit is running a different version of rfmd: restart it"
                     : response.text.split(separator: "\n").joined(separator: "\n"))
-        }
+        } catch { throw invocation.failure(error.text) }
     }
 
     /// Aligns the tables and wraps the paragraphs. Indented lines are configuration, and are left unchanged.

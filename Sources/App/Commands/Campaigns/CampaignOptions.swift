@@ -18,13 +18,13 @@ struct CampaignOptions {
     private let cost: Decimal?
     private let costPerOrder: Decimal?
 
-    init(_ invocation: Invocation) throws(CommandExit) {
-        func parsed<Value>(_ option: String, _ expected: String, _ parse: (String) -> Value?) throws(CommandExit)
+    init(_ invocation: Invocation) throws {
+        func parsed<Value>(_ option: String, _ expected: String, _ parse: (String) -> Value?) throws
             -> Value?
         {
             guard let text = invocation.value(option) else { return nil }
             if let value = parse(text) { return value }
-            throw .usage(invocation, "--\(option) cannot be '\(text)': expected \(expected)")
+            throw invocation.usageError("--\(option) cannot be '\(text)': expected \(expected)")
         }
         self.invocation = invocation
         days = try parsed("for", "1 to 365 days, such as 14d") { text in
@@ -71,11 +71,11 @@ struct CampaignOptions {
     }
 
     /// Reads a recipient file, and reports on standard error how it was interpreted. --zone overrides `zone`.
-    func recipients(in file: DiskFile, zone shopZone: ZoneTable) throws(CommandExit) -> [ListedRecipient] {
+    func recipients(in file: DiskFile, zone shopZone: ZoneTable) throws -> [ListedRecipient] {
         var zone = shopZone
         if let name = invocation.value("zone") {
             guard let named = ZoneLoader.load(name) else {
-                throw .usage(invocation, "--zone: there is no time zone '\(name)': use a name such as Europe/Berlin")
+                throw invocation.usageError("--zone: there is no time zone '\(name)': use a name such as Europe/Berlin")
             }
             zone = named
         }
@@ -88,14 +88,12 @@ struct CampaignOptions {
             choices.sentAt = midnight ?? CivilTime.parse(text)
             if choices.sentAt == nil { choices.sentColumn = text }
         }
-        return try CommandExit.reporting(invocation) { () throws(TextFailure) in
-            do throws(Refusal) {
-                let list = try RecipientList(file, choices, zone: zone, now: TrustedClock().now())
-                for line in list.report.split(separator: "\n") {
-                    printError(ShellText.escaped(String(line)) + "\n")
-                }
-                return list.recipients
-            } catch { throw TextFailure(text: ShellText.escaped(error.message)) }
-        }
+        do throws(Refusal) {
+            let list = try RecipientList(file, choices, zone: zone, now: TrustedClock().now())
+            for line in list.report.split(separator: "\n") {
+                printError(ShellText.escaped(String(line)) + "\n")
+            }
+            return list.recipients
+        } catch { throw TextFailure(text: ShellText.escaped(error.message)) }
     }
 }

@@ -4,7 +4,6 @@ import Analysis
 import Cockpit
 import Codec
 import Config
-import Daemon
 import HTTPServer
 import Intake
 import Model
@@ -21,19 +20,16 @@ struct CampaignsCommand {
     /// requests of up to 2 MiB.
     private static let requestBytes = 256 << 10
 
-    static func run(_ invocation: Invocation) -> Int32 {
-        do throws(CommandExit) {
-            try CampaignsCommand(invocation: invocation, options: try CampaignOptions(invocation)).run()
-            return ExitCode.success
-        } catch { return error.code }
+    static func run(_ invocation: Invocation) throws {
+        try CampaignsCommand(invocation: invocation, options: try CampaignOptions(invocation)).run()
     }
 
-    private func run() throws(CommandExit) {
+    private func run() throws {
         let words = invocation.operands
-        func require(_ form: String, _ count: ClosedRange<Int>, options: Set<String>?) throws(CommandExit) {
-            guard count.contains(words.count) else { throw .usage(invocation, "expected \(form)") }
+        func require(_ form: String, _ count: ClosedRange<Int>, options: Set<String>?) throws {
+            guard count.contains(words.count) else { throw invocation.usageError("expected \(form)") }
             if let options, let other = invocation.givenOptions.subtracting(options).subtracting(["config"]).min() {
-                throw .usage(invocation, "--\(other) does not apply to 'rfmd campaigns \(form)'")
+                throw invocation.usageError("--\(other) does not apply to 'rfmd campaigns \(form)'")
             }
         }
         switch words.first {
@@ -43,7 +39,7 @@ struct CampaignsCommand {
         case "set":
             try require("set NAME", 2...2, options: CampaignOptions.settingNames)
             if options.parameters.isEmpty {
-                throw .usage(invocation, "set needs --for, --margin, --cost or --cost-per-order")
+                throw invocation.usageError("set needs --for, --margin, --cost or --cost-per-order")
             }
             _ = try send(
                 HTTPRequest("/v1/campaigns/\(words[1])/recipients", options.parameters, post: []), try configuration())
@@ -62,7 +58,8 @@ struct CampaignsCommand {
             try show(words[1])
         default:
             if words.count > 1 {
-                throw .usage(invocation, "unknown subcommand '\(words[0])': expected add, set, remove, measure or show")
+                throw invocation.usageError(
+                    "unknown subcommand '\(words[0])': expected add, set, remove, measure or show")
             }
             try require("[NAME]", 0...1, options: ["json"])
             try show(words.first)
@@ -71,41 +68,37 @@ struct CampaignsCommand {
 
     // MARK: With a cockpit
 
-    private func configuration() throws(CommandExit) -> Configuration {
-        try invocation.requireConfigurationFile()
-        return try .required(invocation.configPath, isForKafka: false)
-    }
+    private func configuration() throws -> Configuration { try invocation.configuration(isForKafka: false) }
 
-    private func send(_ request: HTTPRequest, _ configuration: Configuration) throws(CommandExit) -> [UInt8] {
-        try CommandExit.reporting(invocation) { () throws(TextFailure) in
-            let response = try CockpitClient(configuration).send(request)
-            for caveat in response.caveats { printError("rfmd campaigns: \(caveat)\n") }
-            if (200..<300).contains(response.status) { return response.body }
-            let problem = Document.reading(response.body) { root in
-                [root["title"], root["detail"]].compactMap(\.self).joined(separator: ": ")
-            }
-            if request.path == "/v1/campaigns", problem?.hasPrefix("unknown path") == true {
-                throw TextFailure(text: "the cockpit is running a different version of rfmd: restart it")
-            }
-            throw TextFailure(text: ShellText.escaped(problem ?? response.text))
+    private func send(_ request: HTTPRequest, _ configuration: Configuration) throws(TextFailure) -> [UInt8] {
+        let response = try CockpitClient(configuration).send(request)
+        for caveat in response.caveats { printError("rfmd campaigns: \(caveat)\n") }
+        if (200..<300).contains(response.status) { return response.body }
+        let problem = Document.reading(response.body) { root in
+            [root["title"], root["detail"]].compactMap(\.self).joined(separator: ": ")
         }
+        if request.path == "/v1/campaigns", problem?.hasPrefix("unknown path") == true {
+            throw TextFailure(text: "the cockpit is running a different version of rfmd: restart it")
+        }
+        throw TextFailure(text: ShellText.escaped(problem ?? response.text))
     }
 
-    private func show(_ name: String?) throws(CommandExit) {
+    private func show(_ name: String?) throws {
         let configuration = try configuration()
         let json = try send(HTTPRequest("/v1/campaigns", name.map { ["name": $0] } ?? [:]), configuration)
         let text = CampaignText(configuration.version, showsRungs: name != nil, now: TrustedClock().now()).text(json)
         if let name, text.isEmpty {
-            throw failure(
-                "there is no campaign '\(name)'. To list them, run: \(invocation.suggestedCommand(["campaigns"]))")
+            throw TextFailure(
+                text: "there is no campaign '\(name)'. To list them, run: \(invocation.suggestedCommand(["campaigns"]))"
+            )
         }
         let none = "There are no campaigns yet. Configure a playbook, or add one with 'rfmd campaigns add NAME LIST'.\n"
         printOut(isJSON ? String(decoding: json, as: UTF8.self) + "\n" : text.isEmpty ? none : text)
     }
 
-    private func add(_ name: String, list path: String) throws(CommandExit) {
+    private func add(_ name: String, list path: String) throws {
         let configuration = try configuration()
-        let recipients = try options.recipients(in: try open(path), zone: configuration.version.zone)
+        let recipients = try options.recipients(in: try DiskFile(path), zone: configuration.version.zone)
         var (rest, added, known) = (recipients[...], 0, 0)
         var firstOrder: Int64?
         var keptFrom: Int64?
@@ -120,7 +113,7 @@ struct CampaignsCommand {
             }
             body.append(text: "]}")
             let request = HTTPRequest("/v1/campaigns/\(name)/recipients", options.parameters, post: body.array)
-            do throws(CommandExit) {
+            do throws(TextFailure) {
                 let response = try send(request, configuration)
                 _ = Document.reading(response) { root in
                     added += Int(root["added"] ?? "") ?? 0
@@ -129,10 +122,11 @@ struct CampaignsCommand {
                     keptFrom = root["orders_kept_from"].flatMap { CivilTime.parse($0) }
                 }
             } catch {
+                let exit = invocation.failure(error.text)
                 if added > 0 {
                     printError("Added so far: \(added.counted("customer")). Run the command again to add the rest.\n")
                 }
-                throw error
+                throw exit
             }
         }
         let repeated =
@@ -161,8 +155,8 @@ struct CampaignsCommand {
 
     // MARK: On files
 
-    private func measure(list path: String, files paths: [String]) throws(CommandExit) {
-        let list = try open(path)
+    private func measure(list path: String, files paths: [String]) throws {
+        let list = try DiskFile(path)
         var reading = invocation
         reading.operands = paths
         var files = try ExploredFiles(reading, asking: Prompt())
@@ -176,16 +170,18 @@ struct CampaignsCommand {
         func date(_ time: Int64) -> String { CivilTime.text(day: version.zone.day(of: time)) }
         let advice = "check the send date, or export the orders from that period"
         if let sent = campaign.firstEntryAt, files.end < sent {
-            throw failure(
-                "the files end on \(date(files.end)), before the campaign was sent on \(date(sent)): \(advice)")
+            throw TextFailure(
+                text: "the files end on \(date(files.end)), before the campaign was sent on \(date(sent)): \(advice)")
         }
         if let first = events.firstOrderTime, let last = campaign.lastEntryAt, first >= last + campaign.window {
             let end = date(last + campaign.window - 1)
-            throw failure("the orders begin on \(date(first)), after the last window ended on \(end): \(advice)")
+            throw TextFailure(
+                text: "the orders begin on \(date(first)), after the last window ended on \(end): \(advice)")
         }
         if known == 0 {
-            throw failure(
-                "no recipient appears in the orders. Both files must identify customers in the same way: choose the list's column with --recipient, or the export's with --buyer"
+            throw TextFailure(
+                text:
+                    "no recipient appears in the orders. Both files must identify customers in the same way: choose the list's column with --recipient, or the export's with --buyer"
             )
         }
         let result = CampaignResult(campaign)
@@ -224,14 +220,5 @@ struct CampaignsCommand {
             isJSON
                 ? String(decoding: json, as: UTF8.self) + "\n"
                 : "\n" + CampaignText(version, showsRungs: false, now: nil).text(json))
-    }
-
-    private func open(_ path: String) throws(CommandExit) -> DiskFile {
-        try CommandExit.reporting(invocation) { () throws(TextFailure) in try DiskFile(path) }
-    }
-
-    private func failure(_ message: String) -> CommandExit {
-        printError("rfmd campaigns: \(message)\n")
-        return CommandExit(code: ExitCode.failure)
     }
 }

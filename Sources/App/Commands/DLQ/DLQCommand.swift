@@ -2,13 +2,11 @@
 import Codec
 import Config
 import Daemon
-import Glibc
 import Intake
 import KafkaTransport
 import Model
 import Offline
 import Options
-import Settings
 import TextIO
 import Worker
 
@@ -24,7 +22,7 @@ struct DLQCommand {
         "list": ["reason", "input"], "show": ["value"], "replay": ["reason", "input", "all", "dry-run", "force"],
     ]
 
-    static func run(_ invocation: Invocation) -> Int32 {
+    static func run(_ invocation: Invocation) throws -> Int32 {
         let action = invocation.operands[0]
         guard let options = DLQCommand.options[action] else {
             return usage("'\(action)' is not one of list, show, replay")
@@ -61,9 +59,7 @@ struct DLQCommand {
             return usage(
                 "--reason: '\(reason)' is not one of \(RejectionReason.allCases.map(\.name).joined(separator: ", "))")
         }
-        guard let configuration = invocation.loadedConfiguration() else {
-            return ExitCode.configuration
-        }
+        let configuration = try invocation.configuration()
         let command = DLQCommand(configuration, invocation, ids)
         if action == "replay", let input = invocation.value("input"), !command.isInput(input) {
             return usage("--input: '\(input)' is not a configured input")
@@ -84,8 +80,7 @@ struct DLQCommand {
             }
         } catch {
             command.output.flush()
-            printError("rfmd dlq: \(error.text)\n")
-            return ExitCode.failure
+            throw error
         }
         return ExitCode.success
     }

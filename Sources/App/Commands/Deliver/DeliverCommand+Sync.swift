@@ -4,7 +4,6 @@ import Config
 import Daemon
 import Delivery
 import HTTPServer
-import History
 import Model
 import Options
 import Rules
@@ -13,26 +12,26 @@ import TextIO
 import Worker
 
 extension DeliverCommand {
-    func sync() throws(CommandExit) {
+    func sync() throws {
         let name = invocation.operands[1]
         guard let written = configuration.settings.destinations.first(where: { $0.name.value == name }),
             let topics = configuration.topics(ofDestination: name)
         else { throw unknownDestination(name) }
         let kind = written.kind
-        if kind.isChat { throw .usage(invocation, "\(name) is a chat, which keeps no profiles and cannot be synced") }
+        if kind.isChat {
+            throw invocation.usageError("\(name) is a chat, which keeps no profiles and cannot be synced")
+        }
         let runner = CustomerQueryRunner(try .forQueries(invocation.configPath))
         let followed = topics.events + (kind.isMarketing ? topics.ladders : [])
-        let count = try CommandExit.reporting(invocation) { () throws(TextFailure) in
-            let queue = try QueueFolder(configuration).queue(name)
-            return try queue.withReadingPaused { () throws(TextFailure) in
-                var sync = ProfileSync(
-                    ladders: configuration.version.ladders.map(\.name), topics: followed,
-                    now: TrustedClock.systemClocks().real)
-                sync.policy = kind.isMarketing ? configuration.version.contact : nil
-                sync.looksUpContact = written.contact != nil
-                let request = HTTPRequest("/v1/customers.ndjson", ["offsets": "1", "end": "1", "as": "text"])
-                return try sync.add(try runner.download(request), to: queue)
-            }
+        let queue = try QueueFolder(configuration).queue(name)
+        let count = try queue.withReadingPaused { () throws(TextFailure) in
+            var sync = ProfileSync(
+                ladders: configuration.version.ladders.map(\.name), topics: followed,
+                now: TrustedClock.systemClocks().real)
+            sync.policy = kind.isMarketing ? configuration.version.contact : nil
+            sync.looksUpContact = written.contact != nil
+            let request = HTTPRequest("/v1/customers.ndjson", ["offsets": "1", "end": "1", "as": "text"])
+            return try sync.add(try runner.download(request), to: queue)
         }
         runner.printWarnings()
         printOut("Queued \(count.queued.counted("profile")) for \(name).\n")

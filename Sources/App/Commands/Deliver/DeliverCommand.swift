@@ -22,42 +22,38 @@ struct DeliverCommand {
         "discard": ("NAME NUMBER...|--all", 1...Int.max, ["all", "state", "since", "dry-run"]),
     ]
 
-    static func run(_ invocation: Invocation) -> Int32 {
-        do throws(CommandExit) {
-            try checkUsage(invocation)
-            guard let subcommand = invocation.operands.first else {
-                return SenderProcess(configPath: invocation.configPath).run { invocation.loadedConfiguration() }
-            }
-            try invocation.requireConfigurationFile()
-            let configuration = try Configuration.required(invocation.configPath, isForKafka: false)
-            let command = DeliverCommand(invocation: invocation, configuration: configuration)
-            switch subcommand {
-            case "test": try command.test()
-            case "sync": try command.sync()
-            case "status": try CommandExit.reporting(invocation, command.status)
-            default: try QueueReview(command).run(subcommand)
-            }
-            return ExitCode.success
-        } catch { return error.code }
+    static func run(_ invocation: Invocation) throws -> Int32 {
+        try checkUsage(invocation)
+        guard let subcommand = invocation.operands.first else {
+            return SenderProcess(configPath: invocation.configPath).run { invocation.loadedConfiguration() }
+        }
+        let configuration = try invocation.configuration(isForKafka: false)
+        let command = DeliverCommand(invocation: invocation, configuration: configuration)
+        switch subcommand {
+        case "test": try command.test()
+        case "sync": try command.sync()
+        case "status": try command.status()
+        default: try QueueReview(command).run(subcommand)
+        }
+        return ExitCode.success
     }
 
-    private static func checkUsage(_ invocation: Invocation) throws(CommandExit) {
+    private static func checkUsage(_ invocation: Invocation) throws {
         let given = invocation.givenOptions.subtracting(["config"])
         guard let name = invocation.operands.first else {
-            if let option = given.min() { throw .usage(invocation, "--\(option) needs a subcommand, such as list") }
+            if let option = given.min() { throw invocation.usageError("--\(option) needs a subcommand, such as list") }
             return
         }
         guard let subcommand = subcommands[name] else {
-            throw .usage(
-                invocation, "unknown subcommand '\(name)': expected test, status, list, show, retry, discard or sync")
+            throw invocation.usageError(
+                "unknown subcommand '\(name)': expected test, status, list, show, retry, discard or sync")
         }
         guard subcommand.count.contains(invocation.operands.count - 1) else {
-            throw .usage(
-                invocation,
+            throw invocation.usageError(
                 subcommand.operands.isEmpty ? "\(name) takes no operands" : "expected \(name) \(subcommand.operands)")
         }
         if let option = given.subtracting(subcommand.options).min() {
-            throw .usage(invocation, "--\(option) does not apply to \(name)")
+            throw invocation.usageError("--\(option) does not apply to \(name)")
         }
     }
 
@@ -67,7 +63,7 @@ struct DeliverCommand {
         let hint =
             names.isEmpty
             ? "\(invocation.configPath) has no destinations" : "the destinations are \(names.joined(separator: ", "))"
-        return .usage(invocation, "there is no destination '\(name)': \(hint)")
+        return invocation.usageError("there is no destination '\(name)': \(hint)")
     }
 
     func step(_ purpose: String, _ words: String...) -> NextStep {
@@ -83,18 +79,14 @@ struct DeliverCommand {
         return isService ? NextStep("start the sender", "systemctl start rfmd-deliver") : step("start the sender")
     }
 
-    private func test() throws(CommandExit) {
+    private func test() throws {
         let name = invocation.operands[1]
         guard names.contains(name) else { throw unknownDestination(name) }
-        let found: Destination?
-        do throws(SettingsProblems) { found = try configuration.destinations(named: name).first?.destination } catch {
-            printProblems(error)
-            throw CommandExit(code: ExitCode.configuration)
-        }
+        let found = try configuration.destinations(named: name).first?.destination
         guard let destination = found else { throw unknownDestination(name) }
         let address = invocation.value("to")
         if let address, address.isEmpty || !destination.kind.isMarketing {
-            throw .usage(invocation, "--to needs an address, and applies only to marketing systems")
+            throw invocation.usageError("--to needs an address, and applies only to marketing systems")
         }
         let written = configuration.settings.destinations.filter { $0.name.value == name }
         configuration.printAdvice(written.compactMap(configuration.identifierAdvice))
@@ -119,7 +111,7 @@ struct DeliverCommand {
     }
 
     /// Returns normally if the receiver accepted the sample. Otherwise it explains the verdict and throws.
-    private func check(_ verdict: Verdict, from destination: Destination, type: String) throws(CommandExit) {
+    private func check(_ verdict: Verdict, from destination: Destination, type: String) throws {
         let name = destination.name
         let (reason, advice): (String, String)
         switch verdict {

@@ -21,25 +21,26 @@ struct QueueReview {
     private var invocation: Invocation { command.invocation }
     private var isJSON: Bool { invocation.flags.contains("json") }
 
-    init(_ command: DeliverCommand) throws(CommandExit) {
+    init(_ command: DeliverCommand) throws {
         let invocation = command.invocation
         let subcommand = invocation.operands[0]
         var numbers: Set<Int64> = []
         for operand in invocation.operands.dropFirst(2) {
             guard let number = Int64(operand), number > 0 else {
-                throw .usage(invocation, "'\(operand)' is not a message number; 'rfmd deliver list' shows the numbers")
+                throw invocation.usageError(
+                    "'\(operand)' is not a message number; 'rfmd deliver list' shows the numbers")
             }
             numbers.insert(number)
         }
         if !numbers.isEmpty, let option = invocation.givenOptions.intersection(["all", "state", "since"]).min() {
-            throw .usage(invocation, "pass either message numbers or --\(option), not both")
+            throw invocation.usageError("pass either message numbers or --\(option), not both")
         }
         if subcommand == "discard" && numbers.isEmpty && !invocation.flags.contains("all") {
-            throw .usage(invocation, "discard needs message numbers or --all")
+            throw invocation.usageError("discard needs message numbers or --all")
         }
         let states = (subcommand == "list" ? ["waiting", "sending"] : []) + ["refused", "in_doubt"]
         if let state = invocation.value("state"), !states.contains(state) {
-            throw .usage(invocation, "--state: '\(state)' is not one of \(states.joined(separator: ", "))")
+            throw invocation.usageError("--state: '\(state)' is not one of \(states.joined(separator: ", "))")
         }
         var since: Int64?
         if let text = invocation.value("since") {
@@ -48,31 +49,26 @@ struct QueueReview {
             }
             since = startOfDay ?? CivilTime.parse(text)
             if since == nil {
-                throw .usage(
-                    invocation,
+                throw invocation.usageError(
                     "--since: '\(text)' is neither a date such as 2026-11-23 nor a time such as 2026-11-23T10:00:00Z")
             }
         }
         (self.command, self.numbers, self.state, self.since) = (command, numbers, invocation.value("state"), since)
-        folder = try CommandExit.reporting(invocation) { () throws(TextFailure) in
-            try QueueFolder(command.configuration)
-        }
+        folder = try QueueFolder(command.configuration)
     }
 
-    func run(_ subcommand: String) throws(CommandExit) {
+    func run(_ subcommand: String) throws {
         guard let name = invocation.operands.dropFirst().first else { return try list(command.names) }
         // The queue of a removed destination can still be reviewed.
         guard command.names.contains(name) || (!name.contains("/") && (try? folder.existingQueue(name)) != nil) else {
             throw command.unknownDestination(name)
         }
         if subcommand == "list" { return try list([name]) }
-        try CommandExit.reporting(invocation) { () throws(TextFailure) in
-            guard let queue = try folder.existingQueue(name) else {
-                throw TextFailure(
-                    text: "\(name) has no queue yet, because the sender has never started this destination")
-            }
-            if subcommand == "show" { try show(name, queue) } else { try retryOrDiscard(subcommand, name, queue) }
+        guard let queue = try folder.existingQueue(name) else {
+            throw TextFailure(
+                text: "\(name) has no queue yet, because the sender has never started this destination")
         }
+        if subcommand == "show" { try show(name, queue) } else { try retryOrDiscard(subcommand, name, queue) }
     }
 
     private func forEachMatch(in queue: DeliveryQueue, includesOpen: Bool, _ body: (StoredMessage) -> Void)
@@ -90,7 +86,7 @@ struct QueueReview {
         }
     }
 
-    private func list(_ names: [String]) throws(CommandExit) {
+    private func list(_ names: [String]) throws {
         let includesOpen = invocation.flags.contains("all") || state == "waiting" || state == "sending"
         var (count, hasFailed) = (0, false)
         var first: (name: String, number: Int64)?

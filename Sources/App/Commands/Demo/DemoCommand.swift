@@ -37,35 +37,24 @@ final class DemoCommand {
     /// The time limit for stopping, in milliseconds.
     private static let stopMilliseconds: Int64 = 30_000
 
-    static func run(_ invocation: Invocation) -> Int32 {
+    static func run(_ invocation: Invocation) throws {
         guard let duration = CommandLineParser.duration(invocation.value("duration") ?? "20s"), duration >= 1_000,
             duration <= 3_600_000
         else {
-            printError("rfmd demo: --duration: expected a duration from 1s to 1h, such as 20s\n")
-            return ExitCode.usage
+            throw invocation.usageError("--duration: expected a duration from 1s to 1h, such as 20s")
         }
         let isJSON = invocation.flags.contains("json")
         let hasAddress = invocation.value("listen") != nil
         if isJSON && hasAddress {
-            return CommandExit.usage(
-                invocation, "--json does not start the cockpit: leave out either --json or --listen"
-            ).code
+            throw invocation.usageError("--json does not start the cockpit: leave out either --json or --listen")
         }
-        if let problem = ProcessSetup.checkResourceLimits() { return fail(problem) }
+        if let problem = ProcessSetup.checkResourceLimits() { throw TextFailure(text: problem) }
         // A program that reads the summary waits for the process to exit, so the demo must not stay open.
         let staysOpen = !isJSON && (hasAddress || invocation.flags.contains("stay") || isatty(STDOUT_FILENO) == 1)
         // Set up signal handling before starting the server, because the server's threads inherit the signal mask.
         let signals = StopSignals()
-        var page: PageServer?
-        do throws(CommandExit) { if staysOpen { page = try PageServer(invocation) } } catch { return error.code }
-        let demo = DemoCommand(isJSON: isJSON, signals, page)
-        do throws(TextFailure) { try demo.run(duration) } catch { return fail(error.text) }
-        return ExitCode.success
-    }
-
-    private static func fail(_ text: String) -> Int32 {
-        printError("rfmd demo: \(text)\n")
-        return ExitCode.failure
+        let page = staysOpen ? try PageServer(invocation) : nil
+        try DemoCommand(isJSON: isJSON, signals, page).run(duration)
     }
 
     private init(isJSON: Bool, _ signals: StopSignals, _ page: PageServer?) {

@@ -1,6 +1,5 @@
 // Checks whether an event file links or merges customer ids, without parsing the file. Such a file needs `identity` to
 // be enabled in the configuration.
-import Import
 
 extension DiskFile {
     /// Whether the file contains the JSON string `also` or `merge`.

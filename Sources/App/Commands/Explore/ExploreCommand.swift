@@ -12,37 +12,31 @@ import Settings
 import TextIO
 
 enum ExploreCommand {
-    static func run(_ invocation: Invocation) -> Int32 {
-        do throws(CommandExit) {
-            // There is nothing to save or clean up, so a signal can end the process at any time.
-            var emptyMask = sigset_t()
-            sigemptyset(&emptyMask)
-            pthread_sigmask(SIG_SETMASK, &emptyMask, nil)
-            let server = try PageServer(invocation)
-            var files = try ExploredFiles(invocation, asking: Prompt())
-            printOut(files.report)
-            let shop = try CommandExit.reporting(invocation) { () throws(TextFailure) in
-                try ExploredShop(files.takeEvents(), files.configuration, until: files.end)
-            }
-            var options = Cockpit.Options(
-                customerLink: files.configuration.settings.cockpit.customerLink?.value,
-                followUp: files.configuration.settings.cockpit.followUp?.value)
-            options.fitHorizon = files.configuration.fitHorizon
-            options.shopName = files.shopName
-            options.source = .files(
-                names: files.names, until: shop.time, report: files.report + shop.report, reading: files.reading)
-            server.serve(
-                try CommandExit.reporting(invocation) { () throws(TextFailure) in
-                    try shop.cockpit(options, files.configuration.campaigns)
-                })
-            // From here on, a signal is the normal way to stop.
-            for number in [SIGINT, SIGTERM] { signal(number) { _ in _exit(ExitCode.success) } }
-            let zoneHint = files.locale.isZoneChosen ? "" : "If the shop is in another time zone, add --zone\n"
-            printOut(shop.report + zoneHint + "\nOpen the cockpit: \(server.link)\nPress Ctrl-C to stop.\n")
-            if hasOutputFailed { return ExitCode.failure }
-            NextStep.print(nextStep(invocation, files))
-            while true { withExtendedLifetime(server) { _ = pause() } }
-        } catch { return error.code }
+    static func run(_ invocation: Invocation) throws -> Int32 {
+        // There is nothing to save or clean up, so a signal can end the process at any time.
+        var emptyMask = sigset_t()
+        sigemptyset(&emptyMask)
+        pthread_sigmask(SIG_SETMASK, &emptyMask, nil)
+        let server = try PageServer(invocation)
+        var files = try ExploredFiles(invocation, asking: Prompt())
+        printOut(files.report)
+        let shop = try ExploredShop(files.takeEvents(), files.configuration, until: files.end)
+        var options = Cockpit.Options(
+            customerLink: files.configuration.settings.cockpit.customerLink?.value,
+            followUp: files.configuration.settings.cockpit.followUp?.value)
+        options.fitHorizon = files.configuration.fitHorizon
+        options.shopName = files.shopName
+        options.source = .files(
+            names: files.names, until: shop.time, report: files.report + shop.report, reading: files.reading)
+        server.serve(
+            try shop.cockpit(options, files.configuration.campaigns))
+        // From here on, a signal is the normal way to stop.
+        for number in [SIGINT, SIGTERM] { signal(number) { _ in _exit(ExitCode.success) } }
+        let zoneHint = files.locale.isZoneChosen ? "" : "If the shop is in another time zone, add --zone\n"
+        printOut(shop.report + zoneHint + "\nOpen the cockpit: \(server.link)\nPress Ctrl-C to stop.\n")
+        if hasOutputFailed { return ExitCode.failure }
+        NextStep.print(nextStep(invocation, files))
+        while true { withExtendedLifetime(server) { _ = pause() } }
     }
 
     private static func nextStep(_ invocation: Invocation, _ files: ExploredFiles) -> String {

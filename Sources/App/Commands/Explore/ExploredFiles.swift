@@ -9,7 +9,6 @@ import Intake
 import Model
 import Offline
 import Options
-import Rules
 import Settings
 import TextIO
 import Worker
@@ -32,12 +31,10 @@ struct ExploredFiles {
     private(set) var portraitExports: [String] = []
     private var events = EventLog()
 
-    init(_ invocation: Invocation, asking terminal: Prompt?) throws(CommandExit) {
+    init(_ invocation: Invocation, asking terminal: Prompt?) throws {
         try ImportedFiles.requireFiles(invocation)
         let baseConfiguration = try ExploredFiles.configuration(invocation)
-        let (exports, eventFiles, unread) = try CommandExit.reporting(invocation) { () throws(TextFailure) in
-            try ExploredFiles.open(invocation.operands)
-        }
+        let (exports, eventFiles, unread) = try ExploredFiles.open(invocation.operands)
         let customers = invocation.value("customers").map { [$0] } ?? []
         names = ((exports + eventFiles).map(\.name) + customers).map { String($0.split(separator: "/").last ?? "") }
         hasEventFiles = !eventFiles.isEmpty
@@ -100,19 +97,14 @@ struct ExploredFiles {
     /// that the same command shows the same result on every machine.
     private static func configuration(
         _ invocation: Invocation, linksIDs: Bool = false, adjusting adjust: (Settings) -> Settings = { $0 }
-    ) throws(CommandExit) -> Configuration {
-        do throws(SettingsProblems) {
-            if let path = invocation.value("config") {
-                return try Configuration.load(path, isForKafka: false, adjusting: adjust)
-            }
-            let text = "preset: adaptive\n" + (linksIDs ? "identity: {}\n" : "")
-            return try Configuration.load(
-                text: Array(text.utf8), file: "the built-in configuration", isForKafka: false,
-                adjusting: adjust)
-        } catch {
-            printProblems(error)
-            throw CommandExit(code: ExitCode.configuration)
+    ) throws -> Configuration {
+        if let path = invocation.value("config") {
+            return try Configuration.load(path, isForKafka: false, adjusting: adjust)
         }
+        let text = "preset: adaptive\n" + (linksIDs ? "identity: {}\n" : "")
+        return try Configuration.load(
+            text: Array(text.utf8), file: "the built-in configuration", isForKafka: false,
+            adjusting: adjust)
     }
 
     private static func open(_ operands: [String]) throws(TextFailure) -> (
@@ -150,7 +142,7 @@ struct ExploredFiles {
     }
 
     private mutating func add(_ files: [DiskFile], _ invocation: Invocation, after importer: Importer?)
-        throws(CommandExit)
+        throws
     {
         var reading = invocation
         reading.operands = files.map(\.reopeningPath)
@@ -175,9 +167,9 @@ struct ExploredFiles {
                 log.add($0, isUndated: $1)
                 if log.count % 10_000 == 0 { progress.show("Reading: \(log.count) events") }
             }, receiveControl: { log.add($0, of: $1) })
-        try CommandExit.reporting(invocation) { () throws(TextFailure) in
+        do {
             defer { progress.end() }
-            try withExtendedLifetime(files) { () throws(TextFailure) in try replayer.run(until: nil) }
+            try withExtendedLifetime(files) { try replayer.run(until: nil) }
             try replayer.requireUsableRecords()
         }
         events = log
@@ -207,7 +199,7 @@ struct ExploredFiles {
 
     /// Sorts the events, removes those with outlying dates, adds the customer profiles, and sets `end`.
     private mutating func determineEnd(_ invocation: Invocation, _ importer: Importer?, sources: Int)
-        throws(CommandExit)
+        throws
     {
         let givenExportTime = try ImportedFiles.choices(invocation).exportTime
         let strays = givenExportTime == nil ? events.removeStrayEvents() : []

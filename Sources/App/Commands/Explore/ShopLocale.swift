@@ -15,11 +15,11 @@ struct ShopLocale {
     init(
         _ invocation: Invocation, _ settings: Settings, _ imported: ImportedFiles?, _ eventFiles: [DiskFile],
         asking terminal: Prompt?
-    ) throws(CommandExit) {
+    ) throws {
         let (importer, isZoneAnswered) = (imported?.importer, imported?.options.contains { $0.name == "zone" } == true)
         let choices = try ImportedFiles.choices(invocation)
         if let name = choices.currency, Currencies.exponent(name) == nil {
-            throw .usage(invocation, "--currency: '\(name)' is not a currency: use its code, such as EUR")
+            throw invocation.usageError("--currency: '\(name)' is not a currency: use its code, such as EUR")
         }
         isZoneChosen = settings.time.zone.isExplicit || choices.zone != nil || isZoneAnswered
         if !settings.time.zone.isExplicit {
@@ -31,7 +31,7 @@ struct ShopLocale {
             }
         }
         if let zone, ZoneLoader.load(zone) == nil {
-            throw .usage(invocation, "--zone: there is no time zone '\(zone)': use a name such as Europe/Berlin")
+            throw invocation.usageError("--zone: there is no time zone '\(zone)': use a name such as Europe/Berlin")
         }
         var counts = importer?.orderCountsByCurrency ?? [:]
         for file in eventFiles { counts.merge(EventFileStart(file).currencyCounts, uniquingKeysWith: +) }

@@ -4,8 +4,6 @@ import Analysis
 import Cockpit
 import Codec
 import Config
-import Daemon
-import Engine
 import HTTPServer
 import Model
 import Offline
@@ -14,28 +12,23 @@ import Rules
 import TextIO
 
 enum FitCommand {
-    static func run(_ invocation: Invocation) -> Int32 {
-        do throws(CommandExit) {
-            if try FitPublishing.run(invocation) { return ExitCode.success }
-            let output = invocation.value("output")
-            let isJSON = invocation.flags.contains("json")
-            if isJSON && output == "-" { throw .usage(invocation, "--json and '--output -' cannot be combined") }
-            let (report, file) = try fit(invocation, output: output == "-" ? nil : output)
-            let text = FitFile.text(report.fit)
-            try CommandExit.reporting(invocation) { () throws(TextFailure) in
-                try file?.write { $0.buffer.append(text: text) }
-            }
-            if output == "-" {
-                printError(report.text)
-                printOut(text)
-            } else if isJSON {
-                printOut(String(decoding: report.json, as: UTF8.self) + "\n")
-            } else {
-                printOut(report.text + (output.map { "\nWrote \($0).\n" } ?? ""))
-            }
-            nextStep(invocation).show(afterMachineOutput: isJSON || output == "-")
-            return ExitCode.success
-        } catch { return error.code }
+    static func run(_ invocation: Invocation) throws {
+        if try FitPublishing.run(invocation) { return }
+        let output = invocation.value("output")
+        let isJSON = invocation.flags.contains("json")
+        if isJSON && output == "-" { throw invocation.usageError("--json and '--output -' cannot be combined") }
+        let (report, file) = try fit(invocation, output: output == "-" ? nil : output)
+        let text = FitFile.text(report.fit)
+        try file?.write { $0.buffer.append(text: text) }
+        if output == "-" {
+            printError(report.text)
+            printOut(text)
+        } else if isJSON {
+            printOut(String(decoding: report.json, as: UTF8.self) + "\n")
+        } else {
+            printOut(report.text + (output.map { "\nWrote \($0).\n" } ?? ""))
+        }
+        nextStep(invocation).show(afterMachineOutput: isJSON || output == "-")
     }
 
     private static func nextStep(_ invocation: Invocation) -> NextStep {
@@ -54,40 +47,35 @@ enum FitCommand {
 
     /// Computes a fit from the data given on the command line. Opens the output file first, so that a bad path is
     /// reported before a long run rather than after it.
-    private static func fit(_ invocation: Invocation, output: String?) throws(CommandExit) -> (FitReport, AtomicFile?) {
+    private static func fit(_ invocation: Invocation, output: String?) throws -> (FitReport, AtomicFile?) {
         let state = invocation.value("state")
         let inputs =
             invocation.operands + invocation.all("input").map { $0.split(separator: "=").last ?? "" }.map { String($0) }
-        let file = try CommandExit.reporting(invocation) { () throws(TextFailure) in
-            try output.map { path throws(TextFailure) in
-                try AtomicFile(
-                    path, option: "--output", inputs: inputs + [state, invocation.value("config")].compactMap(\.self))
-            }
+        let file = try output.map { path in
+            try AtomicFile(
+                path, option: "--output", inputs: inputs + [state, invocation.value("config")].compactMap(\.self))
         }
         let horizon = try invocation.horizon()
         if !inputs.isEmpty {
-            if state != nil { throw .usage(invocation, "pass either event files or --state, not both") }
+            if state != nil { throw invocation.usageError("pass either event files or --state, not both") }
             return (try fitFiles(invocation, horizon: horizon), file)
         }
         if invocation.value("until") != nil {
-            throw .usage(invocation, "--until needs event files: without them, the fit always uses the latest state")
+            throw invocation.usageError("--until needs event files: without them, the fit always uses the latest state")
         }
         return (try fitState(invocation, horizon: horizon), file)
     }
 
-    private static func fitFiles(_ invocation: Invocation, horizon: Int64?) throws(CommandExit) -> FitReport {
+    private static func fitFiles(_ invocation: Invocation, horizon: Int64?) throws -> FitReport {
         let configuration = try invocation.configurationForFiles()
         let until = try invocation.endOfDayOrTime("until", in: configuration.version.zone)
         if let until, !(Limits.earliestTime...Limits.latestTime).contains(until) {
-            throw .usage(
-                invocation,
+            throw invocation.usageError(
                 "--until must be from \(CivilTime.text(Limits.earliestTime)) to \(CivilTime.text(Limits.latestTime))")
         }
         let replayer = Replayer(configuration, try invocation.replayPlan(configuration), cutoff: until)
-        try CommandExit.reporting(invocation) { () throws(TextFailure) in
-            try replayer.run(until: until)
-            try replayer.requireUsableRecords()
-        }
+        try replayer.run(until: until)
+        try replayer.requireUsableRecords()
         if let summary = replayer.rejectionSummary { printError("rfmd fit: \(summary)\n") }
         let fit = Fit(
             [replayer.engine], rules: configuration.rules, currency: configuration.version.money.currency,
@@ -95,13 +83,11 @@ enum FitCommand {
         return FitReport(fit, [replayer.engine], version: configuration.version)
     }
 
-    private static func fitState(_ invocation: Invocation, horizon: Int64?) throws(CommandExit) -> FitReport {
+    private static func fitState(_ invocation: Invocation, horizon: Int64?) throws -> FitReport {
         if invocation.value("state") == nil { try invocation.requireConfigurationFile() }
         let (runner, configuration) = try invocation.stateRunner()
         defer { runner.printWarnings() }
-        return try CommandExit.reporting(invocation) { () throws(TextFailure) in
-            try runner.fit(configuration, horizon: horizon)
-        }
+        do { return try runner.fit(configuration, horizon: horizon) } catch { throw invocation.failure(error.text) }
     }
 }
 

@@ -5,7 +5,6 @@
 import Analysis
 import Codec
 import Config
-import Daemon
 import Glibc
 import Model
 import Options
@@ -24,7 +23,7 @@ struct FitPublishing {
     ]
 
     /// Runs the action selected on the command line. Returns false if no action was selected.
-    static func run(_ invocation: Invocation) throws(CommandExit) -> Bool {
+    static func run(_ invocation: Invocation) throws -> Bool {
         guard let action = try action(invocation) else { return false }
         let horizon = try invocation.horizon()
         let step = try run(action, invocation, horizon: horizon)
@@ -32,8 +31,7 @@ struct FitPublishing {
         return true
     }
 
-    private static func run(_ action: String, _ invocation: Invocation, horizon: Int64?) throws(CommandExit) -> NextStep
-    {
+    private static func run(_ action: String, _ invocation: Invocation, horizon: Int64?) throws -> NextStep {
         let path = invocation.configPath
         if action == "scheduled", access(path, F_OK) != 0, errno == ENOENT {
             printNothingToDo("there is no configuration at \(path)")
@@ -42,62 +40,53 @@ struct FitPublishing {
         try invocation.requireConfigurationFile()
         // Load the configuration without secrets for this check, so that the systemd timer needs secrets only if the
         // rules use a fit.
-        if action != "list", try !Configuration.required(path, isForKafka: false).rules.needsFit {
+        if action != "list", try !Configuration.load(path, isForKafka: false).rules.needsFit {
             printNothingToDo("no rule in \(path) needs a fit")
             return NextStep(
                 "see rules that use a fit", invocation.suggestedCommand(["presets", "adaptive"], keeping: []))
         }
-        let configuration = try Configuration.required(path)
-        var fitFromFile: Fit?
-        do throws(SettingsProblems) {
-            if let file = invocation.value("from") { fitFromFile = try FitFile.load(file, for: configuration) }
-        } catch {
-            printProblems(error)
-            throw CommandExit(code: ExitCode.configuration)
+        let configuration = try Configuration.load(path)
+        let fitFromFile = try invocation.value("from").map { try FitFile.load($0, for: configuration) }
+        guard let topic = try VersionsTopic(configuration) else {
+            let reason = "there is no topic '\(configuration.outputs.versions)' yet: start rfmd to create it"
+            guard action == "scheduled" else { throw TextFailure(text: reason) }
+            printNothingToDo(reason)
+            return NextStep("start the daemon", invocation.startCommand)
         }
-        return try CommandExit.reporting(invocation) { () throws(TextFailure) -> NextStep in
-            guard let topic = try VersionsTopic(configuration) else {
-                let reason = "there is no topic '\(configuration.outputs.versions)' yet: start rfmd to create it"
-                guard action == "scheduled" else { throw TextFailure(text: reason) }
-                printNothingToDo(reason)
-                return NextStep("start the daemon", invocation.startCommand)
-            }
-            let publishing = FitPublishing(configuration: configuration, topic: topic)
-            if action == "list" {
-                let list = FitList(try topic.read(), configuration)
-                printOut(invocation.flags.contains("json") ? list.json : list.text)
-                return NextStep("see what a new fit would change", invocation.suggestedCommand(["fit"]))
-            }
-            if let id = invocation.value("restore") {
-                try publishing.restore(id)
-            } else if let fitFromFile {
-                try publishing.activate(fitFromFile)
-            } else if action == "apply" {
-                try publishing.activate(publishing.fitLiveState(horizon: horizon))
-            } else {
-                try publishing.refitIfDue()
-            }
-            return NextStep("see which fit is in force", invocation.suggestedCommand(["fit", "--list"]))
+        let publishing = FitPublishing(configuration: configuration, topic: topic)
+        if action == "list" {
+            let list = FitList(try topic.read(), configuration)
+            printOut(invocation.flags.contains("json") ? list.json : list.text)
+            return NextStep("see what a new fit would change", invocation.suggestedCommand(["fit"]))
         }
+        if let id = invocation.value("restore") {
+            try publishing.restore(id)
+        } else if let fitFromFile {
+            try publishing.activate(fitFromFile)
+        } else if action == "apply" {
+            try publishing.activate(publishing.fitLiveState(horizon: horizon))
+        } else {
+            try publishing.refitIfDue()
+        }
+        return NextStep("see which fit is in force", invocation.suggestedCommand(["fit", "--list"]))
     }
 
-    private static func action(_ invocation: Invocation) throws(CommandExit) -> String? {
+    private static func action(_ invocation: Invocation) throws -> String? {
         let given = invocation.givenOptions
         guard let (action, options) = actions.first(where: { given.contains($0.0) }) else {
-            if given.contains("from") { throw .usage(invocation, "--from needs --apply") }
+            if given.contains("from") { throw invocation.usageError("--from needs --apply") }
             return nil
         }
         if !invocation.operands.isEmpty {
-            throw .usage(
-                invocation,
+            throw invocation.usageError(
                 "--\(action) takes no event files: first save a fit from them with '--output FILE', then use '--apply --from FILE'"
             )
         }
         if let other = given.subtracting(options + [action, "config"]).min() {
-            throw .usage(invocation, "--\(action) and --\(other) cannot be combined")
+            throw invocation.usageError("--\(action) and --\(other) cannot be combined")
         }
         if given.isSuperset(of: ["from", "horizon"]) {
-            throw .usage(invocation, "--from and --horizon cannot be combined")
+            throw invocation.usageError("--from and --horizon cannot be combined")
         }
         return action
     }

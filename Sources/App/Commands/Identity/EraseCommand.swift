@@ -4,6 +4,7 @@
 import Codec
 import Config
 import Daemon
+import Delivery
 import Intake
 import Model
 import Offline
@@ -17,19 +18,17 @@ struct EraseCommand {
     private var id: String { invocation.operands[0] }
     private var isJSON: Bool { invocation.flags.contains("json") }
 
-    static func run(_ invocation: Invocation) -> Int32 {
-        do throws(CommandExit) {
-            let verifies = invocation.flags.contains("verify")
-            if !verifies && invocation.value("log-dir") != nil {
-                throw CommandExit.usage(invocation, "--log-dir needs --verify")
-            }
-            try invocation.checkCustomerIDs()
-            guard let configuration = invocation.loadedConfiguration() else { return ExitCode.configuration }
-            let command = EraseCommand(invocation: invocation, configuration: configuration)
-            if verifies { return command.verify() }
-            try command.erase()
-            return ExitCode.success
-        } catch { return error.code }
+    static func run(_ invocation: Invocation) throws -> Int32 {
+        let verifies = invocation.flags.contains("verify")
+        if !verifies && invocation.value("log-dir") != nil {
+            throw invocation.usageError("--log-dir needs --verify")
+        }
+        try invocation.checkCustomerIDs()
+        let configuration = try invocation.configuration()
+        let command = EraseCommand(invocation: invocation, configuration: configuration)
+        if verifies { return command.verify() }
+        try command.erase()
+        return ExitCode.success
     }
 
     private func verify() -> Int32 {
@@ -39,15 +38,11 @@ struct EraseCommand {
         return report.isClean ? ExitCode.success : ExitCode.failure
     }
 
-    private func erase() throws(CommandExit) {
+    private func erase() throws {
         guard let policy = configuration.erasure else { throw invocation.missingFeature("erasure: { within: 30d }") }
-        let topics = try CommandExit.reporting(invocation) { () throws(TextFailure) in
-            try LiveTopics(configuration, forIdentity: true)
-        }
+        let topics = try LiveTopics(configuration, forIdentity: true)
         defer { topics.close() }
-        let (aliases, alreadyErased) = try CommandExit.reporting(invocation) { () throws(TextFailure) in
-            (try topics.aliases(), try topics.erased())
-        }
+        let (aliases, alreadyErased) = (try topics.aliases(), try topics.erased())
         // The daemon erases every spelling of an email address. Show the plain one too, which the formats use.
         let spellings = (Array(id.utf8).withUnsafeBytes(\.respelledAddress).map { [$0] } ?? []) + [Array(id.utf8)]
         let survivors = spellings.map { aliases.survivor(of: $0) }
@@ -61,18 +56,15 @@ struct EraseCommand {
         }
         try invocation.confirm(
             "Erase the person with \(ids.count == 1 ? "the id" : "the ids") \(IDText.list(ids)) permanently?")
-        let erasedAt = try CommandExit.reporting(invocation) { () throws(TextFailure) -> Int64 in
-            try topics.request("erase", about: id, members: "\"person\":true")
-            guard let erasure = try topics.erased()[Array(id.utf8)], erasure.returnedAt == nil else {
-                throw TextFailure(
-                    text:
-                        "the daemon read the request, but '\(topics.outputs.erased)' does not list the id as erased. "
-                        + "Check that the daemon is running with this configuration"
-                )
-            }
-            return erasure.erasedAt
+        try topics.request("erase", about: id, members: "\"person\":true")
+        guard let erasure = try topics.erased()[Array(id.utf8)], erasure.returnedAt == nil else {
+            throw TextFailure(
+                text:
+                    "the daemon read the request, but '\(topics.outputs.erased)' does not list the id as erased. "
+                    + "Check that the daemon is running with this configuration"
+            )
         }
-        show(ids, erasedAt: erasedAt, deadline: erasedAt + policy.within)
+        show(ids, erasedAt: erasure.erasedAt, deadline: erasure.erasedAt + policy.within)
     }
 
     private var noteAboutUnknownID: String {
@@ -88,7 +80,7 @@ struct EraseCommand {
 
     private func show(_ ids: [[UInt8]], erasedAt: Int64, deadline: Int64) {
         if isJSON {
-            let list = ids.map { String(decoding: $0, as: UTF8.self).asJSON }.joined(separator: ",")
+            let list = ids.map { String(decoding: $0, as: UTF8.self).quotedJSON }.joined(separator: ",")
             printOut(
                 "{\"erased\":[\(list)],\"erased_at\":\"\(CivilTime.text(erasedAt))\",\"deadline\":\"\(CivilTime.text(deadline))\"}\n"
             )

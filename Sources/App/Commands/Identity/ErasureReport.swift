@@ -1,4 +1,5 @@
 // The result of `rfmd erase --verify`: which stores still contain an id, and which could not be searched.
+import Delivery
 import Model
 import TextIO
 
@@ -57,16 +58,16 @@ struct ErasureReport {
     }
 
     var json: String {
-        func time(_ time: Int64?) -> String { time.map { CivilTime.text($0).asJSON } ?? "null" }
+        func time(_ time: Int64?) -> String { time.map { CivilTime.text($0).quotedJSON } ?? "null" }
         let places = self.places.map { place in
-            "{\"kind\":\"\(place.kind.rawValue)\",\"name\":\(place.name.asJSON),\"copies\":\(place.hits),"
-                + "\"error\":\(place.failure?.asJSON ?? "null")}"
+            "{\"kind\":\"\(place.kind.rawValue)\",\"name\":\(place.name.quotedJSON),\"copies\":\(place.hits),"
+                + "\"error\":\(place.failure?.quotedJSON ?? "null")}"
         }
         let members = [
-            "\"customer_id\":\(id.asJSON)", "\"clean\":\(isClean)", "\"erased_at\":\(time(erasedAt))",
+            "\"customer_id\":\(id.quotedJSON)", "\"clean\":\(isClean)", "\"erased_at\":\(time(erasedAt))",
             "\"deadline\":\(time(deadline))", "\"returned_at\":\(time(returnedAt))",
             "\"places\":[\(places.joined(separator: ","))]",
-            "\"not_searched\":[\(notSearched.map(\.asJSON).joined(separator: ","))]",
+            "\"not_searched\":[\(notSearched.map(\.quotedJSON).joined(separator: ","))]",
         ]
         return "{\(members.joined(separator: ","))}\n"
     }

@@ -8,7 +8,6 @@ import Intake
 import KafkaTransport
 import Model
 import Offline
-import Rules
 import Settings
 import SnapshotStore
 import Worker

@@ -1,6 +1,7 @@
 // Decides whether stored bytes contain a customer id. An id such as "7" must not match every amount and offset, so a
 // short id matches only as a whole value. A long id is also found inside binary data.
 import Codec
+import Delivery
 import Glibc
 
 struct IDMatcher {
@@ -13,7 +14,7 @@ struct IDMatcher {
     /// The strings that can precede an id in rfmd's JSON. The last two match array elements.
     private static let idPrefixes = ["customer_id\":", "\"into\":", "\"subject\":", "[", ","].map { Array($0.utf8) }
 
-    init(_ id: String) { (self.id, quoted) = (Array(id.utf8), Array(id.asJSON.utf8)) }
+    init(_ id: String) { (self.id, quoted) = (Array(id.utf8), Array(id.quotedJSON.utf8)) }
 
     var isDistinctive: Bool { id.count >= IDMatcher.distinctiveBytes }
 

@@ -7,36 +7,32 @@ import Options
 import TextIO
 
 extension Invocation {
-    func checkCustomerIDs() throws(CommandExit) {
+    func checkCustomerIDs() throws {
         if operands.contains(where: { Array($0.utf8).withUnsafeBytes(\.isPlaceholderCustomer) && !$0.isEmpty }) {
-            throw CommandExit.usage(
-                self, "a placeholder such as 0, undefined or deleted@site.invalid is not a valid customer id")
+            throw usageError("a placeholder such as 0, undefined or deleted@site.invalid is not a valid customer id")
         }
         if operands.allSatisfy({ (1...Limits.customerIDBytes).contains($0.utf8.count) }) { return }
-        throw CommandExit.usage(self, "a customer id must be 1 to \(Limits.customerIDBytes) bytes long")
+        throw usageError("a customer id must be 1 to \(Limits.customerIDBytes) bytes long")
     }
 
     /// Ends the command because the configuration does not enable the feature that it needs.
     func missingFeature(_ example: String) -> CommandExit {
-        printError(
-            "rfmd \(command): this feature is turned off. Add '\(example)' to \(configPath), and restart all instances.\n"
-        )
-        return CommandExit(code: ExitCode.configuration)
+        return failure(
+            "this feature is turned off. Add '\(example)' to \(configPath), and restart all instances.",
+            code: ExitCode.configuration)
     }
 
     /// Returns only if --yes was given or the user agrees.
-    func confirm(_ question: String) throws(CommandExit) {
+    func confirm(_ question: String) throws {
         if flags.contains("yes") { return }
         guard let prompt = Prompt() else {
-            throw CommandExit.usage(
-                self, "this cannot be undone, and there is no terminal for a confirmation prompt: add --yes")
+            throw usageError("this cannot be undone, and there is no terminal for a confirmation prompt: add --yes")
         }
         let answer = prompt.ask("\(question) (yes/no)", suggestion: "no") {
             ["y", "yes", "n", "no"].contains($0.lowercased()) ? nil : "Answer yes or no."
         }
         if answer?.lowercased().hasPrefix("y") == true { return }
-        printError("rfmd \(command): nothing was changed\n")
-        throw CommandExit(code: ExitCode.failure)
+        throw failure("nothing was changed")
     }
 }
 

@@ -1,5 +1,6 @@
 // Sends merge and erase requests to the daemon's intake, and finds those that it rejected.
 import Codec
+import Delivery
 import KafkaTransport
 import Model
 import Offline
@@ -36,7 +37,7 @@ extension LiveTopics {
             )
         }
         let token = "rfmd-\(type)-\(String(UInt64.random(in: 0 ... .max), radix: 16))"
-        let event = "{\"type\":\"\(type)\",\"event_id\":\"\(token)\",\"customer_id\":\(id.asJSON),\(members)}"
+        let event = "{\"type\":\"\(type)\",\"event_id\":\"\(token)\",\"customer_id\":\(id.quotedJSON),\(members)}"
         let deadLetterEnds = try ranges(of: outputs.deadLetters).map(\.end)
         let record = (Array(id.utf8), Array(event.utf8))
         try brokers.ask(brokers.write([record], to: outputs.requests, header: (LiveTopics.tokenHeader, token)))
@@ -65,9 +66,4 @@ extension LiveTopics {
         if try brokers.ask(reader.unread(of: requests, timeout: LiveTopics.timeoutMilliseconds)).isEmpty { return }
         throw TextFailure(text: "the daemon is not running, or is behind (see 'rfmd status'). \(queued)")
     }
-}
-
-extension String {
-    /// This text as a JSON string, with its quotes.
-    var asJSON: String { ByteBuffer.text { $0.appendJSON(self) } }
 }

@@ -2,7 +2,7 @@
 // that remains in use after a merge is the survivor, and the customer's former ids are its aliases.
 import Codec
 import Config
-import Daemon
+import Delivery
 import Glibc
 import Intake
 import Model
@@ -19,28 +19,21 @@ struct MergeCommand {
     private var old: [UInt8] { Array(invocation.operands[0].utf8) }
     private var new: [UInt8] { Array(invocation.operands[1].utf8) }
 
-    static func run(_ invocation: Invocation) -> Int32 {
-        do throws(CommandExit) {
-            try invocation.checkCustomerIDs()
-            guard let configuration = invocation.loadedConfiguration() else { return ExitCode.configuration }
-            guard let policy = configuration.identity else { throw invocation.missingFeature("identity: {}") }
-            let topics = try CommandExit.reporting(invocation) { () throws(TextFailure) in
-                try LiveTopics(configuration, forIdentity: true)
-            }
-            defer { topics.close() }
-            let command = MergeCommand(invocation: invocation, configuration: configuration, topics: topics)
-            let isNeeded = try CommandExit.reporting(invocation) { () throws(TextFailure) in
-                try command.preview(policy)
-            }
-            guard isNeeded else { return ExitCode.success }
-            if invocation.flags.contains("dry-run") {
-                NextStep("merge them", invocation.suggestedCommand(["merge"], operands: invocation.operands)).show()
-                return ExitCode.success
-            }
-            try invocation.confirm("Merge them?")
-            try CommandExit.reporting(invocation) { () throws(TextFailure) in try command.merge() }
-            return ExitCode.success
-        } catch { return error.code }
+    static func run(_ invocation: Invocation) throws {
+        try invocation.checkCustomerIDs()
+        let configuration = try invocation.configuration()
+        guard let policy = configuration.identity else { throw invocation.missingFeature("identity: {}") }
+        let topics = try LiveTopics(configuration, forIdentity: true)
+        defer { topics.close() }
+        let command = MergeCommand(invocation: invocation, configuration: configuration, topics: topics)
+        let isNeeded = try command.preview(policy)
+        guard isNeeded else { return }
+        if invocation.flags.contains("dry-run") {
+            NextStep("merge them", invocation.suggestedCommand(["merge"], operands: invocation.operands)).show()
+            return
+        }
+        try invocation.confirm("Merge them?")
+        try command.merge()
     }
 
     /// Returns false if both ids already belong to the same customer.
@@ -78,7 +71,8 @@ struct MergeCommand {
     }
 
     private func merge() throws(TextFailure) {
-        try topics.request("merge", about: invocation.operands[0], members: "\"into\":\(invocation.operands[1].asJSON)")
+        try topics.request(
+            "merge", about: invocation.operands[0], members: "\"into\":\(invocation.operands[1].quotedJSON)")
         let deadline = TrustedClock.monotonic() + LiveTopics.timeoutMilliseconds
         while true {
             let aliases = try topics.aliases()

@@ -1,41 +1,32 @@
 // `rfmd import` parses its options, imports the files, prints a report, and writes or sends the events.
 import Codec
 import Config
-import Daemon
 import Glibc
 import Import
-import Intake
 import Model
 import Options
 import TextIO
 
 enum ImportCommand {
-    static func run(_ invocation: Invocation) -> Int32 {
-        do throws(CommandExit) {
-            try ImportedFiles.requireFiles(invocation)
-            _ = try ImportedFiles.choices(invocation)
-            if invocation.flags.contains("fit") && !invocation.flags.contains("send") {
-                throw .usage(invocation, "--fit needs --send")
-            }
-            // The default configuration is optional. It may be missing, or unreadable for this user.
-            var configuration: Configuration?
-            let path = invocation.value("config") ?? OptionTable.defaultConfig
-            if invocation.value("config") != nil || access(path, R_OK) == 0 {
-                configuration = try Configuration.required(path, isForKafka: invocation.flags.contains("send"))
-            }
-            if invocation.flags.contains("link"), let configuration, configuration.identity == nil {
-                throw .usage(invocation, "--link: rfmd would not keep the links. Add 'identity: {}' to \(path) instead")
-            }
-            let (files, unread, output) = try CommandExit.reporting(invocation) { () throws(TextFailure) in
-                try openFiles(invocation)
-            }
-            // This command never prompts for missing options, because scripts rely on it to fail instead.
-            let imported = try ImportedFiles.read(files, unread: unread, invocation, configuration, asking: nil)
-            try CommandExit.reporting(invocation) { () throws(TextFailure) in
-                try deliver(imported, to: output, invocation, configuration)
-            }
-            return ExitCode.success
-        } catch { return error.code }
+    static func run(_ invocation: Invocation) throws {
+        try ImportedFiles.requireFiles(invocation)
+        _ = try ImportedFiles.choices(invocation)
+        if invocation.flags.contains("fit") && !invocation.flags.contains("send") {
+            throw invocation.usageError("--fit needs --send")
+        }
+        // The default configuration is optional. It may be missing, or unreadable for this user.
+        var configuration: Configuration?
+        let path = invocation.value("config") ?? OptionTable.defaultConfig
+        if invocation.value("config") != nil || access(path, R_OK) == 0 {
+            configuration = try Configuration.load(path, isForKafka: invocation.flags.contains("send"))
+        }
+        if invocation.flags.contains("link"), let configuration, configuration.identity == nil {
+            throw invocation.usageError("--link: rfmd would not keep the links. Add 'identity: {}' to \(path) instead")
+        }
+        let (files, unread, output) = try openFiles(invocation)
+        // This command never prompts for missing options, because scripts rely on it to fail instead.
+        let imported = try ImportedFiles.read(files, unread: unread, invocation, configuration, asking: nil)
+        try deliver(imported, to: output, invocation, configuration)
     }
 
     /// Opens the output file along with the inputs, so that a bad path is reported before a long import rather than

@@ -1,6 +1,5 @@
 // Prompts the user for any options that an import is missing.
 import Config
-import Glibc
 import Import
 import Model
 import TextIO

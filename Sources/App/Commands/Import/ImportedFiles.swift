@@ -1,7 +1,6 @@
 // Reads a shop's exports according to the command-line options, for `rfmd import` and `rfmd explore`.
 import Codec
 import Config
-import Daemon
 import Import
 import Intake
 import Model
@@ -22,7 +21,7 @@ struct ImportedFiles {
     static func read(
         _ files: [DiskFile], unread: [String], _ invocation: Invocation, _ configuration: Configuration?,
         asking terminal: Prompt?
-    ) throws(CommandExit) -> ImportedFiles {
+    ) throws -> ImportedFiles {
         let progress = ProgressLine()
         var environment = ImportEnvironment(
             now: TrustedClock().now(), zones: { ZoneLoader.load($0) }, progress: { progress.update($0, $1) })
@@ -32,10 +31,8 @@ struct ImportedFiles {
             invocation.flags.contains("link")
             || ["explore", "campaigns"].contains(invocation.command) && invocation.value("config") == nil
         environment.identity = configuration?.identity ?? (linksByDefault ? IdentityPolicy() : nil)
-        let customers = try CommandExit.reporting(invocation) { () throws(TextFailure) -> DiskFile? in
-            if let shop = invocation.value("shop") { environment.prefixes = try prefixes(of: shop, configuration) }
-            return try invocation.value("customers").map { path throws(TextFailure) in try DiskFile(path) }
-        }
+        if let shop = invocation.value("shop") { environment.prefixes = try prefixes(of: shop, configuration) }
+        let customers = try invocation.value("customers").map { try DiskFile($0) }
         var interview = terminal.map { ImportInterview($0) }
         var answered = invocation
         while true {
@@ -49,7 +46,7 @@ struct ImportedFiles {
                 }
             } catch {
                 guard interview?.promptForOptions(after: error) == true else {
-                    let exit = failure(invocation, error.message)
+                    let exit = invocation.failure(error.message)
                     if invocation.command == "import" && !error.questions.isEmpty {
                         ImportNextStep(invocation, exportOptions(of: invocation)).printAfterQuestions()
                     }
@@ -64,8 +61,7 @@ struct ImportedFiles {
             if !answers.isEmpty { terminal?.show("To skip these questions next time, add \(commandLine(answers))\n\n") }
             if importer.isEmpty {
                 invocation.printImportReport(importer.report)
-                throw failure(
-                    invocation,
+                throw invocation.failure(
                     "no row is a usable order; the report lists the rows that were left out, and why\(importer.emptyHint)"
                 )
             }
@@ -79,15 +75,15 @@ struct ImportedFiles {
     }
 
     /// Throws if the command line names nothing to read.
-    static func requireFiles(_ invocation: Invocation) throws(CommandExit) {
+    static func requireFiles(_ invocation: Invocation) throws {
         if invocation.operands.isEmpty && invocation.value("customers") == nil {
-            throw .usage(invocation, "expected FILE...|-, or --customers FILE")
+            throw invocation.usageError("expected FILE...|-, or --customers FILE")
         }
     }
 
     /// Parses the export options.
-    static func choices(_ invocation: Invocation) throws(CommandExit) -> ImportChoices {
-        do throws(Refusal) { return try parseChoices(invocation) } catch { throw .usage(invocation, error.message) }
+    static func choices(_ invocation: Invocation) throws -> ImportChoices {
+        do throws(Refusal) { return try parseChoices(invocation) } catch { throw invocation.usageError(error.message) }
     }
 
     /// Returns the options on the command line that both `rfmd import` and `rfmd explore` accept, except for --config.
@@ -99,11 +95,6 @@ struct ImportedFiles {
             if ConsentMeaning(rawValue: name) != nil { return [(name, invocation.list(name))] }
             return name == "column" ? invocation.all(name).map { (name, $0) } : [(name, invocation.value(name))]
         }
-    }
-
-    private static func failure(_ invocation: Invocation, _ message: String) -> CommandExit {
-        printError("rfmd \(invocation.command): \(message)\n")
-        return CommandExit(code: ExitCode.failure)
     }
 
     private static func prefixes(of shop: String, _ configuration: Configuration?) throws(TextFailure)

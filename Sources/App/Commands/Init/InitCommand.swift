@@ -1,8 +1,6 @@
 // `rfmd init` writes an initial configuration. With --brokers, it samples the topic to choose the format and the
 // currency.
 import Config
-import Daemon
-import Glibc
 import Import
 import Model
 import Options
@@ -10,31 +8,27 @@ import Settings
 import TextIO
 
 enum InitCommand {
-    static func run(_ invocation: Invocation) -> Int32 {
-        do throws(CommandExit) {
-            if invocation.flags.contains("schema") {
-                guard invocation.givenOptions.count == 1, invocation.operands.isEmpty else {
-                    throw .usage(
-                        invocation,
-                        "--schema prints to standard output and cannot be combined with a file or other options")
-                }
-                printOut(ConfigurationSchema.text)
-                return ExitCode.success
+    static func run(_ invocation: Invocation) throws {
+        if invocation.flags.contains("schema") {
+            guard invocation.givenOptions.count == 1, invocation.operands.isEmpty else {
+                throw invocation.usageError(
+                    "--schema prints to standard output and cannot be combined with a file or other options")
             }
-            if invocation.flags.contains("create-topic") && invocation.value("brokers") == nil {
-                throw .usage(invocation, "--create-topic needs --brokers, such as --brokers localhost:9092")
-            }
-            if let name = invocation.value("format"), !BuiltInFormats.names.contains(name) {
-                let hint = Spelling.hint(name, among: BuiltInFormats.names)
-                let message = "--format: unknown format '\(name)'\(hint); 'rfmd formats' lists the formats"
-                throw .usage(invocation, ShellText.escaped(message))
-            }
-            try write(invocation)
-            return ExitCode.success
-        } catch { return error.code }
+            printOut(ConfigurationSchema.text)
+            return
+        }
+        if invocation.flags.contains("create-topic") && invocation.value("brokers") == nil {
+            throw invocation.usageError("--create-topic needs --brokers, such as --brokers localhost:9092")
+        }
+        if let name = invocation.value("format"), !BuiltInFormats.names.contains(name) {
+            let hint = Spelling.hint(name, among: BuiltInFormats.names)
+            let message = "--format: unknown format '\(name)'\(hint); 'rfmd formats' lists the formats"
+            throw invocation.usageError(ShellText.escaped(message))
+        }
+        try write(invocation)
     }
 
-    private static func write(_ invocation: Invocation) throws(CommandExit) {
+    private static func write(_ invocation: Invocation) throws {
         var draft = ConfigurationDraft(
             brokers: invocation.value("brokers") ?? "localhost:9092", topic: invocation.value("topic") ?? "shop.events",
             zone: invocation.value("zone") ?? ZoneLoader.machineZone,
@@ -42,20 +36,18 @@ enum InitCommand {
             chosenFormat: invocation.value("format"), schemaPath: installedSchema())
         let configuration = try load(draft, invocation)
         var createdTopic = false
-        let file = try CommandExit.reporting(invocation) { () throws(TextFailure) in
-            let file = try NewConfigurationFile(invocation.operands.first ?? NewConfigurationFile.defaultName)
-            draft.state = file.state
-            draft.exportedNames = try names(inExports: invocation.all("export"))
-            guard invocation.value("brokers") != nil else { return file }
+        let file = try NewConfigurationFile(invocation.operands.first ?? NewConfigurationFile.defaultName)
+        draft.state = file.state
+        draft.exportedNames = try names(inExports: invocation.all("export"))
+        if invocation.value("brokers") != nil {
             let sample = try TopicSample.read(configuration, createsTopic: invocation.flags.contains("create-topic"))
             (draft.isCompacted, createdTopic) = (sample.isCompacted, sample.isNew)
             draft.detection = try FormatDetection(
                 sample, currency: configuration.settings.money.currency.value, zone: draft.zone,
                 format: draft.chosenFormat)
-            return file
         }
         _ = try load(draft, invocation)
-        try CommandExit.reporting(invocation) { () throws(TextFailure) in try file.write(draft.text) }
+        try file.write(draft.text)
         let sentences =
             (createdTopic ? ["Created the topic '\(draft.topic)'."] : []) + draft.findings
             + (file.path.map { ["Wrote \($0)."] } ?? [])
@@ -87,8 +79,7 @@ enum InitCommand {
     }
 
     /// Loads a draft, and reports each of its problems as a usage error for the option that caused it.
-    private static func load(_ draft: ConfigurationDraft, _ invocation: Invocation) throws(CommandExit) -> Configuration
-    {
+    private static func load(_ draft: ConfigurationDraft, _ invocation: Invocation) throws -> Configuration {
         let options = [
             "kafka.bootstrap": "--brokers", "inputs[0].topic": "--topic", "time.zone": "--zone",
             "money.currency": "--currency",
@@ -99,7 +90,7 @@ enum InitCommand {
             let lines = error.problems.map { problem in
                 ShellText.escaped((options[problem.key].map { "\($0): " } ?? "") + problem.message)
             }
-            throw .usage(invocation, lines.joined(separator: "\nrfmd init: "))
+            throw invocation.usageError(lines.joined(separator: "\nrfmd init: "))
         }
     }
 

@@ -5,9 +5,7 @@ import Analysis
 import Cockpit
 import Codec
 import Config
-import Engine
 import Glibc
-import Import
 import Model
 import Offline
 import Options
@@ -16,9 +14,9 @@ import TextIO
 import Worker
 
 extension Invocation {
-    func state(at path: String) throws(CommandExit) -> StaticShard {
+    func state(at path: String) throws -> StaticShard {
         guard Invocation.holdsEvents(path) else {
-            return try CommandExit.reporting(self) { () throws(TextFailure) in try SavedState.read(path) }
+            return try SavedState.read(path)
         }
         var configuration = try configurationForFiles()
         var replayer = try replay(path, configuration)
@@ -41,16 +39,14 @@ extension Invocation {
         return StaticShard(replayer.engine, replayer.version)
     }
 
-    private func replay(_ path: String, _ configuration: Configuration) throws(CommandExit) -> Replayer {
+    private func replay(_ path: String, _ configuration: Configuration) throws -> Replayer {
         // Make error messages about the file suggest `rfmd replay`, because only that command reads converted events
         // from a pipe.
         var reading = self
         (reading.command, reading.operands) = ("replay", [path])
         let replayer = Replayer(configuration, try reading.replayPlan(configuration))
-        try CommandExit.reporting(self) { () throws(TextFailure) in
-            try replayer.run(until: nil)
-            try replayer.requireUsableRecords()
-        }
+        try replayer.run(until: nil)
+        try replayer.requireUsableRecords()
         return replayer
     }
 

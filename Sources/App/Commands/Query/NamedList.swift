@@ -4,25 +4,24 @@ import Daemon
 import HTTPServer
 import History
 import Model
+import Options
 import Settings
 import TextIO
 
 struct NamedList {
     private let list: ListSettings
 
-    /// Looks up a list by name. If there is no such list, prints an error and returns nil.
-    init?(_ name: String?, _ configuration: Configuration) {
+    /// Looks up the list that --list names, and ends the command if there is none.
+    init(_ invocation: Invocation, _ configuration: Configuration) throws {
         let lists = configuration.settings.cockpit.lists
         let known =
             lists.isEmpty
             ? "no lists are configured" : "the configured lists are \(lists.map(\.name).joined(separator: ", "))"
-        guard let name else {
-            printError("rfmd query: --deliver needs --list NAME, where NAME is a list in cockpit.lists; \(known)\n")
-            return nil
+        guard let name = invocation.value("list") else {
+            throw invocation.usageError("--deliver needs --list NAME, where NAME is a list in cockpit.lists; \(known)")
         }
         guard let list = lists.first(where: { $0.name == name }) else {
-            printError("rfmd query: --list: '\(name)' is not in cockpit.lists; \(known)\n")
-            return nil
+            throw invocation.usageError("--list: '\(name)' is not in cockpit.lists; \(known)")
         }
         self.list = list
     }

@@ -6,12 +6,11 @@ import Glibc
 import HTTPServer
 import Model
 import Options
-import Settings
 import TextIO
 
 enum QueryCommand {
     /// Creates a query runner for the `--state` file, or for the daemon's state if no file is given.
-    private static func makeRunner(_ invocation: Invocation) throws(CommandExit) -> CustomerQueryRunner {
+    private static func makeRunner(_ invocation: Invocation) throws -> CustomerQueryRunner {
         guard let path = invocation.value("state") else {
             try invocation.requireConfigurationFile()
             return CustomerQueryRunner(try .forQueries(invocation.configPath))
@@ -19,21 +18,18 @@ enum QueryCommand {
         return CustomerQueryRunner(try invocation.state(at: path))
     }
 
-    static func run(_ invocation: Invocation) -> Int32 {
+    static func run(_ invocation: Invocation) throws -> Int32 {
         var formats = ["count", "csv", "json"].filter(invocation.flags.contains)
         let excel = invocation.value("excel")
         if excel != nil && !formats.contains("csv") { formats.append("excel") }
         if formats.count > 1 {
-            printError("rfmd query: --\(formats[0]) and --\(formats[1]) cannot be combined\n")
-            return ExitCode.usage
+            throw invocation.usageError("--\(formats[0]) and --\(formats[1]) cannot be combined")
         }
         if let excel, excel != "comma" && excel != "point" {
-            printError("rfmd query: --excel: expected the decimal separator, comma or point, but found '\(excel)'\n")
-            return ExitCode.usage
+            throw invocation.usageError("--excel: expected the decimal separator, comma or point, but found '\(excel)'")
         }
         if let limit = invocation.value("limit"), Int(limit).map({ $0 > 0 }) != true {
-            printError("rfmd query: --limit: '\(limit)' is not a positive integer\n")
-            return ExitCode.usage
+            throw invocation.usageError("--limit: '\(limit)' is not a positive integer")
         }
         if invocation.value("sum") != nil, let format = formats.first, format != "count" {
             printError("rfmd query: --\(format) prints only customers; use --count to print the sum\n")
@@ -45,10 +41,9 @@ enum QueryCommand {
         }
         if invocation.flags.contains("offsets") {
             guard formats == ["json"], parameters.isEmpty else {
-                printError(
-                    "rfmd query: --offsets needs --json, and cannot be combined with a rule, filter, sort order, limit or sum: it exports all customers, unsorted\n"
+                throw invocation.usageError(
+                    "--offsets needs --json, and cannot be combined with a rule, filter, sort order, limit or sum: it exports all customers, unsorted"
                 )
-                return ExitCode.usage
             }
             parameters["offsets"] = "1"
         }
@@ -56,15 +51,12 @@ enum QueryCommand {
         parameters["as"] = "text"
         var listToDeliver: NamedList?
         if invocation.value("list") != nil || invocation.flags.contains("deliver") {
-            guard let configuration = invocation.loadedConfiguration(isForKafka: false) else {
-                return ExitCode.configuration
-            }
-            guard let list = NamedList(invocation.value("list"), configuration) else { return ExitCode.usage }
+            let configuration = try invocation.configuration(isForKafka: false)
+            let list = try NamedList(invocation, configuration)
             list.fill(&parameters)
             if invocation.flags.contains("deliver") { listToDeliver = list }
         }
-        let runner: CustomerQueryRunner
-        do throws(CommandExit) { runner = try self.makeRunner(invocation) } catch { return error.code }
+        let runner = try self.makeRunner(invocation)
         var step = NextStep(
             "see the customers as a table",
             invocation.suggestedCommand(
@@ -130,15 +122,11 @@ enum QueryCommand {
         _ invocation: Invocation, to runner: CustomerQueryRunner, _ requests: () throws(TextFailure) -> Int32
     ) -> Int32 {
         defer { runner.printWarnings() }
-        do { return try requests() } catch {
-            printError("rfmd \(invocation.command): \(error.text)\n")
-            return ExitCode.failure
-        }
+        do { return try requests() } catch { return invocation.failure(error.text).code }
     }
 
-    static func explain(_ invocation: Invocation) -> Int32 {
-        let runner: CustomerQueryRunner
-        do throws(CommandExit) { runner = try self.makeRunner(invocation) } catch { return error.code }
+    static func explain(_ invocation: Invocation) throws -> Int32 {
+        let runner = try self.makeRunner(invocation)
         let isJSON = invocation.flags.contains("json")
         // Pass the id as a parameter, because an id such as gid://shop/Customer/17 would lose a slash in the URL path.
         var parameters = ["id": invocation.operands[0]]
@@ -156,13 +144,10 @@ enum QueryCommand {
         return code
     }
 
-    static func whatIf(_ invocation: Invocation) -> Int32 {
+    static func whatIf(_ invocation: Invocation) throws -> Int32 {
         // The new configuration may refer to files next to it, so load it here and send the compiled rules version.
-        guard let candidate = loadConfiguration(invocation.operands[0], isForKafka: false) else {
-            return ExitCode.configuration
-        }
-        let runner: CustomerQueryRunner
-        do throws(CommandExit) { runner = try self.makeRunner(invocation) } catch { return error.code }
+        let candidate = try Configuration.load(invocation.operands[0], isForKafka: false)
+        let runner = try self.makeRunner(invocation)
         let isJSON = invocation.flags.contains("json")
         let code = send(invocation, to: runner) { () throws(TextFailure) -> Int32 in
             let request = HTTPRequest(

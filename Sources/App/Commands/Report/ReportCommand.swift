@@ -21,64 +21,59 @@ struct ReportCommand {
         return invocation.operands + mapped + [invocation.value("customers")].compactMap(\.self)
     }
 
-    static func run(_ invocation: Invocation) -> Int32 {
-        do throws(CommandExit) {
-            try ReportCommand(invocation: invocation).run()
-            return ExitCode.success
-        } catch { return error.code }
+    static func run(_ invocation: Invocation) throws {
+        try ReportCommand(invocation: invocation).run()
     }
 
-    private func run() throws(CommandExit) {
+    private func run() throws {
         try checkOptions()
         let path = invocation.value("output")
-        let file = try CommandExit.reporting(invocation) { () throws(TextFailure) -> AtomicFile? in
-            guard let path, path != "-" else { return nil }
-            return try AtomicFile(path, option: "--output", inputs: inputFiles + [invocation.configPath])
+        let file = try path.flatMap { path in
+            path == "-" ? nil : try AtomicFile(path, option: "--output", inputs: inputFiles + [invocation.configPath])
         }
         let (response, settings) = try inputFiles.isEmpty ? fromCockpit() : fromFiles()
-        if response.status == 400 { throw .usage(invocation, ReportCommand.problem(response)) }
-        try CommandExit.reporting(invocation) { () throws(TextFailure) in
-            guard response.status == 200 else { throw TextFailure(text: ReportCommand.problem(response)) }
-            let report = ReportFile(html: response.body)
-            if isDelivering, let caveat = response.caveats.first {
-                throw TextFailure(text: "\(caveat); the report was not mailed, so try again later")
-            }
-            for caveat in response.caveats { printError("rfmd report: \(caveat)\n") }
-            if let file, let path {
-                try write(report, to: file, path)
-            } else if path == "-" || !isDelivering && isatty(STDOUT_FILENO) != 1 {
-                printOut(response.text)
-            } else if !isDelivering {
-                try write(report, to: try AtomicFile(report.name), report.name)
-            }
-            guard isDelivering else { return }
-            let recipients = settings.mail.map(\.value)
-            try Sendmail.send(to: recipients) { $0.buffer.append(contentsOf: report.mail(to: recipients)) }
-            printError("Mailed \(report.name) to \(recipients.count.counted("recipient")).\n")
+        if response.status == 400 { throw invocation.usageError(ReportCommand.problem(response)) }
+        guard response.status == 200 else { throw TextFailure(text: ReportCommand.problem(response)) }
+        let report = ReportFile(html: response.body)
+        if isDelivering, let caveat = response.caveats.first {
+            throw TextFailure(text: "\(caveat); the report was not mailed, so try again later")
         }
+        for caveat in response.caveats { printError("rfmd report: \(caveat)\n") }
+        if let file, let path {
+            try write(report, to: file, path)
+        } else if path == "-" || !isDelivering && isatty(STDOUT_FILENO) != 1 {
+            printOut(response.text)
+        } else if !isDelivering {
+            try write(report, to: try AtomicFile(report.name), report.name)
+        }
+        guard isDelivering else { return }
+        let recipients = settings.mail.map(\.value)
+        try Sendmail.send(to: recipients) { $0.buffer.append(contentsOf: report.mail(to: recipients)) }
+        printError("Mailed \(report.name) to \(recipients.count.counted("recipient")).\n")
     }
 
     /// Checks the options before any data is read, because reading files can take minutes.
-    private func checkOptions() throws(CommandExit) {
+    private func checkOptions() throws {
         if let month = invocation.value("month"),
             month.utf8.count != 7 || CivilTime.parse(month + "-01T00:00:00Z") == nil
         {
-            throw .usage(invocation, "--month cannot be '\(month)': expected a month such as 2026-11")
+            throw invocation.usageError("--month cannot be '\(month)': expected a month such as 2026-11")
         }
         if let language = invocation.value("lang"), !["en", "zh", "zh-CN"].contains(language) {
-            throw .usage(invocation, "--lang cannot be '\(language)': expected en or zh")
+            throw invocation.usageError("--lang cannot be '\(language)': expected en or zh")
         }
         let fileOptions = invocation.givenOptions.subtracting(["config", "month", "lang", "output", "deliver"])
         if inputFiles.isEmpty, let option = fileOptions.min() {
-            throw .usage(invocation, "--\(option) applies only when reading files, but no FILE was given")
+            throw invocation.usageError("--\(option) applies only when reading files, but no FILE was given")
         }
     }
 
-    private func request(_ configuration: Configuration) throws(CommandExit) -> HTTPRequest {
+    private func request(_ configuration: Configuration) throws -> HTTPRequest {
         let settings = configuration.settings.cockpit.report
         if isDelivering && settings.mail.isEmpty {
-            printError("rfmd report: --deliver needs recipients: set cockpit.report.mail in the configuration\n")
-            throw CommandExit(code: ExitCode.configuration)
+            throw invocation.failure(
+                "--deliver needs recipients: set cockpit.report.mail in the configuration", code: ExitCode.configuration
+            )
         }
         var parameters = ["lang": invocation.value("lang") ?? settings.language.rawValue, "as": "text"]
         parameters["month"] = invocation.value("month")
@@ -87,28 +82,23 @@ struct ReportCommand {
 
     /// Fetches the report from the running cockpit. There is no fallback to the daemon's state, because only the
     /// cockpit has the history and the campaigns.
-    private func fromCockpit() throws(CommandExit) -> (CockpitClient.Response, ReportSettings) {
-        try invocation.requireConfigurationFile()
-        let configuration = try Configuration.required(invocation.configPath, isForKafka: false)
+    private func fromCockpit() throws -> (CockpitClient.Response, ReportSettings) {
+        let configuration = try invocation.configuration(isForKafka: false)
         let request = try request(configuration)
-        let response = try CommandExit.reporting(invocation) { () throws(TextFailure) in
-            return try CockpitClient(configuration).send(request)
-        }
+        let response = try CockpitClient(configuration).send(request)
         return (response, configuration.settings.cockpit.report)
     }
 
-    private func fromFiles() throws(CommandExit) -> (CockpitClient.Response, ReportSettings) {
+    private func fromFiles() throws -> (CockpitClient.Response, ReportSettings) {
         var files = try ExploredFiles(invocation, asking: Prompt())
         let (configuration, request) = (files.configuration, try request(files.configuration))
         printError(files.report)
-        let response = try CommandExit.reporting(invocation) { () throws(TextFailure) in
-            let shop = try ExploredShop(files.takeEvents(), configuration, until: files.end)
-            printError(shop.report)
-            var options = Cockpit.Options()
-            options.fitHorizon = configuration.fitHorizon
-            options.shopName = files.shopName
-            return try shop.cockpit(options).handle(request)
-        }
+        let shop = try ExploredShop(files.takeEvents(), configuration, until: files.end)
+        printError(shop.report)
+        var options = Cockpit.Options()
+        options.fitHorizon = configuration.fitHorizon
+        options.shopName = files.shopName
+        let response = try shop.cockpit(options).handle(request)
         guard case .whole(let body) = response.body else { preconditionFailure("the report is not streamed") }
         return (.init(status: Int(response.status), body: body, caveats: []), configuration.settings.cockpit.report)
     }

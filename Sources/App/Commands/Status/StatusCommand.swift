@@ -14,40 +14,32 @@ struct StatusCommand {
     private let address: ListenAddress
     private var url: String { "http://\(address.text(port: address.port))" }
 
-    static func run(_ invocation: Invocation) -> Int32 {
+    static func run(_ invocation: Invocation) throws {
         let path = invocation.configPath
         // A user who only checks the status does not need permission to read the Kafka password.
-        guard let configuration = invocation.loadedConfiguration(isForKafka: false) else {
-            return ExitCode.configuration
+        let configuration = try invocation.configuration(isForKafka: false)
+        guard let listen = configuration.settings.listen, let address = ListenAddress(listen.value) else {
+            throw TextFailure(
+                text:
+                    "\(path) does not set the daemon's HTTP address. Add http: { listen: \"127.0.0.1:9469\" } to it, and restart rfmd"
+            )
         }
-        do throws(TextFailure) {
-            guard let listen = configuration.settings.listen, let address = ListenAddress(listen.value) else {
-                throw TextFailure(
-                    text:
-                        "\(path) does not set the daemon's HTTP address. Add http: { listen: \"127.0.0.1:9469\" } to it, and restart rfmd"
-                )
-            }
-            if address.port == 0 {
-                throw TextFailure(
-                    text:
-                        "http.listen uses port 0, so the port changes on every start. Set a fixed port such as 9469, and restart rfmd"
-                )
-            }
-            let command = StatusCommand(address: address)
-            if invocation.command == "top" { return try command.top() }
-            let status = try command.fetch()
-            let isJSON = invocation.flags.contains("json")
-            printOut(isJSON ? status.json : status.text(at: command.url, rows: .max))
-            let step =
-                status.hasDeadLetters
-                ? NextStep("see why records were rejected", invocation.suggestedCommand(["dlq", "list"]))
-                : NextStep("watch the daemon", invocation.suggestedCommand(["top"]))
-            step.show(afterMachineOutput: isJSON)
-            return ExitCode.success
-        } catch {
-            printError("rfmd \(invocation.command): \(error.text)\n")
-            return ExitCode.failure
+        if address.port == 0 {
+            throw TextFailure(
+                text:
+                    "http.listen uses port 0, so the port changes on every start. Set a fixed port such as 9469, and restart rfmd"
+            )
         }
+        let command = StatusCommand(address: address)
+        if invocation.command == "top" { return try command.top() }
+        let status = try command.fetch()
+        let isJSON = invocation.flags.contains("json")
+        printOut(isJSON ? status.json : status.text(at: command.url, rows: .max))
+        let step =
+            status.hasDeadLetters
+            ? NextStep("see why records were rejected", invocation.suggestedCommand(["dlq", "list"]))
+            : NextStep("watch the daemon", invocation.suggestedCommand(["top"]))
+        step.show(afterMachineOutput: isJSON)
     }
 
     private static let maxResponseBytes = 16 << 20
@@ -80,7 +72,7 @@ struct StatusCommand {
 
     // MARK: rfmd top
 
-    private func top() throws(TextFailure) -> Int32 {
+    private func top() throws(TextFailure) {
         guard isatty(STDOUT_FILENO) == 1 else {
             throw TextFailure(
                 text:
@@ -99,7 +91,6 @@ struct StatusCommand {
             } catch { screen.show("\(error.text)\n\nRetrying every second. Press q to quit.\n") }
             if hasOutputFailed { break }
         }
-        return ExitCode.success
     }
 }
 

@@ -6,7 +6,6 @@ import Daemon
 import Delivery
 import KafkaTransport
 import Offline
-import Rules
 import Settings
 import TextIO
 import Worker

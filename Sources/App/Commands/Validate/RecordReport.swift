@@ -52,7 +52,6 @@ struct RecordReport {
 
 /// Decodes records as the daemon would, and reports the result. It is not thread-safe.
 final class RecordInspector {
-    private let input: OfflineInput
     private let money: MoneyRules
     private let maxFuture: Int64
     private let schema: PortraitSchema
@@ -85,7 +84,6 @@ final class RecordInspector {
     private(set) var patterns = ShopPatterns()
 
     init(_ configuration: Configuration, _ input: OfflineInput) {
-        self.input = input
         money = configuration.version.money
         maxFuture = configuration.version.maxFuture
         schema = configuration.settings.schema

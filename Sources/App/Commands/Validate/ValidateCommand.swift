@@ -22,7 +22,7 @@ struct ValidateCommand {
     /// The maximum number of record categories that are shown and counted separately.
     private static let maxCategories = 12
 
-    static func run(_ invocation: Invocation) -> Int32 {
+    static func run(_ invocation: Invocation) throws -> Int32 {
         let path = invocation.configPath
         let (sample, topic) = (invocation.value("sample"), invocation.value("topic"))
         if sample != nil && topic != nil { return usage("use either --sample FILE or --topic TOPIC, not both") }
@@ -69,21 +69,16 @@ struct ValidateCommand {
                 "\(option): '\(name)' is not a configured input; the inputs are \(topics.sorted().joined(separator: ", "))\(advice)"
             )
         }
-        do throws(TextFailure) {
-            let validate = ValidateCommand(path: path, configuration: configuration, input: input)
-            if let sample { try validate.inspect(file: sample) } else { try validate.inspect(topic: topic ?? name) }
-            var step = daemonStep(invocation)
-            if let sample, sample != "-" {
-                let command = invocation.suggestedCommand(
-                    ["explore"], keeping: ["config", "input"], operands: [sample])
-                step = NextStep("see these customers in the cockpit", command)
-            }
-            NextStep("if the records are read as you expect, \(step.purpose)", step.command).show()
-            return ExitCode.success
-        } catch {
-            printError("rfmd validate: \(error.text)\n")
-            return ExitCode.failure
+        let validate = ValidateCommand(path: path, configuration: configuration, input: input)
+        if let sample { try validate.inspect(file: sample) } else { try validate.inspect(topic: topic ?? name) }
+        var step = daemonStep(invocation)
+        if let sample, sample != "-" {
+            let command = invocation.suggestedCommand(
+                ["explore"], keeping: ["config", "input"], operands: [sample])
+            step = NextStep("see these customers in the cockpit", command)
         }
+        NextStep("if the records are read as you expect, \(step.purpose)", step.command).show()
+        return ExitCode.success
     }
 
     /// Returns false if the daemon would refuse to start with the existing topics, or if --connect cannot check them.
