@@ -1,4 +1,5 @@
 // Tests the Kafka clients and the generator that the other tests and the benchmarks rely on.
+import Model
 import TestSupport
 import Testing
 import Worker
@@ -49,8 +50,8 @@ extension BrokerTests {
                 Workload(customers: 1, mixed: 0), to: fixture.inputs[0], partitions: 1, fixture.cluster.bootstrap,
                 compression: "none")
             try producer.write(0)
-            let failure = #expect(throws: BenchFailure.self) { try producer.flush() }
-            #expect(failure?.message.contains("too large") == true)
+            let failure = #expect(throws: TextFailure.self) { try producer.flush() }
+            #expect(failure?.text.contains("too large") == true)
         }
     }
 }

@@ -1,5 +1,5 @@
-import Foundation
 // Runs `rfmd init` without a broker. Also checks that file-based commands accept a configuration with no brokers.
+import Foundation
 import Model
 import Settings
 import TestSupport

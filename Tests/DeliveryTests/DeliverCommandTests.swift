@@ -1,9 +1,9 @@
+// Runs `rfmd deliver` and its subcommands without a broker. Without a subcommand, it runs the sender, which forwards
+// events to the configured destinations. Each destination has its own queue of messages.
 import Foundation
 import HTTPServer
 import History
 import Intake
-// Runs `rfmd deliver` and its subcommands without a broker. Without a subcommand, it runs the sender, which forwards
-// events to the configured destinations. Each destination has its own queue of messages.
 import Model
 import TestSupport
 import Testing

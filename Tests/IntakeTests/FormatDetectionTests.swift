@@ -1,8 +1,8 @@
-import Codec
-import Foundation
 // Tests how `rfmd init` detects an input's format from sampled records, and the draft configuration that it writes. The
 // draft may send the input through the intake, which is the stage that maps source records to events and repartitions
 // them by customer id.
+import Codec
+import Foundation
 import Model
 import Settings
 import TestSupport

@@ -1,7 +1,6 @@
 // Finds the configuration changes that a reload cannot apply, because their keys are read only at startup.
 import Codec
 import Intake
-import Rules
 import Settings
 import Worker
 

@@ -1,6 +1,5 @@
 // Parses a fit file, in which `rfmd fit` saves the churn model and the statistics that it has learnt. Only the
 // structure is checked here. The caller checks the values, because the Rules module defines their ranges.
-import Model
 
 /// The parsed file. A required value is nil, or missing from `modelNumbers`, only if a problem was reported for it.
 package struct FitDocument {

@@ -1,6 +1,5 @@
 // Computes a fit from a shop's customers. A fit consists of the churn model and the statistics that rules can refer to,
 // such as percentiles and means.
-import Model
 import Rules
 
 extension Fit {

@@ -1,7 +1,6 @@
 // Trains the logistic regression that corrects the predictions of the MBG/NBD purchase model. It learns from whether
 // customers ordered again after selected dates in the past.
 import Glibc
-import Rules
 
 /// A probability computed from its log odds. The computation never overflows.
 struct Logistic {

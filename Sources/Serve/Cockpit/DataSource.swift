@@ -1,5 +1,4 @@
 // Describes where the cockpit, rfmd's dashboard, gets its customers from: a live daemon, the demo, or files.
-import Model
 
 /// Describes how the columns of exported tables were read.
 package protocol FileReading: Sendable {

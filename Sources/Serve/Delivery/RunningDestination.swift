@@ -4,7 +4,6 @@
 import Feed
 import HTTPClient
 import History
-import Model
 import Synchronization
 import Worker
 

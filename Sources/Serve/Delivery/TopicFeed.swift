@@ -4,7 +4,6 @@
 // An action is an event from a playbook (an automated campaign), and a later record can withdraw it. A sync sends the
 // current profile of every customer to the destination.
 import Feed
-import History
 import Intake
 import Model
 import Worker

@@ -111,12 +111,6 @@ extension HistoryStore {
         }
     }
 
-    package func firstDay(of name: String) throws(DatabaseFailure) -> Int64? {
-        try state.withLock { state throws(DatabaseFailure) in
-            try state.database.number("SELECT min(day) FROM figures WHERE name = ?", .text(name))
-        }
-    }
-
     /// Returns a named value that is not tied to a day.
     package func metadataValue(_ name: String) throws(DatabaseFailure) -> Int64? {
         try state.withLock { state throws(DatabaseFailure) in

@@ -36,13 +36,13 @@ package struct Bench {
         for part in parts {
             // The snapshot benchmark also runs the restore and reports both results.
             if part == .restore && parts.contains(.snapshot) { continue }
-            do throws(BenchFailure) { report(try run(part, parts)) } catch {
-                throw TextFailure(text: "\(part.rawValue): \(error.message)")
+            do throws(TextFailure) { report(try run(part, parts)) } catch {
+                throw TextFailure(text: "\(part.rawValue): \(error.text)")
             }
         }
     }
 
-    private func run(_ part: Part, _ parts: [Part]) throws(BenchFailure) -> [BenchMeasurement] {
+    private func run(_ part: Part, _ parts: [Part]) throws(TextFailure) -> [BenchMeasurement] {
         switch part {
         case .engine: return EngineBench.measure(customers: customers, events: events)
         case .decode: return DecodeBench.measure(records: events)

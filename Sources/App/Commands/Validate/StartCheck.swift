@@ -1,9 +1,9 @@
+// Runs the daemon's start-up checks of the topics for `rfmd validate`, without creating anything. An operator thus learns
+// of a refusal before stopping the running daemon.
 import Config
 import Daemon
 import Glibc
 import KafkaTransport
-// Runs the daemon's start-up checks of the topics for `rfmd validate`, without creating anything. An operator thus learns
-// of a refusal before stopping the running daemon.
 import Model
 import Offline
 import Settings

@@ -1,10 +1,9 @@
+// Derives the cockpit's options from the configuration.
 import Cockpit
 import Codec
 import Config
 import KafkaTransport
 import Model
-// Derives the cockpit's options from the configuration.
-import Rules
 import Settings
 import Worker
 

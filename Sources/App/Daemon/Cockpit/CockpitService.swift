@@ -16,7 +16,6 @@ import Worker
 
 /// A running cockpit. Only the main thread uses it.
 package final class CockpitService {
-    private let logger: Logger
     private let shards = FollowedShards()
     private var stores: CockpitStores
     private let cockpit: Cockpit
@@ -48,7 +47,7 @@ package final class CockpitService {
         page: ((Cockpit) -> Void)? = nil, senderStatus: Cockpit.Options.SenderStatusFetcher? = nil
     ) throws(TextFailure) {
         let settings = configuration.settings.cockpit
-        (self.logger, self.monitor) = (logger, monitor)
+        self.monitor = monitor
         stores = try CockpitStores(settings, configuration.campaigns, logger)
         var options = Cockpit.Options(configuration)
         options.source = source

@@ -3,7 +3,6 @@
 import Delivery
 import Synchronization
 import Telemetry
-import Worker
 
 final class DestinationLog: Sendable {
     private let name: String

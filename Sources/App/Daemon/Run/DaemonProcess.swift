@@ -2,7 +2,6 @@
 import Codec
 import Config
 import Engine
-import Glibc
 import HTTPServer
 import KafkaTransport
 import Model

@@ -1,7 +1,6 @@
 // Wires together the clients, snapshot storage and workers of a running daemon, and starts and stops them.
 import Codec
 import Config
-import Glibc
 import Intake
 import KafkaTransport
 import Model

@@ -4,7 +4,6 @@
 import Codec
 import Config
 import Engine
-import Glibc
 import Intake
 import Model
 import Registry

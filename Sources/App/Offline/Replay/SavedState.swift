@@ -5,7 +5,6 @@ import Codec
 import Engine
 import Glibc
 import Model
-import Rules
 import SnapshotStore
 import Worker
 

@@ -1,7 +1,6 @@
 // Checks the churn model and the ladders against past orders. A ladder is a customer segmentation, and its rungs are
 // the segments. The backtest learns only from data up to a past day, called the cut, and predicts the period that
 // follows, called the horizon.
-import Codec
 import Engine
 import Model
 import Rules

@@ -1,7 +1,6 @@
 // Splits a shop's history for a backtest. The model learns from the days up to the cut, and its predictions are checked
 // against the period that follows, called the horizon.
 import Model
-import Rules
 
 package struct TimeSplit: Sendable, Equatable {
     /// The last day of the training period.

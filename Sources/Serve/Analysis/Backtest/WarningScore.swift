@@ -1,6 +1,5 @@
 // Scores one churn warning in a backtest, or all of them together: its precision, the baseline that it has to beat, and
 // its recall.
-import Model
 
 package struct WarningScore: Sendable, Equatable {
     /// The fewest raises, or customers who left, that a verdict may rest on.

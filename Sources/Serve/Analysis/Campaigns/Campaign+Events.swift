@@ -3,7 +3,6 @@
 import Codec
 import Engine
 import Model
-import Rules
 
 extension Campaign {
     /// Adds the recipients, and sums the orders of each recipient whose measurement window has closed by `end`, a time

@@ -3,7 +3,6 @@
 // revenue in the period after the cut, called the horizon.
 import Codec
 import Engine
-import Model
 import Rules
 
 package struct Suggestions: Sendable, Equatable {

@@ -4,7 +4,6 @@
 // The fit is the churn model and statistics that were trained. A ladder is a customer segmentation, and a gap is a kind
 // of missing data that makes a result an estimate.
 import Analysis
-import Codec
 import Model
 import Rules
 

@@ -5,7 +5,6 @@ import HTTPServer
 import Model
 import Rules
 import Synchronization
-import Worker
 
 /// Runs one historical analysis at a time, to limit memory and CPU use.
 final class Backtester: Sendable {

@@ -2,7 +2,6 @@
 // cutoff day, called the cut. They are then checked against the period that follows, called the horizon.
 import Analysis
 import Model
-import Rules
 
 package enum HistoricalReport: String, Sendable {
     case backtest, suggest

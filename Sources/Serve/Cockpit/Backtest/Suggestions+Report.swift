@@ -1,7 +1,6 @@
 // Formats suggested ladders as JSON and as text, each with the YAML that configures it. A ladder is a customer
 // segmentation, and its rungs are the segments.
 import Analysis
-import Model
 import Rules
 
 extension Suggestions: HistoricalReportContent {

@@ -5,7 +5,6 @@ import Analysis
 import Codec
 import History
 import Intake
-import Model
 import Rules
 import Synchronization
 import Worker

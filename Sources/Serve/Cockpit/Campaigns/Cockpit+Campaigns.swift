@@ -7,7 +7,6 @@ import HTTPServer
 import History
 import Model
 import Rules
-import Worker
 
 extension Cockpit {
     /// Updates the campaign results in the background. It totals the orders of the members whose measurement window has

@@ -1,5 +1,4 @@
 // Randomly splits a selection of customers into the recipients and the holdout (control group) of a one-off campaign.
-import Codec
 import Engine
 import History
 import Model

@@ -3,7 +3,6 @@
 import Engine
 import History
 import Rules
-import Worker
 
 struct RecipientCheck {
     /// The number of recipients who are known customers.

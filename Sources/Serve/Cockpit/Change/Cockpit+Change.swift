@@ -1,6 +1,5 @@
 // Scans the customers for the change in revenue that opens the overview and the monthly report.
 import Engine
-import Model
 import Rules
 import Worker
 

@@ -1,5 +1,4 @@
 // Writes table rows. Customer data is escaped, so that it cannot end a cell early or be run as a formula.
-import Codec
 import Model
 
 struct CellWriter {

@@ -1,7 +1,6 @@
 // Explains a customer's state in plain text for a terminal: why they have their rung (segment) on each ladder
 // (segmentation), which warnings, tags and playbooks (automated campaigns) apply, and what will change if they stay
 // inactive.
-import Codec
 import Engine
 import Model
 import Rules

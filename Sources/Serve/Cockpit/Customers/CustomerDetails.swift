@@ -4,7 +4,6 @@ import Codec
 import Engine
 import Model
 import Rules
-import Synchronization
 import Worker
 
 /// Values that are reported for a customer in addition to their row. The rule language computes them.

@@ -1,6 +1,5 @@
 // The spending power, activity and loyalty indices. Each is a customer's percentile among the shop's customers.
 import Engine
-import Model
 import Rules
 import Worker
 

@@ -1,7 +1,5 @@
 // Finds the customers that match a query, and returns their count, the requested sum and the first rows.
 import Engine
-import HTTPServer
-import Model
 import Rules
 import Worker
 

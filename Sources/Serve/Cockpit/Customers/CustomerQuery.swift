@@ -1,7 +1,6 @@
 // The parameters of a customer query: a rule, a search text, an order date filter, a sort order and a sum.
 import Engine
 import HTTPServer
-import Model
 import Rules
 import Worker
 

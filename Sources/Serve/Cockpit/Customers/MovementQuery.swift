@@ -1,7 +1,6 @@
 // Selects the customers who changed rung (segment) on a ladder (segmentation), by their old and new rung.
 import Engine
 import History
-import Model
 import Rules
 
 struct MovementQuery: Hashable, Sendable {

@@ -1,7 +1,6 @@
 // Selects the top rows of a result across all shards. The selection is exact, and its memory use is proportional to the
 // number of rows that it keeps.
 import Engine
-import Model
 import Synchronization
 import Worker
 

@@ -2,7 +2,6 @@
 import Engine
 import History
 import Model
-import Rules
 
 struct CustomerMarks {
     /// A mark, and the current or former customer id under which it is stored.

@@ -1,8 +1,6 @@
 // Builds the follow-up list, which holds the at-risk customers whom the shop should contact. By default, the list is
 // sorted by churn risk times yearly spend, highest first.
-import Codec
 import Engine
-import HTTPServer
 import History
 import Model
 import Rules

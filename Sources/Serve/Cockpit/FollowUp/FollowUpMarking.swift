@@ -6,7 +6,6 @@ import HTTPServer
 import History
 import Intake
 import Model
-import Rules
 import Worker
 
 /// The body of a request that sets or removes a mark.

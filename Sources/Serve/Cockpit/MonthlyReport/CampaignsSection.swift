@@ -2,7 +2,6 @@
 // single month of a campaign has no valid confidence interval of its own.
 import Analysis
 import Model
-import Rules
 
 struct CampaignsSection {
     private let results: [CampaignResult]

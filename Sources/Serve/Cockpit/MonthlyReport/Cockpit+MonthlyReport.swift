@@ -1,7 +1,6 @@
 // Handles GET /v1/report, which responds with the monthly report as an HTML download.
 import HTTPServer
 import History
-import Model
 import Rules
 
 extension Cockpit {

@@ -1,7 +1,6 @@
 // The values in the monthly report (docs/report.md). They come from the same aggregates that the dashboard uses. A
 // ladder is a customer segmentation, and a rung is one of its segments.
 import History
-import Model
 import Rules
 
 struct MonthlyReport {

@@ -1,7 +1,6 @@
 // The sentences of the monthly report: its summary, its advice on rules and its definitions.
 import History
 import Model
-import Rules
 
 extension MonthlyReportPage {
     // MARK: Summary

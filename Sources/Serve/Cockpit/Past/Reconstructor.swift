@@ -1,6 +1,5 @@
 // Decides when to reconstruct the past, and runs the reconstruction in the background. A reconstruction replays the
 // orders in the daemon's state to fill in the days before the recorded history. It is mainly needed after an import.
-import Analysis
 import Codec
 import Engine
 import History

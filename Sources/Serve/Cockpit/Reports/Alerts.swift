@@ -1,7 +1,6 @@
 // Detects unusual values, such as a rise in churn or in dead letters, for the dashboard's overview. Each value is
 // compared with a baseline from earlier days. The alerts about segments and churn are not raised until the stored
 // history has enough weeks for their baseline.
-import Glibc
 import History
 import Model
 import Rules

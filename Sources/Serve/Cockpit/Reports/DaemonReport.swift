@@ -1,6 +1,4 @@
 // The local daemon's self-reported status, as the cockpit, rfmd's dashboard, presents it to operators.
-import History
-import Model
 
 package struct DaemonReport: Sendable {
     package struct Shard: Sendable {

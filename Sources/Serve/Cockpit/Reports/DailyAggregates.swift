@@ -1,7 +1,6 @@
 // The historical values behind the dashboard's KPIs and charts. They come from the latest customer scan for the days
 // that it covers, and from the SQLite history store for the rest. A value is nil unless it is fully known.
 import History
-import Model
 import Rules
 
 struct DailyAggregates {

@@ -1,6 +1,5 @@
 // Per-day order aggregates. The totals for any reporting period are summed from them, so one customer scan serves all
 // periods.
-import Model
 
 struct OrderDays: Sendable {
     /// `net` is the amount after refunds in minor units. A fully refunded order is not counted.

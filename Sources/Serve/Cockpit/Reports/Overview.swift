@@ -1,7 +1,6 @@
 // The dashboard's overview report. It holds the KPIs, the alerts, and the size of each rung (segment) of each ladder
 // (segmentation).
 import History
-import Model
 import Rules
 
 struct Overview {

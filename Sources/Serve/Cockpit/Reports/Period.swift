@@ -1,5 +1,4 @@
 // A view's reporting period, and the earlier periods that it is compared with. A period consists of whole days.
-import Model
 
 struct Period: Sendable {
     enum Kind: Sendable {

@@ -1,6 +1,5 @@
 // Finds regions whose orders have fallen, compared both with their own past and with other regions. A slow fortnight
 // across the whole shop therefore raises no alert.
-import Model
 
 /// One region's orders in the recent days, paired with those of two baselines. A lasting fall becomes part of the
 /// nearer baseline within weeks, and only the older one still shows it.

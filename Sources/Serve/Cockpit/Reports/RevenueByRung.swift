@@ -2,9 +2,7 @@
 // because an order moves its customer out of the rungs for lapsed customers, which would then never show any revenue.
 import Engine
 import History
-import Model
 import Rules
-import Worker
 
 struct RevenueByRung: Sendable {
     struct Row: Sendable {

@@ -4,7 +4,6 @@
 // fair baseline. On a rung of lapsed customers, for example, orders would always appear to have fallen. Instead, a rung
 // is compared with the customers who were on it in earlier weeks.
 import History
-import Model
 import Rules
 
 /// The clicks and the recent orders of the customers on one rung.

@@ -1,7 +1,6 @@
 // The dashboard's tiers report. For one ladder (segmentation), it shows the revenue of each rung (segment) and the
 // moves between rungs over a period.
 import History
-import Model
 import Rules
 
 struct TiersReport {

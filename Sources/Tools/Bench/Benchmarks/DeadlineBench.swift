@@ -21,7 +21,7 @@ struct DeadlineBench {
         cluster = MemoryCluster(workload, limit: workload.firstMixedEvent)
     }
 
-    func measure() throws(BenchFailure) -> [BenchMeasurement] {
+    func measure() throws(TextFailure) -> [BenchMeasurement] {
         let scratch = try ScratchStorage()
         defer { withExtendedLifetime(scratch) {} }
         let run = WorkerRun(cluster, storage: scratch.storage, probe: stalls.probe)
@@ -48,7 +48,7 @@ struct DeadlineBench {
         ]
     }
 
-    private func seconds(_ run: WorkerRun, _ condition: String, until isDone: () -> Bool) throws(BenchFailure) -> Double
+    private func seconds(_ run: WorkerRun, _ condition: String, until isDone: () -> Bool) throws(TextFailure) -> Double
     {
         let start = Machine.seconds()
         try run.wait(for: condition, until: isDone)

@@ -1,7 +1,6 @@
 // Measures how fast one core decodes records in rfmd's own JSON format into events.
 import CMemory
 import Codec
-import Model
 
 enum DecodeBench {
     private static let recordsInMemory = 100_000

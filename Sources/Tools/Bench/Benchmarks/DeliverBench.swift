@@ -26,7 +26,7 @@ struct DeliverBench {
 
     private typealias Cost = (seconds: Double, cpu: Double)
 
-    func measure() throws(BenchFailure) -> [BenchMeasurement] {
+    func measure() throws(TextFailure) -> [BenchMeasurement] {
         let seen = Observations()
         guard let loopback = ListenAddress("127.0.0.1:0") else { preconditionFailure("the address is not valid") }
         let receiver: HTTPServer
@@ -35,13 +35,13 @@ struct DeliverBench {
                 seen.requests.add(1, ordering: .relaxed)
                 return HTTPResponse(204, "")
             }
-        } catch { throw BenchFailure(message: "the receiver cannot listen: \(error.text)") }
+        } catch { throw TextFailure(text: "the receiver cannot listen: \(error.text)") }
         defer { withExtendedLifetime(receiver) {} }
         let url = "\(receiver.address)/events"
         var (plain, rfmd): (Cost, Cost) = ((.infinity, 0), (.infinity, 0))
         let runs = 3
         for _ in 0..<runs {
-            let baseline = try cost { () throws(BenchFailure) in
+            let baseline = try cost { () throws(TextFailure) in
                 try PlainPostLoop.post(topic, to: url, concurrency: DeliverBench.concurrency)
             }
             let measured = try deliver(to: url, seen)
@@ -50,7 +50,7 @@ struct DeliverBench {
         }
         let (received, expected) = (seen.requests.load(ordering: .relaxed), 2 * runs * topic.count)
         guard received == expected else {
-            throw BenchFailure(message: "the receiver got \(received) requests instead of \(expected)")
+            throw TextFailure(text: "the receiver got \(received) requests instead of \(expected)")
         }
         let count = Double(topic.count)
         return [
@@ -64,21 +64,21 @@ struct DeliverBench {
         ]
     }
 
-    private func cost(_ body: () throws(BenchFailure) -> Void) throws(BenchFailure) -> Cost {
+    private func cost(_ body: () throws(TextFailure) -> Void) throws(TextFailure) -> Cost {
         let (start, cpuStart) = (Machine.seconds(), Machine.processCPUSeconds)
         try body()
         return (Machine.seconds() - start, Machine.processCPUSeconds - cpuStart)
     }
 
     /// Runs a destination with a new queue until it has stored the outcome of every event.
-    private func deliver(to url: String, _ seen: Observations) throws(BenchFailure) -> Cost {
+    private func deliver(to url: String, _ seen: Observations) throws(TextFailure) -> Cost {
         let folder: ScratchFolder
-        do throws(SnapshotFailure) { folder = try ScratchFolder() } catch { throw BenchFailure(message: error.text) }
+        do throws(SnapshotFailure) { folder = try ScratchFolder() } catch { throw TextFailure(text: error.text) }
         defer { withExtendedLifetime(folder) {} }
         let queue: DeliveryQueue
         do throws(DatabaseFailure) { queue = try DeliveryQueue(DeliveryQueue.path(of: "bench", in: folder.path)) } catch
         {
-            throw BenchFailure(message: error.text)
+            throw TextFailure(text: error.text)
         }
         var destination = Destination(name: "bench", kind: .webhook)
         (destination.url, destination.concurrency) = (Secret(url), DeliverBench.concurrency)
@@ -89,7 +89,7 @@ struct DeliverBench {
             running?.requestStop()
             while running?.hasStopped == false { Machine.pause(milliseconds: 5) }
         }
-        return try cost { () throws(BenchFailure) in
+        return try cost { () throws(TextFailure) in
             let topics = DestinationTopics(events: [TierChangeTopic.name], ladders: [])
             running = RunningDestination(destination, topics, queue, topic.ports) { event in
                 switch event {
@@ -98,7 +98,7 @@ struct DeliverBench {
                 }
             }
             while (try? queue.counts().done) != Int64(topic.count) {
-                if let problem = seen.problem.withLock({ $0 }) { throw BenchFailure(message: problem) }
+                if let problem = seen.problem.withLock({ $0 }) { throw TextFailure(text: problem) }
                 Machine.pause(milliseconds: 5)
             }
         }

@@ -1,6 +1,6 @@
 // Measures the whole daemon against a real broker as it processes a prefilled topic exactly once.
 import Codec
-import Glibc
+import Model
 
 struct EndToEndBench {
     private let broker: BenchBroker
@@ -20,7 +20,7 @@ struct EndToEndBench {
 
     private var workload: Workload { Workload(customers: customers, mixed: events) }
 
-    func measure(adaptive: Version) throws(BenchFailure) -> [BenchMeasurement] {
+    func measure(adaptive: Version) throws(TextFailure) -> [BenchMeasurement] {
         let fit = WorkloadFit(workload, events: events, adaptive)
         return try measure("end_to_end", compression: "none", fit: fit)
             + measure("end_to_end_lz4", compression: "lz4", fit: nil) + measureIntake(fit)
@@ -28,7 +28,7 @@ struct EndToEndBench {
 
     /// Measures the settings that `rfmd init` writes, which send every record through the intake. The baseline reads the
     /// same topic with the same rules, but without `identity` and `erasure`.
-    private func measureIntake(_ fit: WorkloadFit) throws(BenchFailure) -> [BenchMeasurement] {
+    private func measureIntake(_ fit: WorkloadFit) throws(TextFailure) -> [BenchMeasurement] {
         let topic = try makeTopic(compression: "none", hasCookies: true)
         let visitors = "visitors: { keep: 30d }\n"
         let settings = visitors + "identity: {}\nerasure: { within: 30d }\npartitions: \(BenchDaemon.partitions)\n"
@@ -48,7 +48,7 @@ struct EndToEndBench {
     }
 
     private func makeTopic(compression: String, hasPortraits: Bool = false, hasCookies: Bool = false)
-        throws(BenchFailure) -> String
+        throws(TextFailure) -> String
     {
         let topic = try BenchDaemon.makeTopic(broker)
         var workload = workload
@@ -63,7 +63,7 @@ struct EndToEndBench {
 
     /// Measures the default preset, `four-tier`. If `fit` is given, it also measures `four-tier` with portraits
     /// (customer attributes and tags) and the `adaptive` preset, which needs the fitted parameters.
-    private func measure(_ name: String, compression: String, fit: WorkloadFit?) throws(BenchFailure)
+    private func measure(_ name: String, compression: String, fit: WorkloadFit?) throws(TextFailure)
         -> [BenchMeasurement]
     {
         let topic = try makeTopic(compression: compression)
@@ -90,7 +90,7 @@ struct EndToEndBench {
                     extraYAML: declarations + PortraitFields.tags))
         }
         guard daemon.rate > 0 else {
-            throw BenchFailure(message: "\(events) events fit in one commit: raise --events to measure a rate")
+            throw TextFailure(text: "\(events) events fit in one commit: raise --events to measure a rate")
         }
         let count = Double(events)
         let measurements = [
@@ -135,7 +135,7 @@ struct EndToEndBench {
     }
 
     private func runDaemon(_ topic: String, as name: String, fit: WorkloadFit? = nil, extraYAML: String = "")
-        throws(BenchFailure) -> RunStats
+        throws(TextFailure) -> RunStats
     {
         let daemon = try BenchDaemon(topic, as: name, fit: fit, extraYAML: extraYAML, broker)
         var (first, start) = (0, 0.0)
@@ -144,7 +144,7 @@ struct EndToEndBench {
             let committed = try daemon.committedCount()
             if committed > 0 && first == 0 { (first, start) = (committed, Machine.seconds()) }
             if committed >= events && daemon.isDrained() { break }
-            if Machine.seconds() > deadline { throw BenchFailure(message: "the daemon did not finish within 600 s") }
+            if Machine.seconds() > deadline { throw TextFailure(text: "the daemon did not finish within 600 s") }
             Machine.pause(milliseconds: 5)
         }
         let seconds = Machine.seconds() - start

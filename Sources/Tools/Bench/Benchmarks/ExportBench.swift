@@ -7,7 +7,7 @@ import Synchronization
 import Worker
 
 enum ExportBench {
-    static func measure(customers: Int, events: Int) throws(BenchFailure) -> [BenchMeasurement] {
+    static func measure(customers: Int, events: Int) throws(TextFailure) -> [BenchMeasurement] {
         var measurements: [BenchMeasurement] = []
         let tenth = QueryBench(customers: max(1, customers / 10), events: events / 10).cockpit
         let all = QueryBench(customers: customers, events: events).cockpit
@@ -23,13 +23,13 @@ enum ExportBench {
     }
 
     /// The server and the client both run in this process, so the peak covers both.
-    private static func export(_ path: String, from cockpit: Cockpit) throws(BenchFailure) -> (
+    private static func export(_ path: String, from cockpit: Cockpit) throws(TextFailure) -> (
         rows: Double, mebibytes: Double
     ) {
         guard let address = ListenAddress("127.0.0.1:0"),
             let server = try? HTTPServer(
                 at: address, .init(usesThreadPerConnection: true), handler: { cockpit.handle($0) })
-        else { throw BenchFailure(message: "cannot listen on the loopback interface") }
+        else { throw TextFailure(text: "cannot listen on the loopback interface") }
         Machine.releaseFreeMemory()
         let before = Machine.residentBytes()
         let peak = Atomic(before)
@@ -44,13 +44,11 @@ enum ExportBench {
         var (options, lines) = (WebClient.Options(maxResponseBytes: 1 << 24), 0)
         options.timeoutMilliseconds = 3_600_000
         let url = server.address + path
-        do throws(TextFailure) {
-            let response = try WebClient.response(to: url, options, clock: TrustedClock.monotonic) { part in
-                lines += part.count { $0 == 0x0A }
-                return true
-            }
-            if response.status != 200 { throw TextFailure(text: String(decoding: response.body, as: UTF8.self)) }
-        } catch { throw BenchFailure(message: error.text) }
+        let response = try WebClient.response(to: url, options, clock: TrustedClock.monotonic) { part in
+            lines += part.count { $0 == 0x0A }
+            return true
+        }
+        if response.status != 200 { throw TextFailure(text: String(decoding: response.body, as: UTF8.self)) }
         return (Double(lines - 1), Double(peak.load(ordering: .relaxed) - before) / 1_048_576)
     }
 }

@@ -31,7 +31,7 @@ struct LatencyBench {
         warmUpRecords = rate * LatencyBench.warmUpSeconds
     }
 
-    func measure() throws(BenchFailure) -> [BenchMeasurement] {
+    func measure() throws(TextFailure) -> [BenchMeasurement] {
         // Alternate between the two and take the median of three runs, because a single broker pause can determine the
         // p99 of a run.
         var (copies, daemons, responseTimes): ([Latencies], [Latencies], [Double]) = ([], [], [])
@@ -61,7 +61,7 @@ struct LatencyBench {
         ]
     }
 
-    private func daemonLatencies(_ responseTimes: inout [Double]) throws(BenchFailure) -> Latencies {
+    private func daemonLatencies(_ responseTimes: inout [Double]) throws(TextFailure) -> Latencies {
         let topic = try BenchDaemon.makeTopic(broker, usesLogAppendTime: true, ["tier"])
         let daemon = try BenchDaemon(topic, broker)
         let cockpit = queriesCockpit ? try CockpitQueryLoad(daemon) : nil
@@ -72,18 +72,18 @@ struct LatencyBench {
         return latencies
     }
 
-    private func copyLatencies() throws(BenchFailure) -> Latencies {
+    private func copyLatencies() throws(TextFailure) -> Latencies {
         let topic = try BenchDaemon.makeTopic(broker, usesLogAppendTime: true, ["copy"])
         let copy = try TransactionalCopy(
             topic, to: "\(topic).copy", partitions: BenchDaemon.partitions, broker.bootstrap)
         copy.start()
         let latencies = try run(topic, output: "\(topic).copy")
-        if let failure = copy.stop() { throw BenchFailure(message: "the baseline copy failed: \(failure)") }
+        if let failure = copy.stop() { throw TextFailure(text: "the baseline copy failed: \(failure)") }
         return latencies
     }
 
     /// Produces to `topic` on a separate thread, and reads `output` until every record has arrived.
-    private func run(_ topic: String, output: String) throws(BenchFailure) -> Latencies {
+    private func run(_ topic: String, output: String) throws(TextFailure) -> Latencies {
         let count = warmUpRecords + timedRecords
         let appended = AppendTimes(count: count)
         let load = try WorkloadProducer(
@@ -102,18 +102,18 @@ struct LatencyBench {
                 seen += 1
                 readAt[number] = Machine.seconds(CLOCK_REALTIME) * 1_000
             }
-            if let failure = sender.failure { throw BenchFailure(message: failure) }
+            if let failure = sender.failure { throw TextFailure(text: failure) }
             if Machine.seconds() > deadline {
-                throw BenchFailure(message: "timed out after reading \(seen) of \(count) records from \(output)")
+                throw TextFailure(text: "timed out after reading \(seen) of \(count) records from \(output)")
             }
         }
-        if let failure = sender.failure { throw BenchFailure(message: failure) }
+        if let failure = sender.failure { throw TextFailure(text: failure) }
         let milliseconds = (warmUpRecords..<count).map { readAt[$0] - Double(appended.time($0)) }
         guard (warmUpRecords..<count).allSatisfy({ appended.time($0) > 0 && readAt[$0] > 0 }),
             milliseconds.allSatisfy({ $0 >= 0 })
         else {
-            throw BenchFailure(
-                message:
+            throw TextFailure(
+                text:
                     "a record in \(topic) has a missing timestamp or a negative latency: is the broker on this machine?"
             )
         }
@@ -184,7 +184,7 @@ private final class PacedSender: @unchecked Sendable {
     private func send() {
         let startTime = Machine.seconds()
         var failure: String?
-        do throws(BenchFailure) {
+        do throws(TextFailure) {
             for number in 0..<count {
                 let due = startTime + Double(number) / Double(rate)
                 while Machine.seconds() < due {
@@ -194,7 +194,7 @@ private final class PacedSender: @unchecked Sendable {
                 try load.write(number)
             }
             try load.flush()
-        } catch { failure = error.message }
+        } catch { failure = error.text }
         outcome.withLock { $0 = (true, failure) }
     }
 }

@@ -38,7 +38,7 @@ struct QueryBench {
                 }, fetchEndOffsets: { _ in .failure(.init(text: "the benchmark has no output topics")) }))
     }
 
-    func measure() throws(BenchFailure) -> [BenchMeasurement] {
+    func measure() throws(TextFailure) -> [BenchMeasurement] {
         let read = QueryBench.readTime(bytes: stateBytes)
         let baselineDescription = "reading the same amount of memory once on one core"
         return [
@@ -73,7 +73,7 @@ struct QueryBench {
 
     /// Measures the time to fit the parameters of `preset` to the order history, including the preview of which
     /// customers would change segment.
-    func measureFit(of preset: Version) throws(BenchFailure) -> [BenchMeasurement] {
+    func measureFit(of preset: Version) throws(TextFailure) -> [BenchMeasurement] {
         var rules = WorkerRun.version
         (rules.ladders, rules.warnings) = (preset.ladders, preset.warnings)
         return [
@@ -84,7 +84,7 @@ struct QueryBench {
         ]
     }
 
-    private func whatIfTime() throws(BenchFailure) -> Double {
+    private func whatIfTime() throws(TextFailure) -> Double {
         var rules = WorkerRun.version
         for ladder in rules.ladders.indices where rules.ladders[ladder].name == "tier" {
             rules.ladders[ladder].rungs[0].rule = "orders(90d) >= 4 && average_order(90d) >= 80"
@@ -94,13 +94,13 @@ struct QueryBench {
 
     /// Returns the time of the fastest of three requests. The requests should differ, because results are cached for a
     /// while.
-    private func fastest(_ request: (Int) -> HTTPRequest) throws(BenchFailure) -> Double {
+    private func fastest(_ request: (Int) -> HTTPRequest) throws(TextFailure) -> Double {
         var best = Double.infinity
         for number in 0..<3 { best = min(best, try responseTime(request(number))) }
         return best
     }
 
-    private func responseTime(_ request: HTTPRequest) throws(BenchFailure) -> Double {
+    private func responseTime(_ request: HTTPRequest) throws(TextFailure) -> Double {
         let start = Machine.seconds()
         let response = cockpit.handle(request)
         let seconds = Machine.seconds() - start
@@ -108,7 +108,7 @@ struct QueryBench {
             guard case .whole(let body) = response.body else {
                 preconditionFailure("an error response must not be streamed")
             }
-            throw BenchFailure(message: String(decoding: body, as: UTF8.self))
+            throw TextFailure(text: String(decoding: body, as: UTF8.self))
         }
         return seconds
     }

@@ -18,14 +18,14 @@ struct SnapshotBench {
     private static let mixedEventCount = 2_000_000_000
     private static let baselineSeconds = 3.0
 
-    init(customers: Int) throws(BenchFailure) {
+    init(customers: Int) throws(TextFailure) {
         self.customers = customers
         scratch = try ScratchStorage()
         let workload = Workload(customers: customers, mixed: SnapshotBench.mixedEventCount)
         cluster = MemoryCluster(workload, limit: workload.firstMixedEvent)
     }
 
-    func measure(writing: Bool, restoring: Bool) throws(BenchFailure) -> [BenchMeasurement] {
+    func measure(writing: Bool, restoring: Bool) throws(TextFailure) -> [BenchMeasurement] {
         let run = WorkerRun(cluster, storage: scratch.storage, snapshotEvery: 5_000, probe: stalls.probe)
         run.start()
         let workload = cluster.workload
@@ -49,7 +49,7 @@ struct SnapshotBench {
     /// Returns the longest stall during snapshot writes in ms, and the length of the measurement in seconds.
     private func measureWriting(
         _ run: WorkerRun, _ measurements: inout [BenchMeasurement]
-    ) throws(BenchFailure) -> (longest: Double, seconds: Double) {
+    ) throws(TextFailure) -> (longest: Double, seconds: Double) {
         let stateBytes = SnapshotBench.stateBytes(run)
         // The state keeps growing during the measurement. Reserve memory for that growth, so that the time the host
         // takes to allocate pages is not measured.
@@ -74,7 +74,7 @@ struct SnapshotBench {
 
     /// Returns the longest stall that the machine itself causes, in ms. A host may take processors away from a virtual
     /// machine when all processors are busy.
-    private func baselineStall(within seconds: Double) throws(BenchFailure) -> Double {
+    private func baselineStall(within seconds: Double) throws(TextFailure) -> Double {
         let newest = try newestSnapshot()
         do throws(SnapshotFailure) {
             var chunks: [[UInt8]] = []
@@ -102,16 +102,16 @@ struct SnapshotBench {
             if let failure = file.failure { throw failure }
             file.drop()
             return longest
-        } catch { throw BenchFailure(message: error.text) }
+        } catch { throw TextFailure(text: error.text) }
     }
 
     private static let baselineChunks = 64
     /// The total size of the chunks in one file, before compression.
     private static let baselineFileBytes = 1 << 30
 
-    private func newestSnapshot() throws(BenchFailure) -> SnapshotIdentity {
+    private func newestSnapshot() throws(TextFailure) -> SnapshotIdentity {
         guard let newest = scratch.storage.list(group: "bench", shard: 0).usable.first else {
-            throw BenchFailure(message: "there is no snapshot to read")
+            throw TextFailure(text: "there is no snapshot to read")
         }
         return newest
     }
@@ -130,7 +130,7 @@ struct SnapshotBench {
     }
 
     /// Measures the worker's stalls, first in a pause between snapshots and then while it writes two snapshots.
-    private func measureStalls(_ run: WorkerRun, _ reserve: MemoryReserve) throws(BenchFailure) -> SnapshotStats {
+    private func measureStalls(_ run: WorkerRun, _ reserve: MemoryReserve) throws(TextFailure) -> SnapshotStats {
         // Wait for a snapshot to finish. The baseline period is short enough to fit into the pause before the next one.
         // Then release the memory that the allocator kept from earlier snapshots, so that it does not count towards the
         // baseline.
@@ -154,7 +154,7 @@ struct SnapshotBench {
             snapshotSeconds: Double(run.snapshot?.milliseconds ?? 0) / 1e3, extraBytes: peak - base)
     }
 
-    private func measureRestore(_ stateBytes: Int) throws(BenchFailure) -> [BenchMeasurement] {
+    private func measureRestore(_ stateBytes: Int) throws(TextFailure) -> [BenchMeasurement] {
         let reserve = MemoryReserve(bytes: stateBytes)
         let seconds = try restoreSeconds()
         reserve.end()
@@ -175,7 +175,7 @@ struct SnapshotBench {
     private static let idleMilliseconds: UInt32 = 5_000
 
     /// Returns the time from the start of a worker until it applies its first new record.
-    private func restoreSeconds() throws(BenchFailure) -> Double {
+    private func restoreSeconds() throws(TextFailure) -> Double {
         let first = Int64(cluster.limit)
         let startTime = Machine.nanoseconds()
         cluster.makeAvailable(upTo: .max)
@@ -196,11 +196,11 @@ struct SnapshotBench {
         return Machine.seconds() - startTime
     }
 
-    private func readSeconds() throws(BenchFailure) -> Double {
+    private func readSeconds() throws(TextFailure) -> Double {
         let newest = try newestSnapshot()
         let startTime = Machine.seconds()
         do throws(SnapshotFailure) { try scratch.storage.load(newest) { _ in } } catch {
-            throw BenchFailure(message: error.text)
+            throw TextFailure(text: error.text)
         }
         return Machine.seconds() - startTime
     }

@@ -1,7 +1,7 @@
 // Measures whether memory stays flat under a steady stream of new visitors. The daemon runs with `identity`, so its
 // process includes the intake. The stream lasts ten times `visitors.keep`.
-import Glibc
 import HTTPClient
+import Model
 import Worker
 
 struct VisitorsBench {
@@ -11,7 +11,7 @@ struct VisitorsBench {
     /// The stream waits for the cockpit after this many events, so that no backlog counts as memory.
     private static let step = 5_000
 
-    func measure() throws(BenchFailure) -> [BenchMeasurement] {
+    func measure() throws(TextFailure) -> [BenchMeasurement] {
         var workload = Workload(customers: visitors, mixed: 0)
         workload.isAnonymous = true
         workload.ordersPerCustomer = 1
@@ -41,7 +41,7 @@ struct VisitorsBench {
         }
     }
 
-    private func awaitVisitor(_ number: Int, _ daemon: BenchDaemon) throws(BenchFailure) {
+    private func awaitVisitor(_ number: Int, _ daemon: BenchDaemon) throws(TextFailure) {
         let id = String(decoding: Workload.id(UInt8(ascii: "c"), number), as: UTF8.self)
         var options = WebClient.Options(maxResponseBytes: 1 << 20)
         options.socket = daemon.socket
@@ -53,6 +53,6 @@ struct VisitorsBench {
             try daemon.requireRunning()
             Machine.pause(milliseconds: 20)
         }
-        throw BenchFailure(message: "the visitor \(id) did not reach the cockpit within two minutes")
+        throw TextFailure(text: "the visitor \(id) did not reach the cockpit within two minutes")
     }
 }

@@ -1,7 +1,6 @@
 // Measures worker throughput without a broker, from input records to output that is ready to commit. Workers are the
 // threads that consume and process input. The benchmark runs one worker first, and then two on separate cores.
 import Model
-import Worker
 
 struct WorkersBench {
     private let customers: Int
@@ -12,7 +11,7 @@ struct WorkersBench {
         self.events = events
     }
 
-    func measure() throws(BenchFailure) -> [BenchMeasurement] {
+    func measure() throws(TextFailure) -> [BenchMeasurement] {
         var (one, two) = (try run(workers: 1), try run(workers: 2))
         // Keep the better of two runs. Interference only ever slows a run down, and the first run of a process uses
         // memory that has never been touched.
@@ -33,7 +32,7 @@ struct WorkersBench {
     ///
     /// Each worker has its own customers. Before timing starts, the timed records are generated and the workers apply
     /// the same number of untimed events, so that their memory is already allocated.
-    private func run(workers: Int) throws(BenchFailure) -> (rate: Double, cpu: Double) {
+    private func run(workers: Int) throws(TextFailure) -> (rate: Double, cpu: Double) {
         let scratch = try ScratchStorage()
         defer { withExtendedLifetime(scratch) {} }
         let workload = Workload(customers: customers, mixed: 2 * events)

@@ -2,6 +2,7 @@
 // stopped afterwards.
 import Glibc
 import KafkaTransport
+import Model
 import SnapshotStore
 import Worker
 
@@ -14,15 +15,15 @@ final class BenchBroker {
     var topicPrefixes: [String] = []
 
     /// Uses the broker at `bootstrap`, or starts one from `KAFKA_HOME` if `bootstrap` is nil.
-    init(bootstrap: String?) throws(BenchFailure) {
-        do throws(SnapshotFailure) { folder = try ScratchFolder() } catch { throw BenchFailure(message: error.text) }
+    init(bootstrap: String?) throws(TextFailure) {
+        do throws(SnapshotFailure) { folder = try ScratchFolder() } catch { throw TextFailure(text: error.text) }
         if let bootstrap {
             self.bootstrap = bootstrap
             process = nil
             return
         }
         guard let home = getenv("KAFKA_HOME").map({ String(cString: $0) }) else {
-            throw BenchFailure(message: "needs a broker: pass --bootstrap, or set KAFKA_HOME to a Kafka distribution")
+            throw TextFailure(text: "needs a broker: pass --bootstrap, or set KAFKA_HOME to a Kafka distribution")
         }
         let ports = (try BenchBroker.freePort(), try BenchBroker.freePort())
         self.bootstrap = "127.0.0.1:\(ports.0)"
@@ -34,7 +35,7 @@ final class BenchBroker {
             "\(home)/bin/kafka-storage.sh", ["format", "-t", "cmZtZC1iZW5jaC1icm9rZQ", "-c", configuration], log: log,
             environment: environment)
         guard format.wait().status == 0 else {
-            throw BenchFailure(message: "cannot format the broker's storage: see \(log)")
+            throw TextFailure(text: "cannot format the broker's storage: see \(log)")
         }
         process = try ChildProcess(
             "\(home)/bin/kafka-server-start.sh", [configuration], log: log, environment: environment)
@@ -81,16 +82,16 @@ final class BenchBroker {
         return last
     }
 
-    static func write(_ text: String, to path: String) throws(BenchFailure) {
+    static func write(_ text: String, to path: String) throws(TextFailure) {
         guard let file = fopen(path, "we") else {
-            throw BenchFailure(message: "\(path): \(String(cString: strerror(errno)))")
+            throw TextFailure(text: "\(path): \(String(cString: strerror(errno)))")
         }
         fputs(text, file)
         fclose(file)
     }
 
     /// Returns a port that is not in use at the moment.
-    private static func freePort() throws(BenchFailure) -> Int {
+    private static func freePort() throws(TextFailure) -> Int {
         let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
         defer { close(descriptor) }
         var address = sockaddr_in()
@@ -102,7 +103,7 @@ final class BenchBroker {
                 bind(descriptor, $0, length) != 0 || getsockname(descriptor, $0, &length) != 0
             }
         }
-        if failed { throw BenchFailure(message: "no free port: \(String(cString: strerror(errno)))") }
+        if failed { throw TextFailure(text: "no free port: \(String(cString: strerror(errno)))") }
         return Int(UInt16(bigEndian: address.sin_port))
     }
 }

@@ -1,6 +1,7 @@
 // Runs the daemon as a user would: this executable as a child process, configured with one input topic.
 import Glibc
 import KafkaTransport
+import Model
 import SnapshotStore
 import Worker
 
@@ -21,7 +22,7 @@ final class BenchDaemon {
     /// `adaptive` preset. Otherwise it uses `four-tier`. `extraYAML` is appended to the configuration.
     init(
         _ topic: String, as name: String? = nil, fit: WorkloadFit? = nil, extraYAML: String = "", _ broker: BenchBroker
-    ) throws(BenchFailure) {
+    ) throws(TextFailure) {
         let name = name ?? topic
         configuration = "\(broker.folder.path)/\(name).yaml"
         socket = "\(broker.folder.path)/\(name).socket"
@@ -30,7 +31,7 @@ final class BenchDaemon {
         try BenchBroker.write(BenchDaemon.yaml(topic, name, broker, socket) + preset + extraYAML, to: configuration)
         log = "\(broker.folder.path)/\(name).log"
         process = try ChildProcess("/proc/self/exe", ["run", "--config", configuration], log: log)
-        func watch(_ topic: String, _ group: String) throws(BenchFailure) -> GroupOffsets {
+        func watch(_ topic: String, _ group: String) throws(TextFailure) -> GroupOffsets {
             try GroupOffsets(broker.bootstrap, group: group, topic: topic, partitions: BenchDaemon.partitions)
         }
         let hasIntake = extraYAML.split(separator: "\n").contains { $0.hasPrefix("identity:") }
@@ -46,29 +47,29 @@ final class BenchDaemon {
     func isDrained() -> Bool { innerOffsets.allSatisfy { $0.isAtEnd() } }
 
     /// Returns the sum of the committed offsets. Throws if the daemon has exited.
-    func committedCount() throws(BenchFailure) -> Int {
+    func committedCount() throws(TextFailure) -> Int {
         try requireRunning()
         return offsets.sum()
     }
 
-    func requireRunning() throws(BenchFailure) {
+    func requireRunning() throws(TextFailure) {
         if process.pollExit() != nil {
-            throw BenchFailure(message: "the daemon exited: \(BenchBroker.lastLine(of: log))")
+            throw TextFailure(text: "the daemon exited: \(BenchBroker.lastLine(of: log))")
         }
     }
 
-    func startCockpit() throws(BenchFailure) -> ChildProcess {
+    func startCockpit() throws(TextFailure) -> ChildProcess {
         try ChildProcess("/proc/self/exe", ["cockpit", "--config", configuration], log: "\(configuration).cockpit.log")
     }
 
     func stop() -> ChildProcess.Usage { process.wait(after: SIGTERM) }
 
     /// Returns the number of emitted events, which the daemon logs when it stops.
-    func emittedEventCount() throws(BenchFailure) -> Double {
+    func emittedEventCount() throws(TextFailure) -> Double {
         let last = BenchBroker.lastLine(of: log)
         let word = last.split(separator: " ").first { $0.hasPrefix("events=") }
         guard let number = word.flatMap({ Double($0.dropFirst("events=".count)) }) else {
-            throw BenchFailure(message: "the daemon did not shut down cleanly: \(last)")
+            throw TextFailure(text: "the daemon did not shut down cleanly: \(last)")
         }
         return number
     }
@@ -78,7 +79,7 @@ final class BenchDaemon {
     /// it is starting.
     static func makeTopic(
         _ broker: BenchBroker, usesLogAppendTime: Bool = false, _ suffixes: [String] = []
-    ) throws(BenchFailure) -> String {
+    ) throws(TextFailure) -> String {
         let topic = "rfmd-bench-\(UInt32.random(in: 0 ... .max))"
         broker.topicPrefixes.append(topic)
         let deadline = Machine.seconds() + 60
@@ -94,7 +95,7 @@ final class BenchDaemon {
                     })
                 return topic
             } catch {
-                if Machine.seconds() > deadline { throw BenchFailure(message: "\(broker.bootstrap): \(error.text)") }
+                if Machine.seconds() > deadline { throw TextFailure(text: "\(broker.bootstrap): \(error.text)") }
                 Machine.pause(milliseconds: 200)
             }
         }

@@ -1,5 +1,6 @@
 // A child process that a benchmark starts. It is killed if it is still running when the benchmark ends.
 import Glibc
+import Model
 
 final class ChildProcess {
     let pid: pid_t
@@ -14,7 +15,7 @@ final class ChildProcess {
 
     /// Starts `path` and appends its stdout and stderr to the file `log`. The child inherits this process's
     /// environment, plus the variables in `environment`.
-    init(_ path: String, _ arguments: [String], log: String, environment: [String: String] = [:]) throws(BenchFailure) {
+    init(_ path: String, _ arguments: [String], log: String, environment: [String: String] = [:]) throws(TextFailure) {
         var actions = posix_spawn_file_actions_t()
         posix_spawn_file_actions_init(&actions)
         defer { posix_spawn_file_actions_destroy(&actions) }
@@ -40,7 +41,7 @@ final class ChildProcess {
         defer { for text in argumentList + variableList { free(text) } }
         var pid: pid_t = 0
         let error = posix_spawn(&pid, path, &actions, &attributes, argumentList, variableList)
-        if error != 0 { throw BenchFailure(message: "\(path): \(String(cString: strerror(error)))") }
+        if error != 0 { throw TextFailure(text: "\(path): \(String(cString: strerror(error)))") }
         self.pid = pid
     }
 

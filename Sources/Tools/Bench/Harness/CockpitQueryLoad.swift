@@ -21,7 +21,7 @@ final class CockpitQueryLoad: @unchecked Sendable {
     private var thread: SystemThread?
     /// `SCHED_IDLE`, which the Glibc module does not export.
     private static let idlePolicy: Int32 = 5
-    init(_ daemon: BenchDaemon) throws(BenchFailure) {
+    init(_ daemon: BenchDaemon) throws(TextFailure) {
         socket = daemon.socket
         process = try daemon.startCockpit()
         thread = SystemThread("questions") { [self] in queryUntilStopped() }
@@ -67,13 +67,13 @@ final class CockpitQueryLoad: @unchecked Sendable {
     }
 
     /// Stops the cockpit and returns the duration of each successful request. Throws if none succeeded.
-    func stop() throws(BenchFailure) -> [Double] {
+    func stop() throws(TextFailure) -> [Double] {
         state.withLock { $0.stopRequested = true }
         thread?.join()
         thread = nil
         _ = process.wait(after: SIGTERM)
         let (times, problem) = state.withLock { ($0.times, $0.problem) }
-        if times.isEmpty { throw BenchFailure(message: "no cockpit query succeeded: \(problem ?? "")") }
+        if times.isEmpty { throw TextFailure(text: "no cockpit query succeeded: \(problem ?? "")") }
         return times
     }
 }

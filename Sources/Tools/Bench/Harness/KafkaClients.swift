@@ -4,7 +4,6 @@ import CRDKafka
 import Glibc
 import KafkaTransport
 import Model
-import Worker
 
 extension ClientOptions {
     init(bench bootstrap: String, group: String = "rfmd-bench") {
@@ -16,10 +15,8 @@ extension ClientOptions {
 func rawClient(
     _ kind: rd_kafka_type_t, _ bootstrap: String, _ properties: [(String, String)],
     onDelivery: RawClient.OnDelivery? = nil
-) throws(BenchFailure) -> RawClient {
-    do { return try ClientOptions(bench: bootstrap).rawClient(kind, properties, onDelivery: onDelivery) } catch {
-        throw BenchFailure(message: error.text)
-    }
+) throws(TextFailure) -> RawClient {
+    try ClientOptions(bench: bootstrap).rawClient(kind, properties, onDelivery: onDelivery)
 }
 
 /// Produces the records of a workload. All records of one customer go to the same partition.
@@ -39,7 +36,7 @@ final class WorkloadProducer {
     init(
         _ workload: Workload, to topic: String, partitions: Int, _ bootstrap: String, compression: String,
         linger: Int = 20, times: AppendTimes? = nil
-    ) throws(BenchFailure) {
+    ) throws(TextFailure) {
         self.workload = workload
         self.partitions = partitions
         name = topic
@@ -60,7 +57,7 @@ final class WorkloadProducer {
     }
 
     /// Enqueues a record, with the machine's current time as its timestamp.
-    func write(_ number: Int) throws(BenchFailure) {
+    func write(_ number: Int) throws(TextFailure) {
         let event = workload.event(number)
         writer.write(event, number: number, to: record)
         if workload.isFromCookie(event, number: number) {
@@ -78,7 +75,7 @@ final class WorkloadProducer {
                 AppendTimes.opaquePointer(number))
             if error == RD_KAFKA_RESP_ERR_NO_ERROR { return }
             guard error == RD_KAFKA_RESP_ERR__QUEUE_FULL else {
-                throw BenchFailure(message: "writing \(name): \(String(cString: rd_kafka_err2str(error)))")
+                throw TextFailure(text: "writing \(name): \(String(cString: rd_kafka_err2str(error)))")
             }
             rd_kafka_poll(client.pointer, 10)
         }
@@ -88,15 +85,15 @@ final class WorkloadProducer {
     func poll() { rd_kafka_poll(client.pointer, 0) }
 
     /// Waits until the broker has acknowledged every record. Throws if a delivery has failed.
-    func flush() throws(BenchFailure) {
+    func flush() throws(TextFailure) {
         let result = rd_kafka_flush(client.pointer, 120_000)
         if let error = reports.firstError {
             let reason = String(cString: rd_kafka_err2str(error))
-            throw BenchFailure(
-                message: "writing \(name): \(reports.failed) of the records could not be delivered: \(reason)")
+            throw TextFailure(
+                text: "writing \(name): \(reports.failed) of the records could not be delivered: \(reason)")
         }
         guard result == RD_KAFKA_RESP_ERR_NO_ERROR else {
-            throw BenchFailure(message: "writing \(name): timed out waiting for the broker to acknowledge")
+            throw TextFailure(text: "writing \(name): timed out waiting for the broker to acknowledge")
         }
     }
 }
@@ -158,7 +155,7 @@ final class RawReader {
         capacity: maxBatchSize)
 
     /// Reads every partition from the beginning.
-    init(_ topic: String, partitions: Int, _ bootstrap: String) throws(BenchFailure) {
+    init(_ topic: String, partitions: Int, _ bootstrap: String) throws(TextFailure) {
         client = try rawClient(
             RD_KAFKA_CONSUMER, bootstrap,
             [
@@ -193,7 +190,7 @@ final class RawReader {
 
     /// Reads and discards `count` records. Returns the elapsed time since the first record and the CPU time, both in
     /// seconds.
-    static func read(_ count: Int, of topic: String, partitions: Int, _ bootstrap: String) throws(BenchFailure) -> (
+    static func read(_ count: Int, of topic: String, partitions: Int, _ bootstrap: String) throws(TextFailure) -> (
         wall: Double, cpu: Double
     ) {
         let cpuBefore = Machine.processCPUSeconds
@@ -206,7 +203,7 @@ final class RawReader {
                 read += 1
                 bytes += value.count
             }
-            if Machine.seconds() > deadline { throw BenchFailure(message: "\(topic) could not be read in 300 s") }
+            if Machine.seconds() > deadline { throw TextFailure(text: "\(topic) could not be read in 300 s") }
         }
         precondition(bytes > 0, "the records that were read must not be empty")
         return (Machine.seconds() - start, Machine.processCPUSeconds - cpuBefore)
@@ -219,7 +216,7 @@ final class GroupOffsets {
     private let topic: String
     private let partitions: Int32
 
-    init(_ bootstrap: String, group: String, topic: String, partitions: Int) throws(BenchFailure) {
+    init(_ bootstrap: String, group: String, topic: String, partitions: Int) throws(TextFailure) {
         client = try rawClient(RD_KAFKA_CONSUMER, bootstrap, [("group.id", group)])
         self.topic = topic
         self.partitions = Int32(partitions)

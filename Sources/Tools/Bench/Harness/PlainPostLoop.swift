@@ -1,9 +1,10 @@
 // The baseline for the delivery benchmark: a loop that does nothing but post bodies through libcurl's multi interface.
 import CCurl
+import Model
 
 enum PlainPostLoop {
     /// Posts every record of `topic` to `url`, with `concurrency` requests in flight over persistent connections.
-    static func post(_ topic: TierChangeTopic, to url: String, concurrency: Int) throws(BenchFailure) {
+    static func post(_ topic: TierChangeTopic, to url: String, concurrency: Int) throws(TextFailure) {
         let multi = curl_multi_init()
         let headers = curl_slist_append(curl_slist_append(nil, "Content-Type: application/json"), "Expect:")
         let handles = (0..<min(concurrency, topic.count)).map { _ in curl_easy_init() }
@@ -35,10 +36,10 @@ enum PlainPostLoop {
         while finished < topic.count {
             var count: CInt = 0
             let (code, finishedBefore) = (curl_multi_perform(multi, &count), finished)
-            guard code == CURLM_OK else { throw BenchFailure(message: String(cString: curl_multi_strerror(code))) }
+            guard code == CURLM_OK else { throw TextFailure(text: String(cString: curl_multi_strerror(code))) }
             while let message = curl_multi_info_read(multi, &count)?.pointee {
                 guard message.data.result == CURLE_OK else {
-                    throw BenchFailure(message: String(cString: curl_easy_strerror(message.data.result)))
+                    throw TextFailure(text: String(cString: curl_easy_strerror(message.data.result)))
                 }
                 curl_multi_remove_handle(multi, message.easy_handle)
                 finished += 1

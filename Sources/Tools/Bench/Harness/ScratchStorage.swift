@@ -1,4 +1,5 @@
 // Temporary snapshot storage for a benchmark.
+import Model
 import SnapshotStore
 import Worker
 
@@ -7,11 +8,11 @@ final class ScratchStorage {
     let storage: FileSnapshotStorage
     private let folder: ScratchFolder
 
-    init() throws(BenchFailure) {
+    init() throws(TextFailure) {
         do throws(SnapshotFailure) {
             folder = try ScratchFolder()
             storage = try FileSnapshotStorage(folder: folder.path, instance: "bench")
-        } catch { throw BenchFailure(message: error.text) }
+        } catch { throw TextFailure(text: error.text) }
     }
 
     deinit { storage.waitForWriters() }

@@ -2,6 +2,7 @@
 import CRDKafka
 import Glibc
 import KafkaTransport
+import Model
 import Synchronization
 import Worker
 
@@ -13,14 +14,12 @@ final class TransactionalCopy: @unchecked Sendable {
     private let consumer: RawClient
     private let producer: RawClient
     private let output: String
-    private let partitions: Int
     private let stopRequested = Atomic(false)
     private let outcome = Mutex<(hasEnded: Bool, failure: String?)>((false, nil))
     private static let maxBatchSize = 10_000
 
-    init(_ topic: String, to output: String, partitions: Int, _ bootstrap: String) throws(BenchFailure) {
+    init(_ topic: String, to output: String, partitions: Int, _ bootstrap: String) throws(TextFailure) {
         self.output = output
-        self.partitions = partitions
         consumer = try rawClient(
             RD_KAFKA_CONSUMER, bootstrap,
             [
@@ -43,7 +42,7 @@ final class TransactionalCopy: @unchecked Sendable {
     func start() {
         SystemThread.detached("copy") { [self] in
             var failure: String?
-            do throws(BenchFailure) { try copyUntilStopped() } catch { failure = error.message }
+            do throws(TextFailure) { try copyUntilStopped() } catch { failure = error.text }
             outcome.withLock { $0 = (true, failure) }
         }
     }
@@ -55,7 +54,7 @@ final class TransactionalCopy: @unchecked Sendable {
         return outcome.withLock { $0.failure }
     }
 
-    private func copyUntilStopped() throws(BenchFailure) {
+    private func copyUntilStopped() throws(TextFailure) {
         try TransactionalCopy.check(rd_kafka_init_transactions(producer.pointer, 30_000), "begin")
         let queue: OpaquePointer? = rd_kafka_queue_get_consumer(consumer.pointer)
         let topic: OpaquePointer? = rd_kafka_topic_new(producer.pointer, output, nil)
@@ -76,7 +75,7 @@ final class TransactionalCopy: @unchecked Sendable {
     private func copy(
         _ messages: UnsafeBufferPointer<UnsafeMutablePointer<rd_kafka_message_t>?>, to topic: OpaquePointer?
     )
-        throws(BenchFailure)
+        throws(TextFailure)
     {
         var nextOffsets: [Int32: Int64] = [:]
         var name: String?
@@ -89,7 +88,7 @@ final class TransactionalCopy: @unchecked Sendable {
                 producer.pointer, topic, message.pointee.partition, RD_KAFKA_MSG_F_COPY, message.pointee.key,
                 message.pointee.key_len, message.pointee.payload, message.pointee.len, nil, 0, nil)
             guard error == RD_KAFKA_RESP_ERR_NO_ERROR else {
-                throw BenchFailure(message: "produce: \(String(cString: rd_kafka_err2str(error)))")
+                throw TextFailure(text: "produce: \(String(cString: rd_kafka_err2str(error)))")
             }
         }
         let list = rd_kafka_topic_partition_list_new(Int32(nextOffsets.count))
@@ -106,9 +105,9 @@ final class TransactionalCopy: @unchecked Sendable {
         try TransactionalCopy.check(rd_kafka_commit_transaction(producer.pointer, 30_000), "commit")
     }
 
-    private static func check(_ error: OpaquePointer?, _ operation: String) throws(BenchFailure) {
+    private static func check(_ error: OpaquePointer?, _ operation: String) throws(TextFailure) {
         guard let error else { return }
         defer { rd_kafka_error_destroy(error) }
-        throw BenchFailure(message: "\(operation): \(String(cString: rd_kafka_error_string(error)))")
+        throw TextFailure(text: "\(operation): \(String(cString: rd_kafka_error_string(error)))")
     }
 }

@@ -4,14 +4,8 @@ import Codec
 import Engine
 import Model
 import Rules
-import SnapshotStore
 import Synchronization
 import Worker
-
-/// An error that ends a benchmark.
-struct BenchFailure: Error {
-    var message: String
-}
 
 final class WorkerRun {
     let worker: Worker
@@ -86,26 +80,26 @@ final class WorkerRun {
 
     var snapshotCount: Int { collector.snapshots.withLock { $0.count } }
 
-    func wait(for condition: String, until isDone: () -> Bool) throws(BenchFailure) {
+    func wait(for condition: String, until isDone: () -> Bool) throws(TextFailure) {
         let until = Machine.seconds() + WorkerRun.timeoutSeconds
         while !isDone() {
             if Machine.seconds() > until {
-                throw BenchFailure(
-                    message: "timed out after \(Int(WorkerRun.timeoutSeconds)) s waiting for \(condition)")
+                throw TextFailure(
+                    text: "timed out after \(Int(WorkerRun.timeoutSeconds)) s waiting for \(condition)")
             }
-            if let problem = collector.problem.withLock({ $0 }) { throw BenchFailure(message: problem) }
+            if let problem = collector.problem.withLock({ $0 }) { throw TextFailure(text: problem) }
             if let ending = worker.ending {
-                throw BenchFailure(message: "the worker exited while waiting for \(condition): \(ending)")
+                throw TextFailure(text: "the worker exited while waiting for \(condition): \(ending)")
             }
             Machine.pause(milliseconds: 1)
         }
     }
 
-    func stop() throws(BenchFailure) {
+    func stop() throws(TextFailure) {
         worker.requestStop()
         while worker.ending == nil { Machine.pause(milliseconds: 1) }
         guard case .stopped? = worker.ending else {
-            throw BenchFailure(message: "the worker did not shut down cleanly")
+            throw TextFailure(text: "the worker did not shut down cleanly")
         }
     }
 }

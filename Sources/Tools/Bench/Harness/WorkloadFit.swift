@@ -34,12 +34,12 @@ struct WorkloadFit {
     }
 
     /// Creates the consumer group's rules versions topic, and writes the fit as the topic's only record.
-    func publish(to topic: String, group: String, _ broker: BenchBroker) throws(BenchFailure) {
+    func publish(to topic: String, group: String, _ broker: BenchBroker) throws(TextFailure) {
         let client = ClientOptions(bench: broker.bootstrap, group: group)
         do throws(TransportFailure) {
             let settings = [("message.timestamp.type", "LogAppendTime"), ("cleanup.policy", "compact")]
             try client.admin().create([TopicSpecification(name: topic, partitions: 1, configuration: settings)])
             try client.write([(Array(record.key(group: group).utf8), record.encoded)], to: topic)
-        } catch { throw BenchFailure(message: "publishing the fit: \(error.text)") }
+        } catch { throw TextFailure(text: "publishing the fit: \(error.text)") }
     }
 }
