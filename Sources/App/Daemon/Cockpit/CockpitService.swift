@@ -57,6 +57,7 @@ package final class CockpitService {
         let client = ClientOptions(configuration, instance: "\(configuration.instance)-cockpit")
         fitWatcher = configuration.rules.needsFit ? .started(fits, client, configuration.outputs) : nil
         options.heldBackRefit = { fits.current?.heldBack?.movedRatio }
+        options.onAbortedExport = { [logger] in logger.warning(.exportAborted, "export aborted", [("reason", $0)]) }
         options.onExport = { [logger] user, query, rows in
             logger.notice(
                 .customersExported, "customer list exported",
