@@ -135,7 +135,8 @@ extension BrokerTests {
                 #expect(try load.waitForExit() == 0)
                 loads.append(file)
             }
-            try shop.simulate(days: 10)
+            // After a slow load, everyone is in the top tier, so only new customers change the state.
+            try shop.simulate(days: 10, customers: 140)
             try shop.fixture.awaitDrained(daemon)
             try shop.awaitExpectedState(cockpit)
             let expected = try CRMState(try shop.queriedState().map { $0[...] }, ladders: ladders)

@@ -83,7 +83,10 @@ extension BrokerTests {
             try shop.fixture.awaitDrained(daemon)
             try shop.awaitExpectedState(cockpit)
             cockpit.signal(SIGSTOP)
-            try shop.simulate(days: 20)
+            // The broker still answers the cockpit's last fetch, with these records.
+            try shop.simulate(days: 10)
+            try shop.fixture.awaitDrained(daemon)
+            try shop.simulate(days: 10)
             let expected = try shop.replayedState()
             try shop.fixture.awaitDrained(daemon)
             try daemon.stop()
