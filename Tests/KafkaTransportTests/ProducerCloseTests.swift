@@ -1,6 +1,7 @@
 // Uses librdkafka's mock cluster to test closing a producer that still has requests in flight.
 import CRDKafka
-import Glibc
+import Foundation
+import Synchronization
 import TestSupport
 import Testing
 import Worker
@@ -54,11 +55,46 @@ import Worker
         #expect(try counter("slow_exit_late_results", in: library) == 0)
     }
 
-    private func commitToBothPartitions(_ producer: TransactionalProducer) throws -> CommitOutcome {
+    /// librdkafka registers a partition 1 ms after its first message. Without a flush, about one close in 400 hits that
+    /// moment on a busy machine, and aborts the process.
+    @Test(.enabled(if: TestMode.isLong, "it is slow: run `make long`"))
+    func closingJustAfterTheFirstMessageDoesNotAbort() throws {
+        let host = try #require(rd_kafka_new(RD_KAFKA_PRODUCER, rd_kafka_conf_new(), nil, 0))
+        defer { rd_kafka_destroy(host) }
+        let cluster = try #require(rd_kafka_mock_cluster_new(host, 1))
+        defer { rd_kafka_mock_cluster_destroy(cluster) }
+        rd_kafka_mock_topic_create(cluster, "t", 2, 1)
+        let options = ClientOptions(
+            bootstrap: String(cString: try #require(rd_kafka_mock_cluster_bootstraps(cluster))), group: "shop",
+            instance: "a")
+        let closed = Mutex(0)
+        for thread in 0..<16 {
+            Thread.detachNewThread {
+                for delay: useconds_t in stride(from: 0, to: 1_500, by: 15) {
+                    #expect(throws: Never.self) {
+                        let producer = try TransactionalProducer(options, name: "a-\(thread)", messageBytes: 1 << 20)
+                        defer { producer.close() }
+                        try producer.initialize { false }
+                        _ = try commitToBothPartitions(producer)
+                        try produceToBothPartitions(producer)
+                        usleep(delay)
+                    }
+                    closed.withLock { $0 += 1 }
+                }
+            }
+        }
+        try wait(for: "every producer to close", seconds: 600) { closed.withLock { $0 } == 1_600 }
+    }
+
+    private func produceToBothPartitions(_ producer: TransactionalProducer) throws {
         let messages = [0, 1].map { OutputMessage(topic: 0, partition: $0, key: nil, value: 0..<1, headers: 0) }
         try [UInt8(1)].withUnsafeBytes {
             try producer.produce(MessageChunk(topics: ["t"], bytes: $0, messages: messages, headers: [[]]))
         }
+    }
+
+    private func commitToBothPartitions(_ producer: TransactionalProducer) throws -> CommitOutcome {
+        try produceToBothPartitions(producer)
         let membership = ConsumerMembership(rd_kafka_consumer_group_metadata_new("shop"))
         return try producer.commit(
             InputOffsets(offsets: [(TopicPartition(topic: "t", partition: 0), 1)], membership: membership))

@@ -19,7 +19,8 @@ package enum ClientHandle {
     private static func discardMessages(of producer: OpaquePointer) {
         // The purge fails the open transaction, which librdkafka would log as an error.
         rd_kafka_set_log_level(producer, -1)
-        rd_kafka_poll(producer, 0)
+        // Let a new transaction send its first AddPartitionsToTxn, which fails an assertion during destruction.
+        rd_kafka_flush(producer, 100)
         // One purge can miss messages that are moving to another broker's thread. The queue length includes each
         // message until its delivery report has been served.
         while rd_kafka_outq_len(producer) > 0 {
