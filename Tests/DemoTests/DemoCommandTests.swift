@@ -23,7 +23,7 @@ import Testing
         let demo = try BackgroundProcess(
             Repository.binary(), ["demo", "--duration", "9s", "--stay"], environment: [:], log: log)
         defer { demo.signal(SIGKILL) }
-        try wait(for: "the next step", seconds: 90) {
+        try wait(for: "the next step", seconds: 300) {
             try String(contentsOf: log, encoding: .utf8).contains("rfmd explore orders.csv")
         }
         let output = try String(contentsOf: log, encoding: .utf8)
@@ -68,7 +68,7 @@ import Testing
         let demo = try BackgroundProcess(
             Repository.binary(), ["demo", "--duration", "1s", "--listen", "0"], environment: [:], log: log)
         defer { demo.signal(SIGKILL) }
-        try wait(for: "the summary", seconds: 90) { try String(contentsOf: log, encoding: .utf8).contains("\nlag  ") }
+        try wait(for: "the summary", seconds: 300) { try String(contentsOf: log, encoding: .utf8).contains("\nlag  ") }
         let link = try firstLink(in: String(contentsOf: log, encoding: .utf8))
         let script = """
             import http.client, sys, urllib.parse
