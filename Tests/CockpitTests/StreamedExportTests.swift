@@ -80,8 +80,25 @@ import Worker
         #expect(ids == Self.byAmount)
     }
 
-    @Test(arguments: ["", "a shard is unavailable", "new rules"])
-    func anUnsortedExportEndsOrReportsWhyNot(reason: String) throws {
+    @Test func newRulesAbortAnUnsortedExport() throws {
+        let shard = Shard(try Self.shop([1, 2]), index: 0)
+        let cockpit = try TestShop(shards: [shard]).cockpit
+        let display = DisplayFit(rules: try AllShards(cockpit.shards).activeRules().rules, isDisplayOnly: false)
+        let search = CustomerSearch(
+            criteria: CustomerQuery([:]), candidates: .all, display: display, format: .ndjson,
+            isDisconnected: { false })
+        let queue = ExportQueue(.unsorted(search))
+        _ = try search.run(cockpit.shards, keeping: .all(queue))
+        let changed = try Self.shop([1, 2], ladders: Presets.fourTierLadders)
+        shard.shop.withLock { $0 = changed }
+        guard case .parts(let next) = try queue.body(header: [], cockpit), case .aborted = next() else {
+            Issue.record("the export went on")
+            return
+        }
+    }
+
+    @Test(arguments: ["", "a shard is unavailable"])
+    func anInitialLoadOutlastsNewRulesButNotALostShard(reason: String) throws {
         let shard = Shard(try Self.shop([1, 2]), index: 0)
         let shop = try TestShop(shards: [shard]).cockpit
         let reported = Mutex("")
@@ -93,8 +110,8 @@ import Worker
         guard case .parts(let next) = Cockpit(shop.shards, options).handle(request).body else {
             throw CancellationError()
         }
-        let changed = reason == "new rules" ? try Self.shop([1, 2], ladders: Presets.fourTierLadders) : nil
-        if !reason.isEmpty { shard.shop.withLock { $0 = changed } }
+        let changed = reason.isEmpty ? try Self.shop([1, 2], ladders: Presets.fourTierLadders) : nil
+        shard.shop.withLock { $0 = changed }
         var text = ""
         while case .bytes(let bytes) = next() { text += String(decoding: bytes, as: UTF8.self) }
         #expect(text.hasSuffix("\"customers\":2}\n") == reason.isEmpty)

@@ -62,7 +62,8 @@ final class ExportQueue: Sendable {
         let origin = origins.withLock { $0[index] }
         let (parts, _) = try shards.map { shard throws(Problem) -> [UInt8]? in
             guard shard.index == origin.shard else { return nil }
-            guard shard.digest == origin.version else { throw .rulesAreChanging }
+            // An initial load has no filter or columns that new rules could change.
+            guard search.isInitialLoad || shard.digest == origin.version else { throw .rulesAreChanging }
             let (rows, out) = (try search.rows(of: shard), ByteBuffer(capacity: 1 << 16))
             for ordinal in CustomerIDList.ordinals(in: block, CustomerReader(shard.engine)) {
                 rows.append(ordinal, out)
