@@ -80,21 +80,29 @@ import Worker
         #expect(ids == Self.byAmount)
     }
 
-    @Test func newRulesAbortAnUnsortedExport() throws {
-        let shard = Shard(try Self.shop([1, 2]), index: 0)
-        let cockpit = try TestShop(shards: [shard]).cockpit
+    private func unsortedExport(_ shards: [Shard]) throws -> () -> HTTPResponse.Part {
+        let cockpit = try TestShop(shards: shards).cockpit
         let display = DisplayFit(rules: try AllShards(cockpit.shards).activeRules().rules, isDisplayOnly: false)
         let search = CustomerSearch(
-            criteria: CustomerQuery([:]), candidates: .all, display: display, format: .ndjson,
-            isDisconnected: { false })
+            criteria: CustomerQuery([:]), candidates: .all, display: display, format: .csv, isDisconnected: { false })
         let queue = ExportQueue(.unsorted(search))
         _ = try search.run(cockpit.shards, keeping: .all(queue))
+        guard case .parts(let next) = try queue.body(header: [], cockpit) else { throw CancellationError() }
+        return next
+    }
+
+    @Test func anUnsortedExportGoesShardByShard() throws {
+        let next = try unsortedExport([Shard(Self.shop([2]), index: 1), Shard(Self.shop([1]), index: 0)])
+        guard case .bytes(let rows) = next() else { throw CancellationError() }
+        #expect(rows.split(separator: 0x0A).compactMap(\.first) == Array("12".utf8))
+    }
+
+    @Test func newRulesAbortAnUnsortedExport() throws {
+        let shard = Shard(try Self.shop([1, 2]), index: 0)
+        let next = try unsortedExport([shard])
         let changed = try Self.shop([1, 2], ladders: Presets.fourTierLadders)
         shard.shop.withLock { $0 = changed }
-        guard case .parts(let next) = try queue.body(header: [], cockpit), case .aborted = next() else {
-            Issue.record("the export went on")
-            return
-        }
+        guard case .aborted = next() else { throw CancellationError() }
     }
 
     @Test(arguments: ["", "a shard is unavailable"])

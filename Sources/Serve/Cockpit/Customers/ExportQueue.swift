@@ -19,7 +19,7 @@ final class ExportQueue: Sendable {
     let order: Order
     private let spool = Spool()
     /// The shard of each block of ids, and the rules version that selected them.
-    private let origins = Mutex<[(shard: Int32, version: Digest)]>([])
+    private let origins = Mutex<[(shard: Int32, version: Digest, block: Int)]>([])
 
     init(_ order: Order) { self.order = order }
 
@@ -27,8 +27,8 @@ final class ExportQueue: Sendable {
         let reader = CustomerReader(shard.engine)
         if case .unsorted = order {
             let ids = CustomerIDList.pack(entries.map { Int($0.ordinal) }, reader)
-            let origin = (shard.index, shard.digest)
-            return origins.withLock { if spool.append(ids) { $0.append(origin) } }
+            let (index, digest) = (shard.index, shard.digest)
+            return origins.withLock { if spool.append(ids) { $0.append((index, digest, $0.count)) } }
         }
         for entry in entries {
             guard let text = rows.text(of: Int(entry.ordinal)) else { continue }
@@ -43,6 +43,7 @@ final class ExportQueue: Sendable {
             // Report a full disk now, while the response can still explain it.
             _ = try spool.block(0)
         } catch { throw .temporaryFile(error) }
+        origins.withLock { $0.sort { $0.shard < $1.shard } }
         let progress = Mutex((block: 0, unsent: header))
         return cockpit.stream { [self] in
             try progress.withLock { progress -> HTTPResponse.Part in
@@ -57,9 +58,9 @@ final class ExportQueue: Sendable {
 
     private func rows(inBlock index: Int, _ shards: FollowedShards) throws -> [UInt8]? {
         if case .sorted(_, let limit) = order, index >= limit { return nil }
-        guard let block = try spool.block(index) else { return nil }
-        guard case .unsorted(let search) = order else { return block }
-        let origin = origins.withLock { $0[index] }
+        guard case .unsorted(let search) = order else { return try spool.block(index) }
+        let origin = origins.withLock { $0.dropFirst(index).first }
+        guard let origin, let block = try spool.block(origin.block) else { return nil }
         let (parts, _) = try shards.map { shard throws(Problem) -> [UInt8]? in
             guard shard.index == origin.shard else { return nil }
             // An initial load has no filter or columns that new rules could change.
