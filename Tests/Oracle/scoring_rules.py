@@ -86,7 +86,7 @@ class ScoringRule(Rule):
     def _sides(self, operator, left, right):
         if "date" in left.timed:
             return Node(left.type, left.value, DAILY), right
-        if self.margin is None or operator in ("==", "!="):
+        if self.margin is None or operator in ("==", "!=") or "ms" in left.timed & right.timed:
             return left, right
         if left.fixed and not right.fixed:
             return self._loosened(left, is_upper_bound=operator in (">", ">=")), right
