@@ -73,6 +73,14 @@ struct OracleTests {
         #expect(run.status == 0, "\(run.errorText)")
     }
 
+    @Test(
+        "a ladder with ordered_since wins back no prospect, and no margin reorders a click and an order",
+        arguments: ["18", "22"])
+    func rarePlaybooks(seed: String) throws {
+        let run = try compare(["--seed", seed], script: "compare_playbooks.py")
+        #expect(run.status == 0, "\(run.errorText)")
+    }
+
     @Test("generated links, merges, moved orders, refusals, visitors and erasures, which reach every required case")
     func randomIdentities() throws {
         let seeds = TestMode.choose(short: "8", long: "80")

@@ -26,6 +26,7 @@ package struct RuleInputs: Sendable, Equatable {
             if rule.windows != 0 || features.contains(where: { $0 != .today && $0 != .sinceAction }) {
                 readsOrders = true
             }
+            if reads.orderedSince { readsOrders = true }
             if reads.actions { readsClicks = true }
             if reads.portrait { readsPortraits = true }
             if reads.mayUseFit { readsFit = true }

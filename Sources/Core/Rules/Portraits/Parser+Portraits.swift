@@ -76,7 +76,10 @@ extension Parser {
             let action = try takeName(name, among: scope.schema.actions, "action")
             try recordPortraitRead(offset: offset)
             reads.actions = true
-            if function == "ordered_since" { return try term(.test(.orderedSince(action: action)), offset: offset) }
+            if function == "ordered_since" {
+                reads.orderedSince = true
+                return try term(.test(.orderedSince(action: action)), offset: offset)
+            }
             let node = try feature(.sinceAction, window: nil, offset: offset)
             nodes[Int(node)].index = Int32(action)
             return node

@@ -72,6 +72,7 @@ struct RuleReads {
     var scores = false
     var portrait = false
     var usualGap = false
+    var orderedSince = false
     /// True if the rule distinguishes clicks by their action.
     var actions = false
     /// True if the rule reads a score whose cut points come from the fit.
