@@ -128,6 +128,23 @@ import Testing
         #expect(try contacted(records, "identity: {}\nvisitors: { keep: 30d }") == ["2"])
     }
 
+    @Test func aRefusalInAnAnonymousClickReachesThePersonsAddresses() throws {
+        let records = [
+            buys("1", 1, also: "cookie", email: "i@x.org"), buys("2", 1, email: "i@x.org"), buys("3", 1),
+            event("click", "cookie", 2, #","anonymous":true,"attributes":{"marketing":false}"#), buys("i@x.org", 3),
+        ]
+        #expect(try contacted(records, "identity: {}\nvisitors: { keep: 30d }") == ["3"])
+    }
+
+    @Test(arguments: [1, 5]) func aClerkUsesNoAddressBeforeOrAfterAnErasure(day: Int) throws {
+        let records = [
+            buys("1", 1, email: "i@x.org"), event("erase", "2", 2), buys("2", 3),
+            event("merge", "i@x.org", 4, #","into":"2""#),
+            event("profile", "2", day, #","attributes":{"marketing":false}"#),
+        ]
+        #expect(try contacted(records, "identity: { staff: [2] }\nerasure: {}") == ["1"])
+    }
+
     @Test func aClerkDoesNotAbsorbTheGuests() throws {
         let guests = ["a@x.org", "b@x.org", "c@x.org", "d@x.org"]
         let records = guests.map { buys($0, 1) } + guests.enumerated().map { buys("2", $0 + 2, also: $1) }

@@ -21,7 +21,7 @@ extension CustomerRouter {
             for address in addresses where aliases.survivor(of: address) != person { noteUse(of: address, by: person) }
         }
         if !said.isEmpty {
-            if isOwner { addresses = addingAddresses(of: person, to: addresses) }
+            addresses = addingAddresses(of: namedID, to: addresses)
             for address in addresses { share(said, with: address, from: person, event, emit) }
             note(said, for: person)
         }
@@ -42,8 +42,9 @@ extension CustomerRouter {
     func keepRefusals(ofErased event: RecordMapper.Event, receivedAt: Int64, now: Int64, _ emit: (Output) -> Void) {
         guard let (said, contacts) = consents?.read(event, receivedAt: receivedAt, now: now), !said.refusals.isEmpty
         else { return }
-        let person = aliases.survivor(of: Array(event.customer))
-        for address in addingAddresses(of: person, to: addresses(in: event, contacts)) where identity != nil {
+        let namedID = Array(event.customer)
+        let person = aliases.survivor(of: namedID)
+        for address in addingAddresses(of: namedID, to: addresses(in: event, contacts)) where identity != nil {
             share(said.refusals, with: address, from: person, event, emit)
         }
         note(said.refusals, for: person)
@@ -92,7 +93,9 @@ extension CustomerRouter {
         usableAddresses([Array(event.customer)] + event.also + event.addresses + contacts)
     }
 
-    private func addingAddresses(of person: [UInt8], to addresses: [[UInt8]]) -> [[UInt8]] {
+    private func addingAddresses(of id: [UInt8], to addresses: [[UInt8]]) -> [[UInt8]] {
+        if isStaff(id) { return addresses }
+        let person = aliases.survivor(of: id)
         let ids = [person] + aliases.aliases(of: person)
         return usableAddresses(addresses + ids + ids.flatMap { book[$0]?.addresses ?? [] })
     }
