@@ -44,13 +44,13 @@ class ConsentOracle(IdentityOracle):
             self.reached["unsubscribe in a new spelling"] += event.customer_id != name
         return event
 
-    def _receive(self, event: Event, number: int, linked: list[str]) -> None:
+    def _receive(self, event: Event, number: int) -> None:
         stated = self._explicit(event)
         if "identity" in self.config.given and (stated or event.kind != "pending"):
             self._spread(event, stated)
             self._learn_addresses(event)
         self._recall(event.customer_id)
-        super()._receive(event, number, linked)
+        super()._receive(event, number)
         self.inherited.add(event.customer_id, stated)
         self._record(event.customer_id)
 
@@ -80,7 +80,8 @@ class ConsentOracle(IdentityOracle):
         """Applies the statements to the addresses of the event and of its person, and to others who use them."""
         if not stated:
             return
-        for address in dict.fromkeys(self._given_by(event) + self._used_by(event.customer_id)):
+        used = [] if self.people.is_staff(event.named_id) else self._used_by(event.customer_id)
+        for address in dict.fromkeys(self._given_by(event) + used):
             self.ledger.add(address, stated)
             news = {name: each for name, each in stated.items() if not each.value}
             case = "shared address"

@@ -114,7 +114,7 @@ class IdentityOracle(PlaybookOracle):
         if event.kind == "pending":
             self.reached["unpaid order with another id"] += bool(event.also)
             self._share_with_guests(event, number)
-            self._receive(event, number, [])
+            self._receive(event, number)
             return
         if is_order(event) and not address_of(event.named_id) and event.named_id not in event.also:
             self.people.accounts.add(event.named_id)
@@ -125,9 +125,9 @@ class IdentityOracle(PlaybookOracle):
         if event.kind == "order" and "identity" in self.config.given and not is_stale:
             self._move_order(event, number)
         if linked:
-            self._join(known, survivor, event, lambda: self._receive(event, number, linked))
+            self._join(known, survivor, event, lambda: self._receive_after_links(event, number, linked))
         else:
-            self._receive(event, number, linked)
+            self._receive(event, number)
 
     def _share_with_guests(self, event: Event, number: int) -> None:
         for name in event.also:
@@ -142,10 +142,13 @@ class IdentityOracle(PlaybookOracle):
         is_before = event.time <= self.people.erasure_of(event.customer_id).cutoff
         self.reached[f"dropped {'before' if is_before else 'after'} the cutoff"] += 1
 
-    def _receive(self, event: Event, number: int, linked: list[str]) -> None:
-        """Applies an event whose links have been made."""
+    def _receive_after_links(self, event: Event, number: int, linked: list[str]) -> None:
+        """The refusals of the linked ids come first, so that a grant in the event can lift them."""
         for name in linked:
             self._pass_on_refusals(name, event.customer_id, event)
+        self._receive(event, number)
+
+    def _receive(self, event: Event, number: int) -> None:
         self._deliver(event, number)
 
     def _admits(self, name: str, event: Event) -> bool:
