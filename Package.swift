@@ -85,6 +85,7 @@ let package = Package(
         // Serve: answers queries about customers, and delivers their events.
         library("Serve/Analysis", ["Model", "Rules", "Engine", "Codec"], optimised),
         library("Serve/Feed", ["Model", "Codec", "Intake", "Worker"]),
+        library("Serve/Backup", ["Model", "Rules", "Engine", "Codec", "Intake", "Worker", "SnapshotStore", "Feed"]),
         library("Serve/History", ["CSQLite"]),
         library(
             "Serve/Cockpit",
@@ -118,21 +119,21 @@ let package = Package(
             "App/Offline",
             [
                 "Model", "Rules", "Engine", "Codec", "Intake", "Worker", "KafkaTransport", "SnapshotStore", "Registry",
-                "History", "Cockpit", "Settings", "Analysis", "TextIO", "Config",
+                "History", "Cockpit", "Settings", "Analysis", "TextIO", "Config", "Backup",
             ]),
         library(
             "App/Daemon",
             [
                 "CMemory", "Model", "Rules", "Engine", "Codec", "Intake", "Worker", "KafkaTransport", "SnapshotStore",
                 "Registry", "Telemetry", "HTTPServer", "HTTPClient", "History", "Cockpit", "Settings", "Analysis",
-                "Delivery", "Feed", "TextIO", "Config",
+                "Delivery", "Feed", "TextIO", "Config", "Backup",
             ]),
         library(
             "App/Commands",
             [
                 "Model", "Rules", "Engine", "Codec", "Intake", "Import", "Worker", "KafkaTransport", "SnapshotStore",
                 "Telemetry", "HTTPServer", "HTTPClient", "History", "Cockpit", "Settings", "Options", "Demo", "Bench",
-                "Analysis", "Delivery", "TextIO", "Config", "Offline", "Daemon",
+                "Analysis", "Delivery", "TextIO", "Config", "Offline", "Daemon", "Backup",
             ]),
         executable("App/rfmd", ["Commands"]),
 
@@ -142,10 +143,11 @@ let package = Package(
             [
                 "CCurl", "CMemory", "CRDKafka", "Model", "Rules", "Engine", "Codec", "Worker", "KafkaTransport",
                 "SnapshotStore", "HTTPServer", "HTTPClient", "Cockpit", "Analysis", "History", "Delivery", "Feed",
-                "Intake",
+                "Intake", "Backup",
             ]),
         library(
-            "Tools/Simulator", ["CFiber", "Model", "Rules", "Engine", "Codec", "Intake", "Worker", "SnapshotStore"]),
+            "Tools/Simulator",
+            ["CFiber", "Model", "Rules", "Engine", "Codec", "Intake", "Worker", "SnapshotStore", "Backup"]),
         executable("Tools/rfmd-simulate", ["Simulator"]),
 
         // C: module maps for Debian's libraries, and rfmd's own small amount of C and C++.
@@ -187,7 +189,7 @@ let package = Package(
             dependencies: [
                 "Config", "Commands", "Model", "Rules", "Engine", "Codec", "Intake", "Import", "Worker",
                 "SnapshotStore", "Settings", "Options", "Analysis", "Delivery", "HTTPClient", "Cockpit", "History",
-                "KafkaTransport", "SlowRules", "TestSupport",
+                "KafkaTransport", "Backup", "SlowRules", "TestSupport",
             ], path: "Tests/Fuzzing", swiftSettings: strict),
         .target(name: "CFuzzer", path: "Tests/CFuzzer"),
         .executableTarget(
@@ -198,6 +200,9 @@ let package = Package(
         tests(
             "SnapshotStoreTests",
             ["SnapshotStore", "CZstd", "Model", "Rules", "Engine", "Codec", "Worker", "PortContract", "TestSupport"]),
+        tests(
+            "BackupTests",
+            ["Backup", "Model", "Rules", "Engine", "Codec", "Intake", "Worker", "SnapshotStore", "Feed", "TestSupport"]),
         tests("TelemetryTests", ["Telemetry", "Model"]),
         tests("HTTPServerTests", ["HTTPServer", "TestSupport"]),
         tests(

@@ -1,0 +1,5 @@
+// The layout of a backup file.
+
+package enum BackupFormat {
+    package static let suffix = ".rfmbackup"
+}
