@@ -1,0 +1,110 @@
+// The steps with which `rfmd recount` and `rfmd restore` delete a group's state. Each can safely be repeated.
+import Config
+import Glibc
+import KafkaTransport
+import Model
+import Offline
+import Settings
+import SnapshotStore
+import TextIO
+import Worker
+
+struct StateDeletion {
+    let configuration: Configuration
+    let client: any Brokers
+
+    /// Fails while a daemon runs, because Kafka refuses to delete a group that has members.
+    func deleteConsumerGroups() throws(TransportFailure) {
+        let admin = try client.admin()
+        let groups = [client.group, ClientOptions.intakeGroup(client.group)]
+        let session = configuration.settings.kafka.properties.last { $0.name == "session.timeout.ms" }
+        // A stopped static member remains in its group until its session times out.
+        let until = TrustedClock.monotonic() + (session.flatMap { Int64($0.value.value) } ?? 45_000) + 15_000
+        var hasReportedWait = false
+        for group in groups {
+            while try admin.delete(group: group) == .isInUse {
+                if TrustedClock.monotonic() > until {
+                    throw .fatal(
+                        "the group '\(client.group)' still has members: stop all rfmd instances first. If they are already stopped, their sessions have not timed out yet: try again in a minute"
+                    )
+                }
+                if !hasReportedWait {
+                    printError(
+                        "waiting for the members to leave the consumer group: all rfmd instances must be stopped\n")
+                }
+                hasReportedWait = true
+                usleep(500_000)
+            }
+        }
+        printOut("deleted: the committed offsets of the group '\(client.group)'\n")
+    }
+
+    /// Deletes those of the topics that exist.
+    func deleteTopics(_ names: [String]) throws(TransportFailure) {
+        let admin = try client.admin()
+        let topics = names.filter(try admin.topics().keys.contains)
+        try admin.delete(topics)
+        // Wait until the topics are gone. Otherwise the next start would reuse a topic that is still being deleted.
+        let until = TrustedClock.monotonic() + 60_000
+        while try admin.topics().contains(where: { topics.contains($0.key) }) {
+            if TrustedClock.monotonic() > until {
+                throw .fatal("the topics \(topics.joined(separator: ", ")) still exist after they were deleted")
+            }
+            usleep(200_000)
+        }
+        for topic in topics { printOut("deleted: the topic '\(topic)'\n") }
+    }
+
+    /// Marks as superseded the dead letters whose records the daemon will read again. It reads from `offsets`, and
+    /// every other partition from its oldest record.
+    func supersedeDeadLetters(from offsets: [TopicPartition: Int64] = [:]) throws(TransportFailure) {
+        do { try write(RecountMarker(firstOffsets: offsets)) } catch {
+            guard case .denied(let text) = error else { throw error }
+            printError("rfmd: cannot mark the existing dead letters as superseded, so do not replay them: \(text)\n")
+        }
+    }
+
+    private func write(_ marker: RecountMarker) throws(TransportFailure) {
+        let outputs = configuration.outputs
+        let topics = try client.topics()
+        let reader = try client.reader()
+        defer { reader.close() }
+        var used: [TopicPartition] = []
+        for partition in topics.partitions(of: outputs.deadLetters) {
+            if try reader.range(of: partition).end > 0 { used.append(partition) }
+        }
+        if used.isEmpty { return }
+        var marker = marker
+        for partition in configuration.inputTopics.flatMap(topics.partitions) {
+            let first = try reader.range(of: partition).first
+            if first > marker.firstOffsets[partition] ?? 0 { marker.firstOffsets[partition] = first }
+        }
+        let producer = try DeadLetterReplay.makeProducer(client)
+        defer { producer.close() }
+        while true {
+            let writer = MessageWriter(producer)
+            for partition in used {
+                try writer.add(
+                    topic: writer.topicIndex(partition.topic), partition: partition.partition, key: nil, value: nil,
+                    headers: writer.addHeaders([marker.header]))
+            }
+            switch try writer.commit(.none) {
+            case .committed: return printOut("superseded: the dead letters whose records will be read again\n")
+            case .refused:
+                throw .fatal("'\(outputs.deadLetters)' rejected the recount marker: raise its max.message.bytes")
+            case .retry: continue
+            }
+        }
+    }
+
+    func deleteSnapshots() throws(TextFailure) {
+        let folder = configuration.settings.snapshots.folder.value
+        if access(folder, F_OK) != 0 { return }
+        do throws(SnapshotFailure) {
+            let count = try FileSnapshotStorage(folder: folder, instance: configuration.instance).removeAll(
+                group: client.group)
+            unlink(configuration.portraitNamesPath)
+            printOut("deleted: \(count.counted("snapshot")) in \(folder)\n")
+        } catch { throw TextFailure(text: error.text) }
+    }
+}
