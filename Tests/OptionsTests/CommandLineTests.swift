@@ -50,7 +50,7 @@ private func usageError(_ arguments: String...) -> String {
     private static let configuredCommands: Set<String> = [
         "run", "status", "top", "validate", "import", "replay", "cockpit", "query", "explain", "whatif", "fit", "dlq",
         "recount", "backtest", "suggest", "reload", "explore", "deliver", "campaigns", "report", "erase", "merge",
-        "resume",
+        "resume", "backup", "restore",
     ]
 
     @Test func everyCommandThatReadsTheConfigurationAcceptsBothSpellings() throws {
@@ -229,7 +229,9 @@ private func usageError(_ arguments: String...) -> String {
         #expect(try !bashCompletions("merge", "").contains("OLD"))
         #expect(try bashCompletions("completion", "") == ["bash", "zsh", "fish"])
         #expect(
-            try bashCompletions("help", "r").sorted() == ["recount", "reload", "replay", "report", "resume", "run"])
+            try bashCompletions("help", "r").sorted() == [
+                "recount", "reload", "replay", "report", "restore", "resume", "run",
+            ])
         #expect(
             try bashCompletions("bench", "") == [
                 "engine", "decode", "workers", "snapshot", "restore", "deadlines", "questions", "exports", "fit",

@@ -1,7 +1,7 @@
 // The commands that erase and merge customers, and that resume their actions.
 
 extension OptionTable {
-    private static let yes = Option("yes", help: "do not ask for confirmation; required when not run from a terminal")
+    static let yes = Option("yes", help: "do not ask for confirmation; required when not run from a terminal")
 
     static let resume = CommandSpec(
         "resume", "let paused playbook actions continue", group: .operations,

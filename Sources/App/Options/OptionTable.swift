@@ -14,7 +14,7 @@ package enum OptionTable {
     private static let state = Option(
         "state", "FILE",
         help:
-            "query this file instead of the daemon: either an event file or a snapshot from 'rfmd replay --state NAME.snapshot'"
+            "query this file instead of the daemon: a backup, an event file, or a snapshot from 'rfmd replay --state NAME.snapshot'"
     )
     package static let stateAdvice = "To read a file of events or a saved state instead of Kafka, add --state FILE."
     static let input = Option(
@@ -431,23 +431,7 @@ package enum OptionTable {
                 Option("value", help: "print only the record's value, byte for byte (for show)"),
                 Option("json", help: "print JSON, one object per line"),
             ], operands: "list|show|replay [PARTITION:OFFSET...]", operandCount: 1...10_000),
-        CommandSpec(
-            "recount", "delete all state, so that the next start rebuilds it from the inputs", group: .operations,
-            details: """
-                Use this after fixing a wrong mapping. Stop every rfmd instance in the group first. The command \
-                deletes the group's committed offsets, the journal, the intake's topics and the snapshots. On its next \
-                start, rfmd reads all inputs from the beginning, and emits no events for past records.
-
-                Erasures, refusals and contact caps are kept. Merges made by 'rfmd merge' are lost, so rfmd prints \
-                the commands needed to redo them.
-                """,
-            options: [
-                config,
-                Option(
-                    "accept-loss",
-                    help: "continue even if the inputs' oldest records have been deleted and cannot be counted again"),
-            ]),
-        resume, erase, merge,
+        backup, restore, recount, resume, erase, merge,
         CommandSpec(
             "bench", "run benchmarks on this machine", group: .operations,
             details: """

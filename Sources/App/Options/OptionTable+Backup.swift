@@ -1,0 +1,48 @@
+// The commands that save, restore and recompute the whole state.
+
+extension OptionTable {
+    static let backup = CommandSpec(
+        "backup", "save the whole state to one file, while rfmd keeps running", group: .operations,
+        details: """
+            The file holds the customers, aliases, erasures, refusals, caps, fits, the cockpit's data and the \
+            sender's waiting messages. Only its owner can read it. '-' is standard output. Without FILE, the \
+            command writes into backup.folder, and deletes the backups there that have expired.
+            """,
+        options: [
+            configOption(defaultText: defaultConfig),
+            Option("verify", help: "read all of FILE instead, and print what it holds"),
+        ], operands: "[FILE|-]", operandCount: 0...1)
+
+    static let restore = CommandSpec(
+        "restore", "replace the state with a backup, on any cluster or partition count", group: .operations,
+        details: """
+            Stop every rfmd instance in the group first. The command checks the whole file, and prints what it will \
+            do and what will be missing. On its next start, rfmd catches up with the inputs. If the command is \
+            interrupted, run it again. '-' is standard input.
+            """,
+        options: [
+            configOption(defaultText: defaultConfig), yes,
+            Option("dry-run", help: "show what would happen, and change nothing"),
+            Option("accept-loss", help: "continue even if the inputs have deleted records that the backup lacks"),
+            Option("from", "earliest|latest|TIME", help: "where to resume reading the inputs"),
+            Option("old-config", "FILE", help: "copy what followed the backup from this configuration's cluster"),
+        ], operands: "FILE|-", operandCount: 1...1)
+
+    static let recount = CommandSpec(
+        "recount", "delete all state, so that the next start rebuilds it from the inputs", group: .operations,
+        details: """
+            Use this after fixing a wrong mapping. Stop every rfmd instance in the group first. The command \
+            deletes the group's committed offsets, the journal, the intake's topics and the snapshots. On its next \
+            start, rfmd reads all inputs from the beginning, and emits no events for past records.
+
+            Erasures, refusals and contact caps are kept. If backup.folder is set, a backup is saved first.
+            """,
+        options: [
+            configOption(defaultText: defaultConfig),
+            Option(
+                "accept-loss",
+                help: "continue even if the inputs' oldest records have been deleted and cannot be counted again"),
+            Option("keep-merges", help: "keep the merges made by 'rfmd merge'"),
+            Option("keep-orders", help: "keep the orders that the inputs no longer hold, such as imported ones"),
+        ])
+}
