@@ -121,7 +121,7 @@ final class Descriptor: @unchecked Sendable {
         self.init(opened: calls.open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC, 0), calls)
     }
 
-    private init?(opened: Int32, _ calls: FileCalls) {
+    init?(opened: Int32, _ calls: FileCalls) {
         if opened < 0 { return nil }
         rawValue = opened
         close = calls.close

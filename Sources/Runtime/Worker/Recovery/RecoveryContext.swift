@@ -121,14 +121,20 @@ struct RecoveryContext {
         -> Shard
     {
         let genesis = record.genesis
-        let engine = Engine(
-            rules: version.rules, limits: version.version.limits, hashKey: genesis.hashKey, indexSeed: genesis.id.low,
-            emitFrom: genesis.emitFrom, rebuiltUpTo: genesis.rebuiltUpTo, predatesPurchaseDays: !genesis.hasFixedHashKey
-        )
+        let engine = genesis.makeEngine(rules: version.rules, limits: version.version.limits)
         return Shard(
             index: record.shard, genesis: genesis,
             applier: RecordApplier(engine: engine, version: version.version, controlTopic: topics.events),
             bounds: bounds, versionDigest: version.digest, previousVersion: previousVersion,
             offsets: record.offsets, sealed: sealed)
+    }
+}
+
+extension Genesis {
+    /// Creates the empty engine of a shard with this genesis.
+    package func makeEngine(rules: Ruleset, limits: StateLimits) -> Engine {
+        Engine(
+            rules: rules, limits: limits, hashKey: hashKey, indexSeed: id.low, emitFrom: emitFrom,
+            rebuiltUpTo: rebuiltUpTo, predatesPurchaseDays: !hasFixedHashKey)
     }
 }

@@ -1,0 +1,54 @@
+// Connects a `ByteSink` or a `ByteSource` to a path. The path `-` stands for standard output or input.
+import Glibc
+import Model
+import Worker
+
+package enum StreamFile {
+    /// Opens a file or a pipe, which is closed when the source is released.
+    package static func source(_ path: String) throws(TextFailure) -> ByteSource {
+        guard let file = Descriptor(opened: path == "-" ? dup(0) : open(path, O_RDONLY | O_CLOEXEC), .system) else {
+            throw failure("cannot be opened", path)
+        }
+        return { (buffer) throws(TextFailure) in
+            while true {
+                let count = read(file.rawValue, buffer.baseAddress, buffer.count)
+                if count >= 0 { return count }
+                if errno != EINTR { throw failure("cannot be read", path) }
+            }
+        }
+    }
+
+    /// Writes a file that only its owner can read. It is named `PATH.NUMBER.tmp` until it is complete and on disk, so a
+    /// failure leaves `path` unchanged. A pipe or a device is written in place.
+    package static func write<Result>(
+        _ path: String, _ body: (@escaping ByteSink) throws(TextFailure) -> Result
+    ) throws(TextFailure) -> Result {
+        var status = stat()
+        let isStream = path == "-" || (stat(path, &status) == 0 && status.st_mode & S_IFMT != S_IFREG)
+        // Renaming must replace the target of a symbolic link, and not the link.
+        let resolved = realpath(path, nil)
+        defer { free(resolved) }
+        let target = resolved.map { String(cString: $0) } ?? path
+        let written = isStream ? path : "\(target).\(UInt32.random(in: 0 ... .max)).tmp"
+        let flags = O_WRONLY | O_CLOEXEC | (isStream ? 0 : O_CREAT | O_EXCL)
+        guard let file = Descriptor(opened: path == "-" ? dup(1) : open(written, flags, 0o600), .system) else {
+            throw failure("cannot be written", path)
+        }
+        defer { if !isStream { unlink(written) } }
+        let result = try body { (bytes) throws(TextFailure) in
+            do throws(SnapshotFailure) { try FileCalls.system.writeAll(file.rawValue, bytes, of: path) } catch {
+                throw TextFailure(text: error.text)
+            }
+        }
+        if isStream { return result }
+        let parent = target.lastIndex(of: "/").map { String(target[...$0]) } ?? "."
+        guard fsync(file.rawValue) == 0, rename(written, target) == 0,
+            Descriptor(folder: parent, .system).map({ fsync($0.rawValue) }) != -1
+        else { throw failure("cannot be written", path) }
+        return result
+    }
+
+    private static func failure(_ description: String, _ path: String) -> TextFailure {
+        TextFailure(text: SnapshotFailure.failed(description, path).text)
+    }
+}

@@ -1,0 +1,70 @@
+// Says what a backup holds and where reading resumes. It is the last frame of the file. Times are in ms.
+import Model
+
+package struct BackupManifest: Equatable, Sendable, FieldCodable {
+    package var release = ""
+    /// Empty if the brokers did not report one.
+    package var clusterID = ""
+    /// The names of rfmd's own topics, by their keys in `outputs.topics`.
+    package var topics: [String: String] = [:]
+    /// The position in each partition of every source and directly read input, by topic name.
+    package var sources: [String: [Position]] = [:]
+    /// The last stable offset of each output partition before the first shard was read, by topic name.
+    package var outputs: [String: [Position]] = [:]
+    package var aliases = 0
+    package var openMerges = 0
+    package var erased = 0
+    package var refusals = 0
+    package var fits = 0
+    /// What could not be included, and why. Each is a sentence for the operator.
+    package var omissions: [String] = []
+
+    // The writer and the reader derive the remaining fields from the other frames.
+    package var time: Int64 = 0
+    package var group = ""
+    /// All shards, in order.
+    package var shards: [BackupShard] = []
+    package var customersByShard: [Int] = []
+    /// The size of each file, by name.
+    package var files: [String: Int] = [:]
+    /// The number of records, by the raw value of their `BackupTopic`.
+    package var records: [String: Int] = [:]
+
+    package var partitions: Int { shards.count }
+    package var customers: Int { customersByShard.reduce(0, &+) }
+
+    package init() {}
+
+    static var blank: Self { Self() }
+    mutating func code(_ coder: inout FieldCoder) {
+        coder.code(&self, \.release, \.clusterID, \.topics, \.sources, \.outputs, \.aliases, \.erased, \.refusals)
+        coder.code(&self, \.fits, \.openMerges, \.omissions, \.customersByShard, \.files, \.records)
+    }
+
+    package struct Position: Equatable, Sendable, FieldCodable {
+        /// The next offset to read.
+        package var offset: Int64
+        /// The last record below `offset`, if the partition still held one.
+        package var previous: Fingerprint?
+
+        package init(offset: Int64, previous: Fingerprint? = nil) { (self.offset, self.previous) = (offset, previous) }
+
+        static var blank: Self { Self(offset: 0) }
+        mutating func code(_ coder: inout FieldCoder) { coder.code(&self, \.offset, \.previous) }
+    }
+
+    /// Identifies a record. A partition that still has this record at this offset is the one that was read.
+    package struct Fingerprint: Equatable, Sendable, FieldCodable {
+        package var offset: Int64
+        package var timestamp: Int64?
+        package var digest: Digest
+
+        package init(_ record: BackupRecord) {
+            (offset, timestamp) = (record.offset, record.timestamp)
+            digest = Digest(of: record.value ?? [], seed: Digest(of: record.key ?? []).low)
+        }
+
+        static var blank: Self { Self(.blank) }
+        mutating func code(_ coder: inout FieldCoder) { coder.code(&self, \.offset, \.timestamp, \.digest) }
+    }
+}
