@@ -38,6 +38,12 @@ extension Engine {
     /// anything.
     package func install(_ new: Ruleset, limits: StateLimits) {
         precondition(isSettled, "cannot install a rules version while timers are due or a sweep is running")
+        beginSweep(to: new, limits: limits)
+    }
+
+    /// Like `install`, but customers' timers may be due. The sweep's decision then takes their place.
+    package func beginSweep(to new: Ruleset, limits: StateLimits) {
+        while let clock, visitors?.hasDue(at: clock) == true { expireVisitors(upTo: clock) }
         self.limits = limits
         installForVisitors(new)
         let old = (rules, names)

@@ -195,7 +195,7 @@ extension Entry {
         return index
     }
 
-    fileprivate func with(rateIndex index: Int) -> Entry {
+    func with(rateIndex index: Int) -> Entry {
         if kind == .paid { return Entry(paid: value, rateIndex: index, order: key) }
         // Changing the rate index changes the pending refund's `pendingID`, while its `appliedEvent` entry keeps the
         // old one. `OrderRecords` can still pair the two entries.

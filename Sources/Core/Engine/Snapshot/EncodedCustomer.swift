@@ -7,14 +7,14 @@ import Model
 struct EncodedCustomerHeader: BitwiseCopyable {
     static let bytes = MemoryLayout<EncodedCustomerHeader>.size
 
-    let ordinal: UInt32
+    var ordinal: UInt32
     let rungs: (UInt8, UInt8, UInt8, UInt8)
     let due: Int64
     let firstSeen: Int64
     let lastEvent: Int64
     let entryCount: UInt16
     let idLength: UInt8
-    let version: UInt8
+    var version: UInt8
     let parts: Parts
     /// The base time of the packed entries (see PackedEntry), or 0 if the entries are unpacked.
     let epoch: UInt8

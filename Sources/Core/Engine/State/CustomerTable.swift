@@ -160,6 +160,11 @@ struct CustomerTable {
         }
     }
 
+    mutating func addToIndex(_ customer: PlacedCustomer) {
+        let ids = ids
+        index.insert(customer.hash, Int(customer.ordinal)) { ids.hash(of: $0) }
+    }
+
     mutating func replaceIndex(_ index: HashIndex) {
         self.index.deallocate()
         self.index = index

@@ -1,0 +1,131 @@
+// Moves customers between engines when a restore changes the partitioning. They travel in the snapshot's encoding, and
+// nobody is re-evaluated on the way, so a move produces no effects.
+import Model
+import Rules
+
+/// What a chunk of encoded customers needs from the engine that it came from.
+package struct ChunkOrigin {
+    /// True if a sweep had not reached these customers, so that they belong to the previous rules version.
+    package var hasOldRules = false
+    /// No customer of the chunk was evaluated after this time.
+    var clock: Int64?
+    var holdsVisitors = false
+    var rates: [ExchangeRate] = []
+    var suspensions: [[UInt8]: Suspension] = [:]
+}
+
+extension Engine {
+    package typealias Placement = (UnsafeRawBufferPointer) -> Int32
+
+    package var isSweeping: Bool { sweep != nil }
+
+    /// Returns the ids of up to 1,000 customers and 1,000 visitors, from the oldest to the newest.
+    package func sampleIDs() -> [[UInt8]] {
+        let ordinals = stride(from: 0, to: table.count, by: table.count / 1_000 + 1)
+        return ordinals.map { table.withID($0) { Array($0) } } + (visitors?.sampleIDs() ?? [])
+    }
+
+    /// Divides the state into chunks for `adopt`, and passes each to `body` with its new shard. Every shard gets at least
+    /// one chunk, which carries the clock.
+    package func divide(
+        among shards: Range<Int32>, by placement: Placement, _ body: (Int32, ChunkOrigin, ByteBuffer) throws -> Void
+    ) rethrows {
+        let chunkBytes = min(1 << 20, (64 << 20) / shards.count)
+        let suspended = Dictionary(grouping: suspensions) { $0.key.withUnsafeBytes(placement) }
+        for hasOldRules in sweep == nil ? [false] : [true, false] {
+            let origin = ChunkOrigin(
+                hasOldRules: hasOldRules, clock: hasOldRules ? sweep?.clock : clock, holdsVisitors: holdsVisitors,
+                rates: paidRates)
+            let chunks = shards.map { _ in ByteBuffer() }
+            let version = UInt8(truncatingIfNeeded: versionNumber &- (hasOldRules ? 1 : 0))
+            for ordinal in 0..<table.count where table.row(ordinal).pointee.version == version {
+                let shard = table.withID(ordinal, placement)
+                let chunk = chunks[Int(shard - shards.lowerBound)]
+                encode(ordinal, into: chunk)
+                if chunk.count < chunkBytes { continue }
+                try body(shard, origin, chunk)
+                chunk.removeAll()
+            }
+            for (shard, chunk) in zip(shards, chunks) {
+                var last = origin
+                for (id, suspension) in suspended[shard] ?? [] { last.suspensions[id] = suspension }
+                try body(shard, last, chunk)
+            }
+        }
+        try visitors?.divide(among: shards, by: placement, body)
+    }
+
+    /// Adds a chunk from `divide`, and overwrites it. Its customers must belong to the current rules. No limit applies.
+    package func adopt(_ chunk: ByteBuffer, from origin: ChunkOrigin) throws(CorruptState) {
+        if let time = origin.clock { clock = max(clock ?? time, time) }
+        suspensions.merge(origin.suspensions) { $1 }
+        if chunk.count == 0 { return }
+        if origin.holdsVisitors && !holdsVisitors { return try openVisitors(rules).adopt(chunk, from: origin) }
+        let state = RestoreState(expected: try renumber(chunk))
+        state.isComplete = true
+        restoring = state
+        let ownRates = exchange(&paidRates, with: origin.rates)
+        try restoreCustomers(chunk.bytes)
+        paidRates = ownRates
+        restoring = nil
+
+        var repeated: [(ordinal: Int, known: Int)] = []
+        for placed in state.unindexed { table.prefetchBucket(placed.hash) }
+        for placed in state.unindexed {
+            let ordinal = Int(placed.ordinal)
+            if let known = table.withID(ordinal, { table.find($0, hash: placed.hash) }) {
+                repeated.append((ordinal, known))
+            }
+            table.addToIndex(placed)
+            if !origin.rates.isEmpty { translateRates(table.row(ordinal), from: origin.rates) }
+        }
+        // Producers with different partitioners leave parts of one customer in several shards.
+        for (ordinal, known) in repeated.reversed() {
+            guard let body = MovedCustomer(ordinal, of: self).body else { continue }
+            forget(ordinal)
+            catchUpVersion(known, table.row(known))
+            fill(known, with: body, isNew: false)
+            if !holdsVisitors { reconsider(known) }
+        }
+    }
+
+    /// Gives a chunk's customers the next ordinals and this engine's version count. Returns the ordinal after them.
+    private func renumber(_ chunk: ByteBuffer) throws(CorruptState) -> Int {
+        var customers = EncodedCustomerIterator(chunk.bytes)
+        var (offset, ordinal) = (0, table.count)
+        while let customer = try customers.next() {
+            var header = customer.header
+            header.ordinal = UInt32(ordinal)
+            header.version = UInt8(truncatingIfNeeded: versionNumber)
+            chunk.base.storeBytes(of: header, toByteOffset: offset, as: EncodedCustomerHeader.self)
+            offset += customer.bytes.count
+            ordinal += 1
+        }
+        return ordinal
+    }
+
+    /// Makes entries that refer to `rates` refer to this engine's table. If that is full, they get the base currency.
+    private func translateRates(_ row: UnsafeMutablePointer<CustomerRow>, from rates: [ExchangeRate]) {
+        if row.pointee.contents.isDisjoint(with: [.otherEntries, .pendingRefunds]) { return }
+        let savedBlock = store.open(row)
+        defer { store.close(row, savedBlock) }
+        let old = Array(store.entries(of: row))
+        var new = old
+        for (position, entry) in old.enumerated() {
+            guard let oldIndex = entry.rateIndex(among: rates.count) else { continue }
+            guard let index = rateIndex(of: rates[oldIndex]) else {
+                let orders = OrderRecords.all(in: old, rates: rates, places: rules.currencyExponent)
+                new = old.filter { $0.isWarningOrDowngrade || $0.kind == .click }
+                new += orders.flatMap { $0.records.entries(for: self) }
+                break
+            }
+            new[position] = entry.with(rateIndex: index)
+            guard entry.kind == .pendingRefund else { continue }
+            for (applied, refund) in old.enumerated() where refund.isRefund && refund.payload == entry.pendingID {
+                new[applied].payload = new[position].pendingID
+            }
+        }
+        removeAllEntries(row)
+        for entry in new { append(entry, row) }
+    }
+}

@@ -1,0 +1,149 @@
+// Builds the shards of a restore from those of a backup, with one shard in memory at a time. Each new shard is batch 1 of
+// a new genesis. There is no batch 0, so that a lost snapshot can never fall back to an empty state.
+import Codec
+import Engine
+import Model
+import Rules
+import SnapshotStore
+import Worker
+
+/// Call `add` with every old shard, and then `finish`.
+package final class ShardBuilder {
+    /// A shard whose snapshot is published, and whose journal record remains to be committed.
+    package struct Built {
+        package var record: JournalRecord
+        /// Its `journalRecord` is the encoded record.
+        package var snapshot: SnapshotIdentity
+        package var customers: Int
+        /// The customers whom `isErased` removed. No event has reported that.
+        package var erased: [[UInt8]]
+    }
+
+    /// Returns a new shard's random genesis id, and its next offset in every input of the version.
+    package typealias Start = (_ shard: Int32, Version) throws -> (id: Digest, offsets: [String: Int64])
+
+    /// Says whether an id was erased after the backup.
+    package var isErased: ((UnsafeRawBufferPointer) -> Bool)?
+    /// The contact ledger, whose refusals may be newer than the backup.
+    package var contacts: (any ContactMemory)?
+    /// Changes or replaces each old engine. The result must keep its rules and its hash key.
+    package var transform: (BackupShard, Engine) throws -> Engine = { $1 }
+    /// Changes each new engine just before its snapshot is written.
+    package var prepare: (_ shard: Int32, Engine) throws -> Void = { _, _ in }
+
+    private struct Chunk {
+        var source: BackupShard
+        var origin: ChunkOrigin
+        var read: ChunkSpool.Retrieval
+        /// The number of rules versions that the source had installed when it installed this chunk's.
+        var versionNumber: UInt64
+
+        var digest: Digest { (origin.hasOldRules ? source.previousDigest : nil) ?? source.record.version }
+        var version: Version { (origin.hasOldRules ? source.previousVersion : nil) ?? source.version }
+    }
+
+    private let group: String
+    private let time: Int64
+    private let partitioning: Partitioning?
+    private let storage: any SnapshotStorage
+    private let spool: ChunkSpool
+    private let pause: () throws -> Void
+    private let start: Start
+    private var chunks: [Int32: [Chunk]] = [:]
+    private var built: [Built] = []
+
+    /// `partitioning` comes from `ShardSurvey.change`, and nil leaves every customer in their shard. `pause` sleeps for a
+    /// moment.
+    package init(
+        group: String, time: Int64, partitioning: Partitioning?, storage: any SnapshotStorage, spool: ChunkSpool,
+        pause: @escaping () throws -> Void, start: @escaping Start
+    ) {
+        (self.group, self.time, self.partitioning) = (group, time, partitioning)
+        (self.storage, self.spool, self.pause, self.start) = (storage, spool, pause, start)
+    }
+
+    package func add(_ shard: BackupShard, _ engine: Engine) throws(TextFailure) {
+        do {
+            let (index, engine) = (shard.record.shard, try transform(shard, engine))
+            // In a sweep, removing one customer would evaluate another, so such a shard takes the long way too.
+            if partitioning == nil && !engine.isSweeping {
+                let erased = applyNewerFacts(to: engine, from: 0)
+                return try publish(engine, as: index, after: shard, previous: nil, erased: erased)
+            }
+            let shards = partitioning.map { 0..<$0.count } ?? index..<index + 1
+            try engine.divide(among: shards, by: partitioning?.shard ?? { _ in index }) { new, origin, bytes in
+                let number = engine.versionNumber &- (origin.hasOldRules ? 1 : 0)
+                let chunk = Chunk(source: shard, origin: origin, read: try spool.store(bytes), versionNumber: number)
+                chunks[new, default: []].append(chunk)
+            }
+        } catch { throw ShardBuilder.failure(error) }
+    }
+
+    /// Returns the new shards in order.
+    package func finish() throws(TextFailure) -> [Built] {
+        for (index, chunks) in exchange(&chunks, with: [:]).sorted(by: { $0.key < $1.key }) {
+            do { try build(index, from: chunks) } catch { throw ShardBuilder.failure(error) }
+        }
+        return built.sorted { $0.record.shard < $1.record.shard }
+    }
+
+    /// If the customers have two rules versions, the new shard begins in a sweep from the older to the newer. The daemon
+    /// finishes it, and emits its events.
+    private func build(_ index: Int32, from chunks: [Chunk]) throws {
+        let digests: Set<Digest?> = Set(chunks.map(\.digest))
+        func rank(_ chunk: Chunk) -> (Int, UInt64) {
+            (chunk.origin.hasOldRules ? 0 : digests.contains(chunk.source.previousDigest) ? 2 : 1, chunk.versionNumber)
+        }
+        guard digests.count <= 2, let newest = chunks.max(by: { rank($0) < rank($1) }) else {
+            throw TextFailure(text: "the shards have more than two rules versions")
+        }
+        let older = chunks.first { $0.digest != newest.digest }
+        let first = (older ?? newest).version
+        let engine = newest.source.record.genesis.makeEngine(rules: try first.ruleset(), limits: first.limits)
+        var erased: [[UInt8]] = []
+        func adopt(_ digest: Digest) throws {
+            let before = engine.customerCount
+            for chunk in chunks where chunk.digest == digest { try engine.adopt(chunk.read(), from: chunk.origin) }
+            erased += applyNewerFacts(to: engine, from: before)
+        }
+        if let older {
+            try adopt(older.digest)
+            engine.beginSweep(to: try newest.version.ruleset(), limits: newest.version.limits)
+        }
+        try adopt(newest.digest)
+        try publish(engine, as: index, after: newest.source, previous: older?.digest, erased: erased)
+    }
+
+    private func applyNewerFacts(to engine: Engine, from ordinal: Int) -> [[UInt8]] {
+        if let contacts { engine.recallConsents(from: ordinal, in: contacts) }
+        return isErased.map { engine.removeErased(from: ordinal, $0) } ?? []
+    }
+
+    private func publish(
+        _ engine: Engine, as index: Int32, after old: BackupShard, previous: Digest?, erased: [[UInt8]]
+    )
+        throws
+    {
+        try prepare(index, engine)
+        let (id, offsets) = try start(index, old.version)
+        let topics = old.version.mappings.map(\.topic)
+        for topic in topics where offsets[topic] == nil { throw TextFailure(text: "'\(topic)' has no start offset") }
+        // There are no start offsets, because no input holds this state from its beginning.
+        var genesis = Genesis(id: id, group: group, createdAt: time, emitFrom: engine.emitFrom, startOffsets: [:])
+        genesis.hasFixedHashKey = old.record.genesis.hasFixedHashKey
+        if !genesis.hasFixedHashKey { genesis.id.low = engine.hashKey }
+        var record = JournalRecord(
+            genesis: genesis, shard: index, batch: 1, slices: [], offsets: offsets, version: old.record.version,
+            clock: engine.clock, effects: .zero)
+        let bytes = record.seal(after: .zero)
+        let identity = SnapshotIdentity(
+            group: group, topics: topics, shard: index, batch: 1, chain: record.chain, journalRecord: bytes)
+        try storage.publish(engine, as: identity, previousVersion: previous, pause: pause)
+        built.append(Built(record: record, snapshot: identity, customers: engine.customerCount, erased: erased))
+    }
+
+    private static func failure(_ error: any Error) -> TextFailure {
+        let text = (error as? SnapshotFailure)?.text ?? (error as? Engine.CorruptState)?.reason ?? "\(error)"
+        return error as? TextFailure ?? TextFailure(text: "a shard cannot be restored: \(text)")
+    }
+}
