@@ -95,6 +95,22 @@ package enum IntakeStateRecord: Equatable {
         }
     }
 
+    /// The customer ids in the record.
+    package var ids: [[UInt8]] {
+        switch self {
+        case .owner(_, _, let customer?, _): [customer]
+        case .alias(_, let alias?): [alias.id, alias.into]
+        case .addresses(_, let entry?): [entry.id] + entry.addresses
+        default: []
+        }
+    }
+
+    /// Returns true for an order of an erased person, unless they placed it after they had returned.
+    package func hasErasedOwner(_ erased: ErasedList, writtenAt: Int64) -> Bool {
+        guard case .owner(_, _, let customer?, _) = self, let erasure = erased[customer] else { return false }
+        return erasure.returnedAt == nil || writtenAt <= erasure.erasedAt
+    }
+
     /// Decodes a record. Returns nil for anything else, such as another program's record or the placeholder that an
     /// aborted transaction writes.
     package init?(key: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer?) {
@@ -203,9 +219,7 @@ struct IntakeState {
                     let writtenAt = record.timestamp ?? now
                     state.owners.load(
                         customer, of: order, source: source, updatedAt: updatedAt, at: writtenAt, now: now)
-                    let erasure = customer.flatMap { erased[$0] }
-                    let isErased = erasure.map { $0.returnedAt == nil || writtenAt <= $0.erasedAt } ?? false
-                    if isErased {
+                    if entry.hasErasedOwner(erased, writtenAt: writtenAt) {
                         erasedOwners[Array(key)] = (order, source)
                     } else if !erasedOwners.isEmpty {
                         erasedOwners[Array(key)] = nil

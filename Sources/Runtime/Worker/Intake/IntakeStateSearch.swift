@@ -7,13 +7,7 @@ import Model
 package enum IntakeStateSearch {
     /// Returns the customer ids in one record.
     package static func ids(key: UnsafeRawBufferPointer?, value: UnsafeRawBufferPointer?) -> [[UInt8]] {
-        guard let key, let record = IntakeStateRecord(key: key, value: value) else { return [] }
-        switch record {
-        case .owner(_, _, let customer?, _): return [customer]
-        case .alias(_, let alias?): return [alias.id, alias.into]
-        case .addresses(_, let entry?): return [entry.id] + entry.addresses
-        default: return []
-        }
+        key.flatMap { IntakeStateRecord(key: $0, value: value) }?.ids ?? []
     }
 
     /// Calls `body` with each stored owner of the shop's orders, oldest first. Anonymous owners are left out.

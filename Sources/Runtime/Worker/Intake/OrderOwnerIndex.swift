@@ -29,7 +29,7 @@ package final class OrderOwnerIndex: OrderOwners {
     private let isStored: Bool
 
     /// The owner of an anonymous order.
-    private static let nobody = Array("-".utf8)
+    package static let nobody = Array("-".utf8)
 
     /// If `isStored` is false, the index lives only in memory and queues no records for the state topic.
     package init(isStored: Bool = true) { self.isStored = isStored }

@@ -37,7 +37,7 @@ package struct UpgradeCheck {
     /// Throws if the process must not start. Unless an upgrade is under way, this reads only the rules versions and at
     /// most one journal.
     package func run(shards count: Int32) throws(WorkerFailure) {
-        try readVersions()
+        try context.readVersions()
         if context.versions.stored.keys.allSatisfy(isOfThisRelease) { return }
         var restores: [ShardRestore] = []
         // Once this engine has committed a batch to any shard, an older engine can no longer start and write the
@@ -46,9 +46,9 @@ package struct UpgradeCheck {
         for index in 0..<count {
             // List the snapshots first, because the other build may still be running and writing newer ones.
             let listing = context.storage.list(group: context.group, shard: index)
-            let journal = try readJournal(of: index)
+            let journal = try context.readJournal(of: index)
             guard let last = journal.last?.record else { continue }
-            if context.versions.stored[last.version] == nil { try readVersions() }
+            if context.versions.stored[last.version] == nil { try context.readVersions() }
             // Let the process start if this release has already committed a batch for the group. The other build cannot
             // start any more, so a refusal would leave the group with no build that can run.
             if isOfThisRelease(last.version) { return }
@@ -62,21 +62,8 @@ package struct UpgradeCheck {
         }
         if restores.isEmpty { return }
         context.observe(.checkingUpgrade)
-        try readVersions()
+        try context.readVersions()
         for restore in restores { try check(restore, replaying: !acceptsDifferences) }
-    }
-
-    private func readJournal(of index: Int32) throws(WorkerFailure) -> JournalHistory {
-        try JournalHistory.read(
-            TopicPartition(topic: context.topics.journal, partition: index), of: context.group, context.reader,
-            progress: context.progress)
-    }
-
-    private func readVersions() throws(WorkerFailure) {
-        do throws(TransportFailure) {
-            try context.versions.readStored(
-                context.topics.versions, group: context.group, context.reader, progress: context.progress)
-        } catch { throw .transport(error) }
     }
 
     /// Returns true if this release wrote the rules version. Comparing the engine revision is not enough: earlier
@@ -101,7 +88,7 @@ package struct UpgradeCheck {
             case .lost(let reason):
                 // If the journal has grown, the other build is still running the shard. In that case nothing is lost.
                 // That build has simply replaced the listed snapshots with newer ones.
-                if try readJournal(of: restore.index).end != restore.journal.end { return }
+                if try context.readJournal(of: restore.index).end != restore.journal.end { return }
                 throw restore.refusal(lost: reason)
             case .otherEngine(let reason): throw .refused("\(reason). \(Worker.otherBuildInstructions)")
             case .failure(let failure): throw failure
@@ -110,7 +97,7 @@ package struct UpgradeCheck {
         try shard.checkCompatible(context.versions.configured, context.versions)
         guard replaying else { return }
         let differingBatch: UInt64?
-        do throws(TransportFailure) { differingBatch = try firstDifferingBatch(of: shard) } catch {
+        do throws(TransportFailure) { differingBatch = try context.firstDifferingBatch(of: shard, makeSource) } catch {
             throw .transport(error)
         }
         guard let differingBatch else { return }
@@ -123,27 +110,5 @@ package struct UpgradeCheck {
                 + "If the instances have separate snapshot folders, first copy the other instances' snapshots into this instance's folder and try again. "
                 + "Alternatively, accept the differences: 'rfmd run --rebuild' keeps the state, but does not correct events that were already sent"
         )
-    }
-
-    /// Replays the shard's queued batches, and returns the first one that does not reproduce its committed result.
-    private func firstDifferingBatch(of shard: Shard) throws(TransportFailure) -> UInt64? {
-        guard shard.isReplaying else { return nil }
-        shard.acceptsDifferences = false
-        let source = try makeSource()
-        defer {
-            shard.discardRecords(release: source.release)
-            source.close()
-        }
-        try source.assign(shard.fetchOffsets([], context.versions))
-        while true {
-            switch shard.replayNextSlice(context.versions, headers: source.headers, release: source.release) {
-            case .applied: continue
-            case .done: return nil
-            case .mismatch(let committed, _): return committed.batch
-            case .needsRecords:
-                if case .failed(let failure)? = source.poll(timeout: 0) { throw failure }
-                if try !shard.read(from: source) { source.wait(timeout: 50) }
-            }
-        }
     }
 }

@@ -1,0 +1,187 @@
+// Writes one consistent cut of a group's state to a backup, without the daemon's help.
+//
+// Each shard is saved as of its own last batch, and the intake as of a later moment between two of its transactions.
+// The records that were in flight between the two are saved too, so a restore continues any merge that was open.
+import Codec
+import Engine
+import Model
+import Worker
+
+package final class BackupCut {
+    package struct Options {
+        let topics: OutputTopics
+        let version: Version
+        let partitions: [String: Int32]
+        /// How often the daemon writes snapshots, in ms. It may delete applied events after that time.
+        package var snapshotInterval: Int64 = 0
+        /// How long to wait for open transactions to end, in ms.
+        package var patience = Limits.commitMilliseconds
+        /// Whether to save what is left of a damaged state. The manifest then lists what is missing.
+        package var isLenient = false
+
+        /// `version` holds the configured rules, and `partitions` the partition count of every existing topic.
+        package init(topics: OutputTopics, version: Version, partitions: [String: Int32]) {
+            (self.topics, self.version, self.partitions) = (topics, version, partitions)
+        }
+    }
+
+    private let options: Options
+    private let reader: any BackupLogReader
+    private let clock: TrustedClock
+    private let writer: BackupWriter
+    private let copier: RecordCopier
+    private let progress: (String) -> Void
+
+    /// `progress` receives the name of the current step, again and again.
+    package init(
+        _ options: Options, _ reader: any BackupLogReader, _ clock: TrustedClock, _ writer: BackupWriter,
+        progress: @escaping (String) -> Void = { _ in }
+    ) {
+        (self.options, self.reader, self.clock) = (options, reader, clock)
+        (self.writer, self.progress) = (writer, progress)
+        copier = RecordCopier(reader, writer, isLenient: options.isLenient, progress: progress)
+    }
+
+    /// Leaves the writer open for files. Throws `.abort` if the daemon deleted records before they were copied. A new
+    /// attempt may then succeed.
+    package func run(_ shards: CommittedShards) throws(TransportFailure) {
+        let (topics, version) = (options.topics, options.version)
+        let outputs = topics.allOutputs(
+            ladders: version.ladders, using: version.optionalOutputs,
+            hasIntake: version.mappings.contains { $0.topic == topics.events })
+        writer.manifest.topics = Dictionary(outputs) { $1 }
+        let published = (topics.eventTopics(of: version) + [topics.deadLetters]).flatMap(partitions)
+        let outputEnds = published.isEmpty ? [:] : try reader.lastStableOffsets(of: published)
+        for kind in [BackupTopic.versions, .erased, .intake] { copier.follow(kind, partitions(kind).first, from: 0) }
+        try copier.copy(to: reader.lastStableOffsets(of: copier.partitions))
+        var copiedAt = clock.elapsed()
+        let count = options.partitions[topics.journal] ?? 0
+        for index in 0..<count {
+            progress("shard \(index + 1) of \(count)")
+            guard try write(index, of: shards) else { break }
+            if clock.elapsed() - copiedAt < options.snapshotInterval / 4 { continue }
+            try copier.copy(to: reader.lastStableOffsets(of: copier.partitions))
+            copiedAt = clock.elapsed()
+        }
+        try cutIntake()
+        progress("the offsets")
+        try notePositions(outputEnds.merging(copier.offsets) { $1 })
+    }
+
+    private func partitions(of topic: String) -> [TopicPartition] {
+        (0..<options.partitions[topic, default: 0]).map { TopicPartition(topic: topic, partition: $0) }
+    }
+
+    private func partitions(_ kind: BackupTopic) -> [TopicPartition] {
+        writer.manifest.topics[kind.rawValue].map(partitions) ?? []
+    }
+
+    /// Returns false if there is no trace of the shard.
+    private func write(_ index: Int32, of shards: CommittedShards) throws(TransportFailure) -> Bool {
+        let state: CommittedShards.State
+        do { state = try shards.load(index) } catch {
+            guard options.isLenient else { throw error }
+            guard let rest = shards.salvage(index) else {
+                if index == 0 { throw error }
+                try copier.omit("\(error.text). It and all later shards are missing")
+                return false
+            }
+            try copier.omit("\(error.text). Snapshots supplied \(rest.engine.customerCount.counted("customer"))")
+            state = rest
+        }
+        guard
+            let shard = BackupShard(
+                record: state.record, version: state.version, previousVersion: state.previousVersion)
+        else { preconditionFailure("a shard that was loaded cannot be decoded") }
+        let events = TopicPartition(topic: options.topics.events, partition: index)
+        let needs: [(BackupTopic, Bool)] = [
+            (.intake, shard.version.mappings.contains { $0.topic == events.topic }),
+            (.relay, shard.version.mergesCustomers), (.erased, shard.version.erasesCustomers),
+        ]
+        for (kind, isNeeded) in needs where isNeeded && partitions(kind).isEmpty {
+            try copier.omit("the state needs the \(kind) topic, which was deleted or is not in this configuration")
+        }
+        do { try writer.write(shard, state.engine) } catch { throw .fatal(error.text) }
+        if partitions(.events).contains(events) {
+            copier.follow(.events, events, from: shard.record.offsets[events.topic] ?? 0)
+        }
+        return true
+    }
+
+    private func cutIntake() throws(TransportFailure) {
+        // Compaction may replace a record below the boundary with one above it, so the last copy must be brief.
+        for _ in 0..<5 {
+            let ends = try boundary(of: [.intake, .erased, .events].flatMap(partitions))
+            let began = clock.elapsed()
+            try copier.copy(to: ends)
+            if clock.elapsed() - began < 5_000 { break }
+        }
+        // These topics may reach beyond the boundary: the intake ignores a second reply to a merge.
+        for kind in [BackupTopic.relay, .requests] {
+            for partition in partitions(kind) {
+                let offset = copier.positions[partition.topic]?.dropFirst(Int(partition.partition)).first
+                copier.follow(kind, partition, from: offset ?? 0)
+            }
+        }
+        try copier.copy(to: reader.highWatermarks(of: [.versions, .relay, .requests].flatMap(partitions)))
+        try copier.finish()
+    }
+
+    /// Returns end offsets that split no transaction. If last stable offsets equal high watermarks that were read after
+    /// them, no transaction was open between the two requests. Even a busy intake leaves such a gap after each commit.
+    private func boundary(of partitions: [TopicPartition]) throws(TransportFailure) -> [TopicPartition: Int64] {
+        let deadline = clock.elapsed() + options.patience
+        while !partitions.isEmpty {
+            let ends = try reader.lastStableOffsets(of: partitions)
+            if try ends == reader.highWatermarks(of: partitions) { return ends }
+            if clock.elapsed() > deadline {
+                try copier.omit("a transaction of the intake does not end: restart rfmd, which aborts it")
+                return ends
+            }
+            progress("waiting for the intake's transaction")
+            clock.sleep(2)
+        }
+        return [:]
+    }
+
+    private func notePositions(_ ends: [TopicPartition: Int64]) throws(TransportFailure) {
+        let (topics, shards) = (options.topics, writer.manifest.shards)
+        var sources = copier.positions
+        for topic in shards.flatMap(\.version.mappings).map(\.topic) where sources[topic] == nil {
+            sources[topic] = shards.map { $0.record.offsets[topic] ?? 0 }
+        }
+        for topic in Set(sources.keys).subtracting([topics.events, topics.relay]).sorted() {
+            writer.manifest.sources[topic] = try positions(in: topic, sources[topic] ?? [])
+        }
+        for topic in Set(ends.keys.map(\.topic)).subtracting([topics.intake, topics.relay, topics.requests]).sorted() {
+            writer.manifest.outputs[topic] = try positions(in: topic, partitions(of: topic).map { ends[$0] ?? 0 })
+        }
+    }
+
+    private func positions(in topic: String, _ offsets: [Int64]) throws(TransportFailure) -> [BackupManifest.Position] {
+        var positions = offsets.map { BackupManifest.Position(offset: $0) }
+        for (partition, offset) in zip(partitions(of: topic), offsets) where offset > 0 {
+            do { positions[Int(partition.partition)].previous = try fingerprint(before: offset, in: partition) } catch {
+                // The daemon needs no right to read its outputs.
+                guard case .denied = error else { throw error }
+                break
+            }
+        }
+        return positions
+    }
+
+    /// Searches backwards in growing steps, because markers and aborted records take up offsets too.
+    private func fingerprint(before offset: Int64, in partition: TopicPartition) throws(TransportFailure)
+        -> BackupManifest.Fingerprint?
+    {
+        let range = try reader.range(of: partition)
+        var last: BackupRecord?
+        var from = offset
+        while last == nil && from > range.first && offset <= range.end {
+            from = max(range.first, offset - 16 * (offset - from + 1))
+            try reader.readSkippingDeleted(
+                partition, from: from, end: offset, progress: {}, body: { last = BackupRecord($0) })
+        }
+        return last.map(BackupManifest.Fingerprint.init)
+    }
+}

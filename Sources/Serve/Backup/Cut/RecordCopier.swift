@@ -1,0 +1,128 @@
+// Copies rfmd's own topics into a backup. It follows them in several rounds, to keep ahead of compaction and trimming.
+import Codec
+import Intake
+import Model
+import Worker
+
+/// What a backup needs from Kafka. Its ranges end at the high watermark.
+package protocol BackupLogReader: LogReader {
+    func headers(of record: RawRecord) -> [RecordHeader]
+    func lastStableOffsets(of partitions: [TopicPartition]) throws(TransportFailure) -> [TopicPartition: Int64]
+    func highWatermarks(of partitions: [TopicPartition]) throws(TransportFailure) -> [TopicPartition: Int64]
+}
+
+final class RecordCopier {
+    private let reader: any BackupLogReader
+    private let writer: BackupWriter
+    private let isLenient: Bool
+    private let progress: (String) -> Void
+    private var followed: [(kind: BackupTopic, partition: TopicPartition)] = []
+    /// The next offset to copy.
+    private(set) var offsets: [TopicPartition: Int64] = [:]
+    /// The intake's next offsets, by source.
+    private(set) var positions: [String: [Int64]] = [:]
+    private var erased = ErasedList()
+    /// The intake's records that are written only if nothing supersedes them: its progress, and any with an erased id.
+    private var held: [[UInt8]: BackupRecord] = [:]
+    // The hashes of what the manifest counts.
+    private var aliases: Set<UInt64> = []
+    private var openMerges: Set<UInt64> = []
+    private var refusals: Set<UInt64> = []
+    private var fits: Set<UInt64> = []
+
+    init(_ reader: any BackupLogReader, _ writer: BackupWriter, isLenient: Bool, progress: @escaping (String) -> Void) {
+        (self.reader, self.writer, self.isLenient, self.progress) = (reader, writer, isLenient, progress)
+    }
+
+    var partitions: [TopicPartition] { followed.map(\.partition) }
+
+    func follow(_ kind: BackupTopic, _ partition: TopicPartition?, from offset: Int64) {
+        guard let partition else { return }
+        followed.append((kind, partition))
+        offsets[partition] = offset
+    }
+
+    /// Fails, unless the backup may be incomplete.
+    func omit(_ reason: String, or failure: (String) -> TransportFailure = TransportFailure.denied)
+        throws(TransportFailure)
+    {
+        guard isLenient else { throw failure(reason) }
+        if !writer.manifest.omissions.contains(reason) { writer.manifest.omissions.append(reason) }
+    }
+
+    func copy(to ends: [TopicPartition: Int64]) throws(TransportFailure) {
+        for (kind, partition) in followed {
+            guard let from = offsets[partition], let end = ends[partition], from < end else { continue }
+            do { try writer.beginRecords(kind, partition: partition.partition) } catch { throw .fatal(error.text) }
+            try reader.readSkippingDeleted(
+                partition, from: from, end: end, progress: { progress(partition.topic) },
+                body: {
+                    (raw) throws(TransportFailure) in
+                    if kind == .erased { erased.load(key: raw.key, value: raw.value) }
+                    guard kind == .intake ? takeIntake(raw) : kind != .versions || takeVersions(raw) else { return }
+                    let record = BackupRecord(raw, headers: reader.headers(of: raw))
+                    do throws(TextFailure) { try writer.append(record) } catch { throw .fatal(error.text) }
+                })
+            offsets[partition] = end
+            if [.events, .relay, .requests].contains(kind), try reader.range(of: partition).first > from {
+                try omit("records of \(partition) were deleted before they could be saved", or: TransportFailure.abort)
+            }
+        }
+    }
+
+    /// Counts a record of `rfm.versions`, and returns false if it belongs to another group.
+    private func takeVersions(_ raw: RawRecord) -> Bool {
+        guard let key = raw.key, let colon = key.lastIndex(of: UInt8(ascii: ":")) else { return false }
+        if key[...colon].elementsEqual(ContactLedger.key(group: writer.manifest.group)) {
+            let refuses = raw.value.flatMap { ContactHistory(encoded: $0) }?.refusals.isEmpty == false
+            // The key ends with the person's digest.
+            refusals.set(Digest(of: Array(key.suffix(32))), refuses)
+        } else if key[...colon].elementsEqual(FitRecord.keyPrefix(group: writer.manifest.group).utf8) {
+            fits.set(Digest(of: key), raw.value != nil)
+        } else {
+            return key.starts(with: "\(Version.kind):".utf8)
+        }
+        return true
+    }
+
+    /// Counts a record of `rfm.intake`, and returns true if it is to be written now.
+    private func takeIntake(_ raw: RawRecord) -> Bool {
+        guard let key = raw.key, let record = IntakeStateRecord(key: key, value: raw.value) else { return false }
+        var isHeld = record.ids.contains { erased[$0] != nil }
+        switch record {
+        case .readUntil, .clock: isHeld = true
+        case .positions(let source, let offsets): (positions[source], isHeld) = (offsets, true)
+        case .alias(let digest, let alias):
+            aliases.set(digest, alias != nil)
+            openMerges.set(digest, alias?.openMerge != nil)
+        default: break
+        }
+        held[Array(key)] = isHeld ? BackupRecord(raw) : nil
+        return !isHeld
+    }
+
+    /// Writes the held records, and the counts.
+    func finish() throws(TransportFailure) {
+        do throws(TextFailure) {
+            if !held.isEmpty { try writer.beginRecords(.intake) }
+            for var record in held.values.sorted(by: { $0.offset < $1.offset }) {
+                let entry = record.key?.withUnsafeBytes { key in
+                    record.value?.withUnsafeBytes { IntakeStateRecord(key: key, value: $0) }
+                }
+                if entry?.hasErasedOwner(erased, writtenAt: record.timestamp ?? .max) == true {
+                    record.value = OrderOwnerIndex.nobody
+                }
+                try writer.append(record)
+            }
+        } catch { throw .fatal(error.text) }
+        (writer.manifest.aliases, writer.manifest.openMerges) = (aliases.count, openMerges.count)
+        (writer.manifest.refusals, writer.manifest.fits) = (refusals.count, fits.count)
+        writer.manifest.erased = erased.count
+    }
+}
+
+extension Set<UInt64> {
+    fileprivate mutating func set(_ digest: Digest, _ isMember: Bool) {
+        if isMember { insert(digest.low) } else { remove(digest.low) }
+    }
+}
