@@ -46,6 +46,7 @@ package struct Settings: Sendable {
     package var halfLives: [Int64] = [7 * 86_400_000, 28 * 86_400_000]
     package var outputs = OutputSettings()
     package var snapshots = SnapshotSettings()
+    package var backup = BackupSettings()
     package var limits = LimitSettings()
     package var workers = 1
     /// The partition count of the topic that holds the converted events. It applies only if every input is converted
@@ -168,6 +169,11 @@ package struct LimitSettings: Sendable {
     package var customersPerShard: Int?
     /// The maximum size of a shard's state in bytes, or nil for no limit.
     package var bytesPerShard: Int?
+}
+
+package struct BackupSettings: Sendable {
+    package var folder: String?
+    package var keep = 7
 }
 
 package struct SnapshotSettings: Sendable {

@@ -44,6 +44,9 @@ final class TopicFeed {
     private var hasLateRecord = false
     /// The last sync, or nil if the destination does not keep profiles or has never been synced.
     private var sync: (at: Int64, offsets: [TopicPartition: Int64])?
+    /// The end offsets at the last restore, of the topics that have not been read that far (`readFirst`).
+    private var backlog: [String: TopicTail.Offsets] = [:]
+    private var inDoubtUntil: Int64?
     private var topicsCheckedAt: Int64?
     /// When the feed last read a record, or had none to read.
     private var progressAt: Int64
@@ -100,9 +103,10 @@ final class TopicFeed {
             if room > 0 || !actions.isIdle {
                 result = (actions.queued + events.queued, actions.isIdle && events.isIdle)
             }
-            for partition in offsets.keys where partition.topic == topics.actions {
+            for partition in offsets.keys where partition.topic == topics.actions && backlog[partition.topic] == nil {
                 if let time = tail.caughtUpAt(partition) { endsReadAt[partition] = time }
             }
+            if backlog.values.contains(where: { $0.allSatisfy { offsets[$0] ?? .max >= $1 } }) { try checkTopics() }
         }
         guard let result else {
             isHealthy = true
@@ -164,6 +168,10 @@ final class TopicFeed {
         if !changed.isEmpty { try queue.append([], lost: lost, offsets: changed, now: clock.now()) }
         if topicsCheckedAt == nil { try queue.keepOffsets(of: wanted) }
         (ends, topicsCheckedAt) = (ranges.mapValues(\.end), clock.elapsed())
+        (backlog, inDoubtUntil) = ([:], try queue.value(of: .inDoubtUntil))
+        for (partition, end) in try queue.offsets(in: "restored_offsets") where end <= ends[partition] ?? 0 {
+            if next[partition] ?? end < end { backlog[partition.topic, default: [:]][partition] = end }
+        }
         guard next != offsets else { return }
         // Close the old consumer before the new one connects.
         tail = nil
@@ -173,9 +181,20 @@ final class TopicFeed {
     private func read(_ tail: TopicTail, isActions: Bool, limit: Int) throws -> (queued: Int, isIdle: Bool) {
         var (entries, skipped) = ([DeliveryQueue.Entry](), 0)
         hasLateRecord = false
-        let reached = try tail.read(
-            limit: limit, where: { ($0.topic == topics.actions) == isActions },
-            body: { if let entry = entry($0, of: $1, tail) { entries.append(entry) } else { skipped += 1 } })
+        func end(_ partition: TopicPartition) -> Int64 { backlog[partition.topic].map { $0[partition] ?? 0 } ?? .max }
+        var reached = try tail.read(
+            limit: limit, where: { ($0.topic == topics.actions) == isActions && offsets[$0] ?? 0 < end($0) },
+            body: { record, partition in
+                // `checkTopics` rewinds the tail to the records beyond a backlog.
+                if record.offset >= end(partition) { return }
+                guard var entry = entry(record, of: partition, tail) else {
+                    skipped += 1
+                    return
+                }
+                entry.isInDoubt = record.timestamp ?? .max <= inDoubtUntil ?? .min
+                entries.append(entry)
+            })
+        for (partition, offset) in reached { reached[partition] = min(offset, end(partition)) }
         if reached.isEmpty { return (0, true) }
         if hasLateRecord { try queue.trackLateRecord(now: clock.now()) }
         try queue.append(entries, skipped: skipped, offsets: reached, now: clock.now())

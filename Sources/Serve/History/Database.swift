@@ -74,7 +74,8 @@ package final class Database {
         } else if errno == ENOENT {
             let temporaryPath = "\(path).\(UInt32.random(in: 0 ... .max)).new"
             defer { unlink(temporaryPath) }
-            try (try? Database(temporaryPath))?.execute("\(layout); PRAGMA user_version = 0")
+            try (try? Database(temporaryPath))?.execute(
+                "\(layout); PRAGMA application_id = \(Int32.random(in: 1 ... .max))")
             // Unlike a rename, this never replaces a file that another process has just created. If it fails, opening
             // creates the file or reports why it cannot.
             link(temporaryPath, path)
@@ -84,6 +85,9 @@ package final class Database {
     }
 
     deinit { close() }
+
+    /// A random number that a store shares with its copies. It is 0 if release 0.3.0 or earlier created the store.
+    package func identity() throws(DatabaseFailure) -> Int64 { try number("PRAGMA application_id") ?? 0 }
 
     /// Closes the connection, so that the file can be moved. All later statements fail.
     func close() {
@@ -102,7 +106,7 @@ package final class Database {
     }
 
     /// Reads every page, and throws if one is damaged. Other statements notice damage only in the pages that they use.
-    func checkIntegrity() throws(DatabaseFailure) {
+    package func checkIntegrity() throws(DatabaseFailure) {
         var result = ""
         try run("PRAGMA integrity_check(1)") { result = $0.text(0) }
         if result != "ok" { throw DatabaseFailure(text: "database disk image is malformed", isCorrupt: true) }

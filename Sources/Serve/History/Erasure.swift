@@ -24,7 +24,7 @@ extension Database {
 
     /// Rewrites the file and empties its write-ahead log. Secure deletion is not enough, because SQLite leaves copies
     /// behind when it moves rows between pages.
-    func compact() throws(DatabaseFailure) {
+    package func compact() throws(DatabaseFailure) {
         try execute("VACUUM")
         var isBusy = false
         try run("PRAGMA wal_checkpoint(TRUNCATE)") { isBusy = $0.number(0) != 0 }

@@ -45,6 +45,7 @@ package final class FollowUpStore: Sendable {
     }
 
     private let path: String
+    private let identity: Int64
     private let onRepair: @Sendable (String) -> Void
     private let state: Mutex<State>
     private static let schema = """
@@ -69,6 +70,7 @@ package final class FollowUpStore: Sendable {
         (self.path, self.onRepair) = (path, onRepair)
         let database = try FollowUpStore.open(path)
         try database.checkIntegrity()
+        identity = try database.identity()
         try database.transaction { () throws(DatabaseFailure) in try database.execute(FollowUpStore.outcomeSchema) }
         var marks: [[UInt8]: [FollowUpMark]] = [:]
         let query = """
@@ -127,6 +129,7 @@ package final class FollowUpStore: Sendable {
             guard error.isCorrupt else { throw error }
             try FollowUpStore.create(path, marks: state.marks)
             state.database = try FollowUpStore.open(path)
+            try state.database.execute("PRAGMA application_id = \(identity)")
             onRepair(error.text)
             try statement(state.database)
         }

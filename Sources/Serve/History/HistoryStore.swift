@@ -141,6 +141,12 @@ package final class HistoryStore: Sendable {
         try transaction { state throws(DatabaseFailure) in try state.write(batch) }
     }
 
+    /// A daemon that was restored without its output topics announces changes again that this store already has. For a
+    /// week, each change is therefore compared with the customer's previous one.
+    package func expectRepeats(after time: Int64) throws(DatabaseFailure) {
+        try setMetadataValue("repeats until", time + 7 * 86_400_000)
+    }
+
     /// Runs `body` in one transaction. If it fails, the cached ids are rolled back too.
     func transaction(_ body: (inout State) throws(DatabaseFailure) -> Void) throws(DatabaseFailure) {
         try state.withLock { state throws(DatabaseFailure) in
@@ -243,6 +249,7 @@ extension HistoryStore.State {
         var flows: [Flow: Int64] = [:]
         var versions: [String: (at: Int64, customers: Int64)] = [:]
         var erased: [Int64: CustomerErasure] = [:]
+        let repeatsUntil = try database.number("SELECT value FROM facts WHERE name = 'repeats until'") ?? .min
         for change in batch.changes {
             let customer: Int64
             if let erasure = findErasure(change.customer), erasure.covers(change.at) {
@@ -254,7 +261,17 @@ extension HistoryStore.State {
             }
             if change.isProspect { try noteProspect(customer) }
             let subject = try id(of: change.subject)
-            let (from, to) = (try id(of: change.from), try id(of: change.to))
+            var (from, to) = (try id(of: change.from), try id(of: change.to))
+            if change.at < repeatsUntil {
+                var isRepeat = false
+                try database.run(
+                    """
+                    SELECT kind, "to" FROM changes INDEXED BY trails WHERE customer = ? AND subject = ?
+                        AND (kind = 0) = (? = 0) AND number >= 0 AND at <= ? ORDER BY at DESC, number DESC LIMIT 1
+                    """, .number(customer), .number(subject), .number(change.kind.rawValue), .number(change.at)
+                ) { (isRepeat, from) = ($0.number(0) == change.kind.rawValue && $0.number(1) == to, $0.number(1)) }
+                if isRepeat { continue }
+            }
             try database.run(
                 "INSERT INTO changes VALUES (?, ?, ?, ?, ?, ?, ?, ?)", .number(change.at), .number(nextSequence),
                 .number(change.kind.rawValue), .number(subject), .number(from), .number(to),

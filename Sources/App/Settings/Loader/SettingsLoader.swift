@@ -102,6 +102,7 @@ package enum SettingsLoader {
         settings.deliver = deliver(&root)
         settings.destinations = destinations(&root)
         settings.snapshots = snapshots(&root)
+        settings.backup = backup(&root)
         settings.identity = identity(&root)
         settings.visitors = visitors(&root)
         settings.erasure = erasure(&root, settings.snapshots)
@@ -255,6 +256,15 @@ package enum SettingsLoader {
         snapshots.keep = section.integer("keep", in: 1...100) ?? snapshots.keep
         section.finish()
         return snapshots
+    }
+
+    private static func backup(_ root: inout Section) -> BackupSettings {
+        var backup = BackupSettings()
+        guard var section = root.section("backup") else { return backup }
+        backup.folder = section.nonEmpty("folder")?.value
+        backup.keep = section.integer("keep", in: 1...1_000) ?? backup.keep
+        section.finish()
+        return backup
     }
 
     private static func limits(_ root: inout Section) -> LimitSettings {

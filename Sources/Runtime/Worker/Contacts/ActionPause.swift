@@ -7,15 +7,20 @@ import Model
 package struct ActionPause: Equatable, Sendable {
     private let pausedKey: [UInt8]
     private let resumedKey: [UInt8]
+    private let restoredKey: [UInt8]
+    private var restored: UInt64 = 0
     private var paused: UInt64 = 0
     private var resumed: UInt64 = 0
 
     package init(group: String) {
         pausedKey = ContactLedger.key(group: group, "paused")
         resumedKey = ContactLedger.key(group: group, "resumed")
+        restoredKey = ContactLedger.key(group: group, "restored")
     }
 
     package var isPaused: Bool { paused > resumed }
+    /// Whether a restore began the pause, which then also holds the sender's marketing events and queued actions.
+    package var holdsMarketing: Bool { restored > resumed }
 
     /// The record that ends the pause.
     package var confirmation: ContactLedger.Record { (resumedKey, Array(String(paused).utf8)) }
@@ -26,11 +31,19 @@ package struct ActionPause: Equatable, Sendable {
         return (pausedKey, Array(String(paused).utf8))
     }
 
+    package mutating func beginAfterRestore() -> ContactLedger.Record {
+        restored = resumed + 1
+        return (restoredKey, begin().1)
+    }
+
     /// Adds the next record of `rfm.versions`.
-    package mutating func add(_ raw: RawRecord) {
-        guard let key = raw.key, let value = raw.value else { return }
+    package mutating func add(_ raw: RawRecord) { add(key: raw.key, value: raw.value) }
+
+    package mutating func add(key: UnsafeRawBufferPointer?, value: UnsafeRawBufferPointer?) {
+        guard let key, let value else { return }
         func number() -> UInt64 { UInt64(String(decoding: value, as: UTF8.self)) ?? 0 }
         if key.elementsEqual(pausedKey) { paused = max(paused, number()) }
+        if key.elementsEqual(restoredKey) { (paused, restored) = (max(paused, number()), max(restored, number())) }
         // The cap leaves a number for the next pause, whatever another program has written.
         if key.elementsEqual(resumedKey) { resumed = max(resumed, min(number(), .max - 1)) }
     }
@@ -38,6 +51,7 @@ package struct ActionPause: Equatable, Sendable {
     /// Adds what another reader of the topic has seen.
     mutating func add(_ other: ActionPause) {
         (paused, resumed) = (max(paused, other.paused), max(resumed, other.resumed))
+        restored = max(restored, other.restored)
     }
 }
 

@@ -6,6 +6,12 @@ import Model
 import Synchronization
 import Worker
 
+extension ErasedList {
+    package func erasure(of id: [UInt8], in zone: ZoneTable) -> CustomerErasure? {
+        self[id].map { CustomerErasure(through: $0.coveredUntil, at: $0.erasedAt, day: zone.day(of: $0.erasedAt)) }
+    }
+}
+
 package final class ErasedIDs: @unchecked Sendable {
     private let zone: ZoneTable
     // The lock guards `topic` and `reader`. Lookups use `published`, so that they never wait for a broker.
@@ -30,12 +36,7 @@ package final class ErasedIDs: @unchecked Sendable {
     var isEmpty: Bool { published.withLock { $0.list.isEmpty } }
 
     package var lookup: ErasureLookup {
-        { [self] id in
-            guard let erasure = published.withLock({ $0.list[id] }) else { return nil }
-            return CustomerErasure(
-                through: erasure.coveredUntil, at: erasure.erasedAt,
-                day: zone.day(of: erasure.erasedAt))
-        }
+        { [self] id in published.withLock { $0.list.erasure(of: id, in: zone) } }
     }
 
     /// Reads the topic to its end. The consumers that fill the stores call this method before each write, because an

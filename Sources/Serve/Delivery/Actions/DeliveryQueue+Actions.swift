@@ -110,7 +110,7 @@ extension DeliveryQueue {
     }
 
     /// Expires all actions. The topic's consumer calls this when it may have missed withdrawals.
-    func expireActions() throws(DatabaseFailure) {
+    package func expireActions() throws(DatabaseFailure) {
         try reading { database throws(DatabaseFailure) in
             try database.run("UPDATE actions SET expires_at = 1 WHERE expires_at > 1")
         }

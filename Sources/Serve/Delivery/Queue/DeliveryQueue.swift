@@ -17,6 +17,7 @@ package final class DeliveryQueue: Sendable {
         /// automated campaign) to contact a customer. A withdrawal without `sendsEvent` cancels its action, and is
         /// never queued itself.
         var action: OutputEvent.Action?
+        var isInDoubt = false
 
         package init(_ event: OutputEvent, body: [UInt8], sendsEvent: Bool = true, updatesProfile: Bool = false) {
             (message, type, customer) = (Message(number: 0, id: event.id, body: body), event.type, event.customer ?? "")
@@ -85,6 +86,9 @@ package final class DeliveryQueue: Sendable {
             try database.prepareSchema(schema, version: 1, purpose: "queued messages")
         }
         try database.prepareSchema(actionSchema, version: 2, purpose: "queued messages")
+        // Earlier releases ignore this table, so it needs no new format.
+        try database.execute(
+            "CREATE TABLE IF NOT EXISTS restored_offsets (topic, partition, next, PRIMARY KEY (topic, partition))")
         return database
     }
 
@@ -142,7 +146,7 @@ package final class DeliveryQueue: Sendable {
         try reading { database throws(DatabaseFailure) in try database.store([partition: 0], in: "synced_offsets") }
     }
 
-    private func offsets(in table: String) throws(DatabaseFailure) -> [TopicPartition: Int64] {
+    func offsets(in table: String) throws(DatabaseFailure) -> [TopicPartition: Int64] {
         try reading { database throws(DatabaseFailure) in
             var offsets: [TopicPartition: Int64] = [:]
             try database.run("SELECT topic, partition, next FROM \(table)") {
@@ -162,19 +166,19 @@ package final class DeliveryQueue: Sendable {
             for entry in entries {
                 if let action = entry.action, try !database.admit(entry, action) { continue }
                 let (message, customerHash) = (entry.message, entry.customerHash)
+                let state: MessageState = entry.isInDoubt ? .inDoubt : .new
                 try database.run(
-                    "INSERT INTO messages VALUES (NULL, ?, -1, 0, 0, ?, ?, ?, NULL, ?, ?, ?, ?)", .number(customerHash),
-                    .number(now), .number(message.sendsEvent ? 1 : 0),
-                    .number(message.updatesProfile ? 1 : 0), .text(message.id), .text(entry.type),
-                    .text(entry.customer),
-                    .bytes(message.body))
+                    "INSERT INTO messages VALUES (NULL, ?, ?, 0, 0, ?, ?, ?, ?, ?, ?, ?, ?)", .number(customerHash),
+                    .number(state.rawValue), .number(now), .number(message.sendsEvent ? 1 : 0),
+                    .number(message.updatesProfile ? 1 : 0), entry.isInDoubt ? .text(Self.restoredReason) : .none,
+                    .text(message.id), .text(entry.type), .text(entry.customer), .bytes(message.body))
+                counts[state] += 1
                 if let action = entry.action { try database.remember(action) }
                 queuedCount += 1
             }
             try database.store(offsets, in: "offsets")
             counts.read += Int64(entries.count + skipped)
             counts.skipped += Int64(entries.count - queuedCount + skipped)
-            counts.waiting += Int64(queuedCount)
             counts.lost += lost
         }
     }
@@ -229,6 +233,8 @@ package final class DeliveryQueue: Sendable {
         case lostAt = "lost_at"
         /// When the file was last rewritten for erasure.
         case vacuumedAt = "vacuumed_at"
+        /// Records up to this timestamp may have been sent before the file was restored.
+        case inDoubtUntil = "in_doubt_until"
     }
 
     package func value(of fact: Fact) throws(DatabaseFailure) -> Int64? {
@@ -255,7 +261,7 @@ package final class DeliveryQueue: Sendable {
 }
 
 extension Database {
-    fileprivate func store(_ offsets: [TopicPartition: Int64], in table: String) throws(DatabaseFailure) {
+    package func store(_ offsets: [TopicPartition: Int64], in table: String) throws(DatabaseFailure) {
         for (partition, offset) in offsets {
             try run(
                 "REPLACE INTO \(table) VALUES (?, ?, ?)", .text(partition.topic), .number(Int64(partition.partition)),

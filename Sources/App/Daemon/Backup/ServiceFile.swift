@@ -1,0 +1,91 @@
+// The files of the cockpit and the sender that belong in a backup, and how they are copied while those services run.
+import Backup
+import Cockpit
+import Config
+import Delivery
+import Feed
+import Glibc
+import History
+import Model
+import Settings
+import SnapshotStore
+import Worker
+
+package struct ServiceFile {
+    enum Kind: Equatable {
+        case history, ticks, alerts, campaigns, users
+        case queue(deduplicates: Bool)
+    }
+
+    /// The name in a backup.
+    let name: String
+    let folder: String
+    let path: String
+    let kind: Kind
+
+    static func all(_ settings: Settings) -> [ServiceFile] {
+        let (cockpit, sender) = (settings.cockpit.folder.value, settings.deliver.folder.value)
+        let stores: KeyValuePairs<String, Kind> = [
+            "history.db": .history, "ticks.db": .ticks, "alerts.db": .alerts, "campaigns.db": .campaigns,
+            "people": .users,
+        ]
+        return stores.map { ServiceFile(name: "cockpit/\($0)", folder: cockpit, path: "\(cockpit)/\($0)", kind: $1) }
+            + settings.destinations.map {
+                ServiceFile(
+                    name: DeliveryQueue.path(of: $0.name.value, in: "deliver"), folder: sender,
+                    path: DeliveryQueue.path(of: $0.name.value, in: sender),
+                    kind: .queue(deduplicates: $0.kind.implementation.traits.deduplicatesEvents))
+            }
+    }
+
+    var exists: Bool { access(path, F_OK) == 0 || ![ENOENT, ENOTDIR].contains(errno) }
+
+    /// Writes a consistent copy of each file that exists on this machine. Returns a problem for each one that is damaged
+    /// or unreadable, which must not keep the rest from being saved.
+    package static func backUp(_ settings: Settings, to writer: BackupWriter) throws(TextFailure) -> [String] {
+        var problems: [String] = []
+        for file in all(settings) where file.exists {
+            let source: ByteSource
+            do { source = try file.copy() } catch {
+                problems.append("\(file.path) is not in the backup: \(text(of: error))")
+                continue
+            }
+            try writer.write(file: file.name, from: source)
+        }
+        return problems
+    }
+
+    private func copy() throws -> ByteSource {
+        if kind == .users {
+            _ = try UserStore(path)
+            return try StreamFile.source(path)
+        }
+        let scratch = try ScratchFolder()
+        return try withExtendedLifetime(scratch) {
+            // This reads in one transaction, and leaves out the bytes of deleted rows.
+            try Database(store: path).run("VACUUM INTO ?", .text("\(scratch.path)/copy"))
+            try Database("\(scratch.path)/copy").checkIntegrity()
+            return try StreamFile.source("\(scratch.path)/copy")
+        }
+    }
+
+    static func text(of error: any Error) -> String {
+        (error as? DatabaseFailure)?.text ?? (error as? TextFailure)?.text ?? (error as? SnapshotFailure)?.text
+            ?? TransportFailure.text(of: error)
+    }
+
+    /// Creates a folder unless it exists. Root gives it to the user of the packaged services.
+    package static func createFolder(_ folder: String) throws(TextFailure) {
+        if access(folder, F_OK) == 0 { return }
+        do { try SenderLock.createFolder(folder) } catch {
+            throw TextFailure(text: "cannot create \(folder): create it for the user that runs rfmd")
+        }
+        if geteuid() == 0, let user = getpwnam("rfmd")?.pointee { lchown(folder, user.pw_uid, user.pw_gid) }
+    }
+
+    /// Gives a file that root has made to the owner of its folder.
+    package static func handOver(_ path: String, in folder: String) {
+        var owner = stat()
+        if geteuid() == 0, stat(folder, &owner) == 0, owner.st_uid != 0 { lchown(path, owner.st_uid, owner.st_gid) }
+    }
+}

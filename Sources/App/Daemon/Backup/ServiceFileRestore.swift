@@ -1,0 +1,182 @@
+// Puts the files of the cockpit and the sender back, and fits their stored offsets to the cluster. An intact file that
+// has survived is newer than its copy, and stays. Each step can be repeated after a kill.
+import Cockpit
+import Codec
+import Config
+import Delivery
+import Glibc
+import History
+import Intake
+import Model
+import Settings
+import SnapshotStore
+import TextIO
+import Worker
+
+package final class ServiceFileRestore {
+    /// How the output topics relate to those at the time of the backup.
+    package enum Outputs {
+        /// The topics for which the closure is true were recreated, or are on another cluster.
+        case replaced((String) -> Bool)
+        /// Each former partition was copied to the one with its number. The closure translates any of `positions()`.
+        case copied((TopicPartition, Int64) -> Int64)
+    }
+
+    private let configuration: Configuration
+    private let files: [ServiceFile]
+    /// Marks a file whose offsets already belong to this cluster.
+    private let cluster: String
+    private let scratch: ScratchFolder
+    /// The paths of the copies that will be put back, by name.
+    private var staged: [String: String] = [:]
+    /// One sentence for each file of the backup.
+    package private(set) var plan: [String] = []
+
+    package init(_ configuration: Configuration, cluster: String) throws(TextFailure) {
+        (self.configuration, files) = (configuration, ServiceFile.all(configuration.settings))
+        self.cluster = "\(cluster) at \(configuration.settings.kafka.bootstrap)"
+        do { scratch = try ScratchFolder() } catch { throw TextFailure(text: error.text) }
+    }
+
+    /// Takes a file of the backup, and decides whether it is needed. This writes only to a temporary folder.
+    package func stage(_ name: String, _ chunks: (ByteSink) throws(TextFailure) -> Void) throws(TextFailure) {
+        guard let file = files.first(where: { $0.name == name }) else {
+            return plan.append("\(name.debugDescription) is left out, because it belongs to no configured destination.")
+        }
+        let copy = "\(scratch.path)/\(plan.count)"
+        try StreamFile.write(copy) { sink throws(TextFailure) in try chunks(sink) }
+        guard let reason = try explaining(file, { try reasonToReplace(file, with: copy) }) else {
+            unlink(copy)
+            return plan.append("\(file.path) is intact, and stays.")
+        }
+        staged[name] = copy
+        plan.append("\(file.path) \(reason), and is \(file.exists ? "replaced" : "restored").")
+        if file.kind == .queue(deduplicates: false) {
+            plan.append("Its messages since the backup may have been sent, and are set aside as in doubt.")
+        }
+    }
+
+    private func reasonToReplace(_ file: ServiceFile, with copy: String) throws -> String? {
+        guard file.exists else { return "is missing" }
+        guard access(file.path, R_OK | W_OK) == 0 else { throw TextFailure(text: "run this as its owner or as root") }
+        if file.kind == .users { return (try? UserStore(file.path))?.isEmpty == false ? nil : "is empty or damaged" }
+        do throws(DatabaseFailure) {
+            let database = try Database(store: file.path)
+            try database.checkIntegrity()
+            return try database.identity() == Database(copy).identity() ? nil : "has started empty since the backup"
+        } catch {
+            if error.isCorrupt { return "is damaged" }
+            throw error
+        }
+    }
+
+    package func checkServicesAreStopped() throws(TextFailure) {
+        guard let file = files.first(where: { SenderLock.isHeld(in: $0.folder) }) else { return }
+        throw TextFailure(text: "\(file.folder) is in use: stop the cockpit and the sender before a restore")
+    }
+
+    /// The offsets in the former cluster from which any file would continue.
+    package func positions() throws(TextFailure) -> [TopicPartition: Set<Int64>] {
+        var positions: [TopicPartition: Set<Int64>] = [:]
+        for file in files where file.kind != .users && (staged[file.name] != nil || file.exists) {
+            try explaining(file) {
+                let database = try Database(staged[file.name] ?? file.path)
+                if try staged[file.name] == nil && database.belongs(to: cluster) { return }
+                let rows = try database.storedOffsets()
+                for row in rows { positions[row.partition, default: []].insert(row.reachable(among: rows)) }
+            }
+        }
+        return positions
+    }
+
+    /// Call this last, before the daemon may start. `ends` has every partition of the output topics.
+    package func apply(_ outputs: Outputs, ends: [TopicPartition: Int64], erased: ErasedList, now: Int64)
+        throws(TextFailure)
+    {
+        try checkServicesAreStopped()
+        for file in files where staged[file.name] != nil || file.exists {
+            try ServiceFile.createFolder(file.folder)
+            let lock = try SenderLock(file.folder)
+            defer { withExtendedLifetime(lock) {} }
+            ServiceFile.handOver(SenderLock.path(in: file.folder), in: file.folder)
+            try explaining(file) {
+                if file.kind != .users { try adjust(file, outputs, ends: ends, now: now) }
+                if let copy = staged[file.name] {
+                    if !erased.isEmpty { try remove(erased, from: copy, file.kind, now: now) }
+                    try install(copy, as: file)
+                }
+                // The sender recognises a queue by the lock file that this creates.
+                if case .queue = file.kind { _ = try DeliveryQueue(file.path) }
+            }
+            for suffix in ["", ".lock"] { ServiceFile.handOver(file.path + suffix, in: file.folder) }
+        }
+    }
+
+    private func adjust(_ file: ServiceFile, _ outputs: Outputs, ends: [TopicPartition: Int64], now: Int64) throws {
+        let (path, isCopy) = (staged[file.name] ?? file.path, staged[file.name] != nil)
+        let database = try Database(store: path)
+        var rows = try database.storedOffsets()
+        var lost: Set<String> = []
+        switch outputs {
+        case .copied(let translate):
+            if try !isCopy && database.belongs(to: cluster) { break }
+            rows = rows.map { $0.moved(to: translate($0.partition, $0.reachable(among: rows))) }
+        case .replaced(let isReplaced):
+            // A surviving file may have followed the new topic already, unless it has an offset beyond the end.
+            lost = Set(rows.filter { isCopy || $0.next > ends[$0.partition] ?? 0 }.map(\.partition.topic))
+                .filter(isReplaced)
+            rows = rows.map { lost.contains($0.partition.topic) ? $0.moved(to: 0) : $0 }
+        }
+        if file.kind == .history && !lost.isEmpty { try history(path).expectRepeats(after: now) }
+        if case .queue(let deduplicates) = file.kind {
+            let queue = try DeliveryQueue(path)
+            try queue.readFirst(below: ends)
+            if lost.contains(configuration.outputs.actions) { try queue.expireActions() }
+            if isCopy { try queue.noteRestore(deduplicates: deduplicates, now: now) }
+        }
+        try database.store(rows, of: cluster)
+    }
+
+    private func history(_ path: String) throws -> HistoryStore { try HistoryStore(path, .init(days: 0, bytes: 0)) }
+
+    private func remove(_ erased: ErasedList, from path: String, _ kind: ServiceFile.Kind, now: Int64) throws {
+        let lookup: ErasureLookup = { [zone = configuration.version.zone] in erased.erasure(of: $0, in: zone) }
+        switch kind {
+        case .users, .alerts: return
+        case .ticks: try FollowUpStore(path).removeErased(lookup)
+        case .history:
+            let store = try history(path)
+            try store.exclude(lookup)
+            try store.removeErased()
+        case .campaigns:
+            let store = try CampaignStore(path)
+            store.exclude(lookup)
+            try store.removeErased()
+        case .queue:
+            guard var known = configuration.erasure.map(KnownErasures.init) else { return }
+            (known.list, known.readAt) = (erased, now)
+            try DeliveryQueue(path).sweep(known, now: now)
+        }
+        try Database(path).compact()
+    }
+
+    private func install(_ copy: String, as file: ServiceFile) throws {
+        // Nothing would erase anybody from a file that is set aside, or that a killed restore has left.
+        for name in Files.names(inFolder: file.folder) ?? [] where name.hasSuffix(".tmp") {
+            if "\(file.folder)/\(name)".hasPrefix("\(file.path).") { unlink("\(file.folder)/\(name)") }
+        }
+        if configuration.erasure == nil { rename(file.path, "\(file.path).replaced") }
+        // SQLite would apply a former log to the new file.
+        for suffix in ["", "-wal", "-shm", "-journal"] { unlink(file.path + suffix) }
+        let source = try StreamFile.source(copy)
+        let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: 1 << 20, alignment: 1)
+        defer { buffer.deallocate() }
+        try StreamFile.write(file.path) { sink throws(TextFailure) in
+            while case let count = try source(buffer), count > 0 { try sink(.init(rebasing: buffer[..<count])) }
+        }
+    }
+
+    private func explaining<Result>(_ file: ServiceFile, _ body: () throws -> Result) throws(TextFailure) -> Result {
+        do { return try body() } catch { throw TextFailure(text: "\(file.path): \(ServiceFile.text(of: error))") }
+    }
+}

@@ -1,0 +1,25 @@
+// Prepares a queue to continue after `rfmd restore`.
+import History
+import Worker
+
+extension DeliveryQueue {
+    static let restoredReason = "it may have been sent before the queue was restored"
+
+    /// Makes the feed read a topic up to `ends` before anything newer. With another partition count, a customer's newer
+    /// events are in another partition, and could overtake the older ones.
+    package func readFirst(below ends: [TopicPartition: Int64]) throws(DatabaseFailure) {
+        try writing { database, _ throws(DatabaseFailure) in try database.store(ends, in: "restored_offsets") }
+    }
+
+    /// Records that this file is an old copy, so that the receiver may already have any event from before `now`.
+    package func noteRestore(deduplicates: Bool, now: Int64) throws(DatabaseFailure) {
+        if !deduplicates { try set(.inDoubtUntil, to: now) }
+        try writing { database, counts throws(DatabaseFailure) in
+            try database.execute("UPDATE actions SET requests = requests + 1")
+            if deduplicates { return }
+            try database.run("UPDATE messages SET state = 4, reason = ? WHERE state < 3", .text(Self.restoredReason))
+            counts.inDoubt += counts.waiting + counts.sending
+            (counts.waiting, counts.sending) = (0, 0)
+        }
+    }
+}
