@@ -118,7 +118,10 @@ package final class FileSnapshotStorage: SnapshotStorage {
         let kept = current.prefix(keep)
         guard kept.count == keep, let oldest = kept.last?.name.batch else { return nil }
         var oldestRemaining = oldest
-        for (name, verification) in found where name.batch < oldest {
+        let genesisTime = (try? kept.last?.verification.get().genesisTime) ?? .min
+        // A state that a rebuild has replaced may have any batch number, and may hold people who are erased by now.
+        for (name, verification) in found
+        where name.batch < oldest || (try? verification.get().genesisTime) ?? .max < genesisTime {
             let isRemovable: Bool
             switch verification {
             case .success: isRemovable = true

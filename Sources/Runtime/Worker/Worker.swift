@@ -52,10 +52,13 @@ package final class Worker: Sendable {
     static let resetInstructions =
         "stop every rfmd instance in the group, run 'rfmd recount' (which deletes all state) and start rfmd again; or use a new kafka.group with new "
         + "outputs.topics"
+    /// Tells the operator how to continue after partitions were added.
+    package static let repartitionInstructions =
+        "stop rfmd, and move the customers with 'rfmd backup FILE' and 'rfmd restore FILE'; or start anew with a new kafka.group and new outputs.topics"
     /// Tells the operator how to continue after data was lost.
     static let rebuildInstructions =
-        "Restore the missing data, or accept the loss: 'rfmd run --rebuild' rebuilds the state from the records that the inputs still "
-        + "contain, and does not resend anything that was already sent"
+        "Restore a backup with 'rfmd restore FILE', or accept the loss: 'rfmd run --rebuild' continues from the newest state that "
+        + "it has with the records that the inputs still contain, and does not resend anything that was already sent"
     /// Tells the operator how to continue if only another build of rfmd can recover a shard.
     static let otherBuildInstructions =
         "Start that build of rfmd again and stop it gracefully, so that it writes a snapshot. Or discard the shard's state: "

@@ -25,6 +25,8 @@ package struct WorkerOptions: Sendable {
     package var snapshotsKept: Int
     /// If true, state that cannot be recovered is discarded and rebuilt from the inputs (`--rebuild`).
     package var allowsRebuild: Bool
+    /// Finds a shard in the newest backup, for a rebuild.
+    package var backedUpShard: @Sendable (Int32) -> BackedUpShard? = { _ in nil }
     package var bounds = BatchBounds()
     /// How long a fenced producer waits to learn whether its whole instance was replaced, in ms. It is two heartbeat
     /// intervals plus one second.

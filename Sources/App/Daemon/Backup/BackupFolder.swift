@@ -32,7 +32,7 @@ package struct BackupFolder: Sendable {
     }
 
     /// The files that `newPath` has named for this group, newest first. `kind` is the label, or ends with `.tmp`.
-    private var files: [(path: String, time: Int64, kind: Substring)] {
+    var files: [(path: String, time: Int64, kind: Substring)] {
         guard let path else { return [] }
         let pattern = /(\d{4}-\d\d-\d\dT[\d_.]{12}Z)(-[a-z]+|)\.rfmbackup(\.\d+\.tmp)?/
         return (Files.names(inFolder: path) ?? []).filter { $0.hasPrefix(prefix) }.sorted(by: >).compactMap { name in

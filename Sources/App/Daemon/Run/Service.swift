@@ -93,6 +93,7 @@ package final class Service: Sendable {
                 Limits.commitMilliseconds, 2 * client.transactionTimeoutMilliseconds)
             options.fencingTimeoutMilliseconds = 2 * client.heartbeatMilliseconds + 1_000
             options.bootstrap = client.bootstrap
+            options.backedUpShard = { [folder = BackupFolder(settings)] in folder.shard($0) }
             return Worker(
                 options,
                 WorkerPorts(

@@ -131,14 +131,14 @@ package struct TopicPreparation: Sendable {
             return .failure(
                 .refused(
                     "the input topic '\(inputs[0])' has \(result.partitions.counted("partition")), but '\(outputs.events)', which holds the events of other inputs, "
-                        + "has \(events): set intake: true on that input"))
+                        + "has \(events): set intake: true on that input, or \(Worker.repartitionInstructions)"))
         }
         if let journal = existing[outputs.journal], journal < result.partitions {
             return .failure(
                 .refused(
                     "the inputs have \(result.partitions.counted("partition")), but had \(journal) when the journal '\(outputs.journal)' was created: "
-                        + "customers no longer map to the partitions that hold their state. Recompute the state from the inputs with a new "
-                        + "kafka.group and new outputs.topics"))
+                        + "customers no longer map to the partitions that hold their state. To continue, "
+                        + Worker.repartitionInstructions))
         }
         let brokers = admin.brokerConfiguration() ?? [:]
         let requiredTopics = specifications(result, brokers)

@@ -173,10 +173,11 @@ struct WorkerLog: WorkerObserver {
                 .warning, .mergeOverflowed,
                 "a merged customer has too many orders: the oldest are rolled up into totals. Check whether several people share an id",
                 [("shard", String(shard))], id: "overfull merge")
-        case .sourceLost(let partition, let from, let to):
+        case .sourceLost(let partition, let from, let to, let gap):
             logger.log(
                 .warning, .intakeRecordsLost, "source records were lost: the intake continues with the remaining ones",
-                [("partition", "\(partition)"), ("from", String(from)), ("to", String(to))], id: "lost \(partition)")
+                [("partition", "\(partition)"), ("from", String(from)), ("to", String(to)), ("gap", gap)],
+                id: "lost \(partition)")
         }
     }
 

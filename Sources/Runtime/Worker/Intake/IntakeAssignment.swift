@@ -254,11 +254,14 @@ final class IntakeAssignment {
         } catch { throw .transport(error) }
         guard let position else { return range.first }
         if position >= range.first && position <= range.end { return position }
+        let gap = reader.describeLoss(
+            in: [partition], since: readUntil, now: ports.clock.now(), progress: member.pollWhileBusy)
         // `--rebuild` accepts data loss only the first time this process takes over the intake. Any later loss is an
         // error.
         if options.allowsRebuild && !control.hasRecovered {
             ports.observer.observe(
-                .sourceLost(partition, from: position, to: range.first), worker: IntakeAssignment.workerNumber)
+                .sourceLost(partition, from: position, to: range.first, gap: gap), worker: IntakeAssignment.workerNumber
+            )
             return range.first
         }
         let pronoun = range.first - position == 1 ? "it" : "them"
@@ -266,7 +269,9 @@ final class IntakeAssignment {
             position < range.first
             ? "\(partition.describeDeletion(of: position..<range.first)) before the intake had read \(pronoun): raise the topic's retention.ms"
             : "\(partition) ends at offset \(range.end), but was read up to \(position): it was deleted and recreated, or has lost records"
-        throw .refused("\(lost). 'rfmd run --rebuild' accepts the loss and continues with the remaining records")
+        throw .refused(
+            "\(lost). \(gap). 'rfmd run --rebuild' accepts the loss and continues with the remaining records. After a move to new topics, use 'rfmd restore FILE'"
+        )
     }
 
     /// The worker index that identifies the intake in log events. Real workers count from 0.

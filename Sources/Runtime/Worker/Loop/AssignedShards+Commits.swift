@@ -89,7 +89,7 @@ extension AssignedShards {
         }
     }
 
-    /// Commits each new shard's genesis in a separate transaction, before any input is read. The genesis is batch 0,
+    /// Commits each new shard's genesis in a separate transaction, before any input is read. The genesis is
     /// the first journal record.
     func commitGeneses(_ newShards: [ActiveShard]) throws(WorkerFailure) {
         if newShards.isEmpty { return }

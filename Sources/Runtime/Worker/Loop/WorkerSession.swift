@@ -146,6 +146,6 @@ final class WorkerSession {
         throw .refused(
             "the input topic '\(added)' now has more than \(expectedCount.counted("partition")), so customers no longer map to the "
                 + "partitions that hold their state. Kafka cannot remove partitions: give all inputs the same partition count, "
-                + "then rebuild the state from the inputs with a new kafka.group and new outputs.topics")
+                + Worker.repartitionInstructions)
     }
 }

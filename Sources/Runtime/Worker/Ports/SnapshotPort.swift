@@ -27,6 +27,9 @@ package struct SnapshotIdentity: Equatable, Sendable {
         self.journalRecord = journalRecord
     }
 
+    /// When the snapshot's genesis was created, in ms.
+    package var genesisTime: Int64? { journalRecord.withUnsafeBytes { JournalRecord($0) }?.genesis.createdAt }
+
     /// Returns the offset at which an input resumes when recovering from this snapshot.
     package func offset(in topic: String) -> Int64? {
         journalRecord.withUnsafeBytes { JournalRecord($0) }?.offsets[topic]

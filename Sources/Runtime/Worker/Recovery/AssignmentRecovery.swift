@@ -71,6 +71,7 @@ struct AssignmentRecovery {
                 let recoveryInputs = ShardRecoveryInputs(
                     index: index, committed: committed, journal: journal, retained: retained[index])
                 var recovery = ShardRecovery(context, options, recoveryInputs, randomID: session.ports.randomID)
+                recovery.ledger = ledger
                 result = try recovery.recover()
             } catch {
                 if case .refused = error { try checkUnchanged(index, journal, committed) }

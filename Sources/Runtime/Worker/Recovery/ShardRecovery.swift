@@ -1,5 +1,5 @@
 // Recovers one shard (the customer state of one partition). It either restores the last state that was committed to the
-// journal topic, or starts an empty state with a new genesis, which is the first journal record. Workers always obtain
+// journal topic, or starts a new genesis, which is the first journal record. Workers always obtain
 // their shards this way.
 //
 // For correctness, the caller must first perform these steps in order:
@@ -13,6 +13,8 @@
 // These reads cannot miss a commit by the shard's previous owner, because the broker rejects offsets from an older
 // group generation.
 import Codec
+import Engine
+import Intake
 import Model
 import Rules
 
@@ -44,12 +46,13 @@ struct RecoveredShard {
 }
 
 struct ShardRecovery {
-    private let context: RecoveryContext
-    private let options: WorkerOptions
+    let context: RecoveryContext
+    let options: WorkerOptions
     /// Generates the id of a new genesis.
     private let randomID: () -> Digest
     private let recoveryInputs: ShardRecoveryInputs
-    private var restore: ShardRestore
+    var restore: ShardRestore
+    var ledger: ContactLedger?
 
     init(
         _ context: RecoveryContext, _ options: WorkerOptions, _ recoveryInputs: ShardRecoveryInputs,
@@ -131,16 +134,18 @@ struct ShardRecovery {
 
     /// Starts the shard from a new genesis if the operator has accepted the loss with `--rebuild`. Otherwise refuses to
     /// continue.
-    private func rebuild(_ reason: String) throws(WorkerFailure) -> RecoveredShard {
-        // A snapshot that is unreadable now may be readable on the next attempt, so the state does not count as lost
-        // yet.
-        guard options.allowsRebuild, restore.transientFailure == nil else { throw restore.refusal(lost: reason) }
+    private mutating func rebuild(_ reason: String) throws(WorkerFailure) -> RecoveredShard {
         // Without a journal, use the newest snapshot. Compare by genesis first, because batch numbers restart with each
         // genesis.
+        let saved = restore.snapshots.compactMap { $0.journalRecord.withUnsafeBytes { JournalRecord($0) } }
         let previous =
             recoveryInputs.journal.last?.record
-            ?? restore.snapshots.compactMap { $0.journalRecord.withUnsafeBytes { JournalRecord($0) } }
-            .max { ($0.genesis.createdAt, $0.batch) < ($1.genesis.createdAt, $1.batch) }
+            ?? saved.max { ($0.genesis.createdAt, $0.batch) < ($1.genesis.createdAt, $1.batch) }
+        // A snapshot that is unreadable now may be readable on the next attempt, so the state does not count as lost
+        // yet.
+        guard options.allowsRebuild, restore.transientFailure == nil else {
+            throw restore.refusal(lost: reason + gap(after: saved.first { $0.genesis == previous?.genesis }, previous))
+        }
         do throws(RecoveryError) {
             // Without a journal, only the output topics show how far the shard's clock had advanced. Even the newest
             // snapshot is older than the last events.
@@ -149,15 +154,30 @@ struct ShardRecovery {
                 ? context.latestSentAt(
                     recoveryInputs.index, of: context.versions.configured.version)
                 : nil
+            let empty = try newShard(after: previous, latestSentAt: latestSentAt)
+            let salvaged = try salvage(for: empty, after: previous)
+            let start = salvaged.map { "the \($0.shard.engine.customerCount.counted("customer")) of its newest state" }
             return RecoveredShard(
-                shard: try newShard(after: previous, latestSentAt: latestSentAt), point: .newGenesis,
-                rebuildReason: reason)
+                shard: salvaged?.shard ?? empty, point: .newGenesis,
+                rebuildReason:
+                    "\(reason). It starts from \(start ?? "nothing")\(gap(after: salvaged?.source, previous))")
         } catch {
             guard case .failure(let failure) = error else {
                 preconditionFailure("creating a new genesis failed with an unexpected error")
             }
             throw failure
         }
+    }
+
+    /// Returns the sentence to append about the records that neither `state` nor the inputs hold, if there are any.
+    private func gap(after state: JournalRecord?, _ last: JournalRecord?) -> String {
+        let lacksStart = state == nil && last?.genesis.beginsWithState == true
+        let truncated = context.inputs.sorted().map(input).filter {
+            lacksStart || ((try? context.reader.range(of: $0).first) ?? 0) > state?.offsets[$0.topic] ?? 0
+        }
+        if truncated.isEmpty { return "" }
+        let (since, now) = (state?.clock, context.clock.now())
+        return ". " + context.reader.describeLoss(in: truncated, since: since, now: now, progress: context.progress)
     }
 
     /// Creates a shard with a new genesis. For a rebuild, `previous` is the last known journal record of the discarded

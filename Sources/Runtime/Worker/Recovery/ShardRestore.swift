@@ -113,7 +113,7 @@ struct ShardRestore {
 
     /// Loads a snapshot into a new shard. Returns nil if the file turns out to be unusable, so that the caller tries
     /// the next one.
-    private mutating func load(_ identity: SnapshotIdentity, _ record: JournalRecord) throws(RecoveryError) -> Shard? {
+    mutating func load(_ identity: SnapshotIdentity, _ record: JournalRecord) throws(RecoveryError) -> Shard? {
         let context = context
         let version = try context.version(record.version)
         var shard: Shard?

@@ -161,11 +161,11 @@ final class Shard {
         }
     }
 
-    /// Returns the shard's part of batch 0, which is committed in a separate transaction. It was sealed when the shard
+    /// Returns the shard's part of its genesis, which is committed in a separate transaction. It was sealed when the shard
     /// was created.
     func takeGenesisPart() -> SealedBatch.Part {
         SealedBatch.Part(
-            shard: index, genesis: genesis.id, batch: 0, effects: ByteBuffer(capacity: 16), sections: [],
+            shard: index, genesis: genesis.id, batch: sealed.batch, effects: ByteBuffer(capacity: 16), sections: [],
             deadLetters: [],
             journal: sealed.record, offsets: inputs.map { ($0.partition, $0.nextOffset) },
             contacts: exchange(&contacts.records, with: []))

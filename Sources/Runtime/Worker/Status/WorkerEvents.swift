@@ -76,12 +76,12 @@ package enum WorkerEvent: Sendable, Equatable {
     /// After a merge, a customer exceeded the limit on stored entries, so their oldest orders were reduced to totals.
     case mergeOverflowed(shard: Int32)
     /// The operator accepted the loss of source records, and the intake resumes from a different offset.
-    case sourceLost(TopicPartition, from: Int64, to: Int64)
+    case sourceLost(TopicPartition, from: Int64, to: Int64, gap: String)
 }
 
 /// The state from which a shard's recovery starts.
 package enum RecoveryPoint: Sendable, Equatable {
-    /// The shard starts empty, from a newly created genesis (first journal record).
+    /// The shard starts from a newly created genesis (first journal record).
     case newGenesis
     /// The shard starts empty, from its existing genesis, and replays its whole journal.
     case genesis

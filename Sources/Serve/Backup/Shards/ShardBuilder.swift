@@ -128,10 +128,8 @@ package final class ShardBuilder {
         let (id, offsets) = try start(index, old.version)
         let topics = old.version.mappings.map(\.topic)
         for topic in topics where offsets[topic] == nil { throw TextFailure(text: "'\(topic)' has no start offset") }
-        // There are no start offsets, because no input holds this state from its beginning.
         var genesis = Genesis(id: id, group: group, createdAt: time, emitFrom: engine.emitFrom, startOffsets: [:])
-        genesis.hasFixedHashKey = old.record.genesis.hasFixedHashKey
-        if !genesis.hasFixedHashKey { genesis.id.low = engine.hashKey }
+        genesis.begin(withStateOf: old.record.genesis)
         var record = JournalRecord(
             genesis: genesis, shard: index, batch: 1, slices: [], offsets: offsets, version: old.record.version,
             clock: engine.clock, effects: .zero)

@@ -94,7 +94,7 @@ struct Auditor {
                     throw Violation("\(journal.partition), offset \(offset): not a valid journal record of this shard")
                 }
                 try fitAudit.check(record, writtenAt: entry.timestamp, versions)
-                if record.batch == 0 {
+                if record.batch == (record.genesis.beginsWithState ? 1 : 0) {
                     // A second genesis is allowed if the journal was recreated: without a journal, committed offsets or
                     // snapshots, a worker cannot detect that the shard ran before.
                     if shardAudit != nil && world.statistics.rebuilds == 0 && !wasJournalRecreated(index) {
@@ -330,6 +330,10 @@ struct Auditor {
             for identity in usable {
                 let location = "shard \(index): the snapshot of batch \(identity.batch)"
                 guard let state = expected.states[identity.chain] else {
+                    // A rebuild publishes its first snapshot before it commits.
+                    if identity.journalRecord.withUnsafeBytes({ JournalRecord($0) })?.slices.isEmpty == true {
+                        continue
+                    }
                     throw Violation("\(location) does not belong to a committed batch")
                 }
                 guard let record = identity.journalRecord.withUnsafeBytes({ JournalRecord($0) }),

@@ -17,7 +17,7 @@ struct FitAudit {
     /// the batch was written, in ms, without the clock error of the process that wrote it.
     mutating func check(_ record: JournalRecord, writtenAt: Int64, _ versions: [Digest: Version]) throws(Violation) {
         let location = "shard \(record.shard), batch \(record.batch)"
-        let digests = record.batch == 0 ? [record.version] : record.slices.filter(\.installsVersion).map(\.version)
+        let digests = record.slices.isEmpty ? [record.version] : record.slices.filter(\.installsVersion).map(\.version)
         for version in digests.compactMap({ versions[$0] }) {
             let needsFit = (try? version.ruleset().needsFit) == true
             guard let fit = version.fit else {

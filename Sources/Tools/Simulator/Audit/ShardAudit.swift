@@ -35,6 +35,15 @@ struct ShardAudit {
         self.version = genesis.version
         offsets = genesis.offsets
         last = genesis
+        if genesis.genesis.beginsWithState {
+            do {
+                let chunks = world.disk.firstStates[genesis.chain] ?? []
+                try chunks.first?.dropFirst(16).withUnsafeBytes { try engine.restoreHeader($0, oldRules: nil) }
+                for chunk in chunks.dropFirst() { try chunk.withUnsafeBytes { try engine.restoreCustomers($0) } }
+                try engine.finishRestore()
+            } catch { throw Violation("shard \(genesis.shard): its genesis was committed without its snapshot") }
+            return
+        }
         if !genesis.follows(.zero) || !genesis.slices.isEmpty || genesis.offsets != genesis.genesis.startOffsets {
             throw Violation("shard \(genesis.shard): batch 0 is not a valid genesis")
         }

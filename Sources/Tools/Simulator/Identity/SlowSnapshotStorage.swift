@@ -16,7 +16,8 @@ final class SlowSnapshotStorage: SnapshotStorage, @unchecked Sendable {
     }
 
     func begin(_ identity: SnapshotIdentity) throws(SnapshotFailure) -> any SnapshotSink {
-        SlowSnapshotSink(try real.begin(identity), shard: identity.shard, world, process)
+        let sink = try real.begin(identity)
+        return world.options.hasIdentity ? SlowSnapshotSink(sink, shard: identity.shard, world, process) : sink
     }
 
     func list(group: String, shard: Int32) -> (usable: [SnapshotIdentity], damaged: [SnapshotFailure]) {
@@ -26,7 +27,12 @@ final class SlowSnapshotStorage: SnapshotStorage, @unchecked Sendable {
     func load(_ identity: SnapshotIdentity, body: (UnsafeRawBufferPointer) throws(SnapshotFailure) -> Void)
         throws(SnapshotFailure)
     {
-        try real.load(identity, body: body)
+        var chunks: [[UInt8]] = []
+        try real.load(identity) { (chunk) throws(SnapshotFailure) in
+            if identity.batch == 1 { chunks.append(Array(chunk)) }
+            try body(chunk)
+        }
+        if identity.batch == 1 { world.disk.firstStates[identity.chain] = chunks }
     }
 
     func prune(group: String, shard: Int32, keep: Int, isCurrent: (SnapshotIdentity) -> Bool) -> UInt64? {

@@ -22,7 +22,7 @@ struct SuspensionAudit {
 
     init(_ genesis: JournalRecord, _ model: IdentityModel?, _ world: World) {
         (self.world, self.model, shard) = (world, model, genesis.shard)
-        hasAllRecords = genesis.genesis.startOffsets[World.outputs.events] == 0
+        hasAllRecords = genesis.genesis.startOffsets[World.outputs.events] == 0 && !genesis.genesis.beginsWithState
     }
 
     /// Checks one record and its effects, which begin at byte offset `start` in the engine's effect buffer.

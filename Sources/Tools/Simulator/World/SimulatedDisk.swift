@@ -1,5 +1,6 @@
 // The snapshot directory on a simulated disk, which can lose unsynced data, fill up, corrupt bits and be slow.
 import Glibc
+import Model
 import SnapshotStore
 
 /// A disk that tracks the visible state and the durable state separately. A power loss keeps the synced contents and
@@ -36,6 +37,8 @@ final class SimulatedDisk: @unchecked Sendable {
     private var changes: [DirectoryChange] = []
     private var handles: [Int32: Handle] = [:]
     private var lastHandle: Int32 = 1_000
+    /// The chunks of each loaded snapshot of a batch 1, by its chain. The audit of a rebuilt shard may begin with one.
+    var firstStates: [Digest: [[UInt8]]] = [:]
 
     var isFull = false
     /// If true, fsync fails and makes nothing durable.

@@ -105,7 +105,7 @@ final class SimulatedProcess: @unchecked Sendable {
                 executors: SimulatedExecutorFactory(world: world, process: self))
         } catch { preconditionFailure("the simulated folder cannot be used: \(error.text)") }
         var mutated: any SnapshotStorage = world.mutation?.storage(storage, world) ?? storage
-        if world.options.hasIdentity { mutated = SlowSnapshotStorage(mutated, world, self) }
+        mutated = SlowSnapshotStorage(mutated, world, self)
         let housekeeper = SimulatedHousekeeper(world, self, storage: storage)
         for number in 0..<world.options.workers {
             let worker = Worker(
@@ -289,7 +289,8 @@ private struct TraceObserver: WorkerObserver, @unchecked Sendable {
         case .mergesStalled(let count, _): "has \(count) stalled merges"
         case .mergeOverflowed(let shard): "rolled up orders in a merge in shard \(shard)"
         case .intakeBlocked(let partition, let offset, let reason): "waits at \(partition), offset \(offset): \(reason)"
-        case .sourceLost(let partition, let from, let to): "\(partition) continues at offset \(to) instead of \(from)"
+        case .sourceLost(let partition, let from, let to, _):
+            "\(partition) continues at offset \(to) instead of \(from)"
         }
     }
 

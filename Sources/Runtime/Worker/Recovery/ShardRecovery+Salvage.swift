@@ -1,0 +1,118 @@
+// Lets `--rebuild` continue from the newest snapshot or backup of a lost shard, even if the journal or the inputs no
+// longer reach it. The new genesis has no batch 0, so that it can never be mistaken for an empty state. Its snapshot is
+// published before its journal record is committed, so a rebuild that is killed in between has changed nothing.
+import Codec
+import Engine
+import Model
+
+/// A shard in the newest backup. `load` returns nil if the file is damaged.
+package typealias BackedUpShard = (path: String, record: JournalRecord, version: Version, load: () -> Engine?)
+
+extension ShardRecovery {
+    /// Returns the shard that takes the place of `empty`, and the journal record of the state that it continues from.
+    /// Returns nil if the inputs still hold everything, or if there is no state. `previous` is the last known record.
+    mutating func salvage(for empty: Shard, after previous: JournalRecord?) throws(RecoveryError)
+        -> (shard: Shard, source: JournalRecord)?
+    {
+        let holdsEverything =
+            previous.map { !$0.genesis.beginsWithState && $0.offsets.keys.allSatisfy { empty.offsets[$0] == 0 } }
+            ?? empty.offsets.values.allSatisfy { $0 == 0 }
+        if holdsEverything { return nil }
+        guard let (source, record, identity) = try publishNewestState(for: empty, genesis: previous?.genesis.id)
+        else { return nil }
+        guard let shard = try restore.load(identity, record)
+        else { throw .failure(.refused("shard \(empty.index): the snapshot of the rebuilt state cannot be read")) }
+        shard.lastSnapshotBatch = record.batch
+        shard.contacts.records = empty.contacts.records
+        return (shard, source)
+    }
+
+    private typealias Published = (source: JournalRecord, first: JournalRecord, snapshot: SnapshotIdentity)
+
+    /// Only a state of the lost genesis will do. An earlier one may have other partitions, or offsets in deleted topics.
+    private mutating func publishNewestState(for empty: Shard, genesis: Digest?) throws(RecoveryError) -> Published? {
+        let backup = options.backedUpShard(empty.index)
+        var candidates: [(record: JournalRecord, snapshot: SnapshotIdentity?)] = restore.snapshots.compactMap {
+            identity in identity.journalRecord.withUnsafeBytes { JournalRecord($0) }.map { ($0, identity) }
+        }
+        if let backup { candidates.append((backup.record, nil)) }
+        for (record, snapshot) in candidates.sorted(by: { $0.record.batch > $1.record.batch })
+        where record.genesis.id == genesis {
+            if let snapshot, let shard = try? restore.load(snapshot, record) {
+                return try publish(shard.engine, shard.applier.version, at: record, for: empty)
+            }
+            if restore.transientFailure != nil { throw .failure(restore.refusal(lost: "it needs an older state")) }
+            if snapshot == nil, let backup, let engine = backup.load() {
+                return try publish(engine, backup.version, at: record, for: empty)
+            }
+        }
+        guard let backup else { return nil }
+        throw .failure(
+            .refused(
+                "shard \(empty.index) would start from nothing, because --rebuild cannot use the newest backup: run "
+                    + "'rfmd restore \(backup.path)', or move the backups out of their folder to accept the loss"))
+    }
+
+    /// Brings a state up to date as far as possible, and publishes it as batch 1. All effects on the way are discarded.
+    private func publish(_ engine: Engine, _ version: Version, at source: JournalRecord, for empty: Shard)
+        throws(RecoveryError) -> Published
+    {
+        let configured = context.versions.configured
+        if let problem = VersionCompatibility.problem(
+            of: (configured.version, configured.rules), after: (version, engine.rules))
+            ?? (configured.version.mergesCustomers && !source.genesis.hasFixedHashKey
+                ? VersionCompatibility.identityNeedsRecount : nil)
+        {
+            throw .failure(.misconfigured("shard \(empty.index): \(problem)"))
+        }
+        let offsets = source.offsets.merging(empty.offsets, uniquingKeysWith: max)
+        var genesis = empty.genesis
+        genesis.startOffsets = offsets
+        genesis.begin(withStateOf: source.genesis)
+        func settle() {
+            while !engine.isSettled {
+                context.feedWatchdog()
+                engine.finishSlice(advancingTo: nil)
+                engine.takeEffects(nil)
+            }
+        }
+        empty.contacts.begin(empty.emptySlice(wallTime: genesis.createdAt), engine, ledger: ledger)
+        settle()
+        if source.version != configured.digest { engine.install(configured.rules, limits: configured.version.limits) }
+        settle()
+        if offsets != source.offsets {
+            do {
+                try context.applyLostControlRecords(engine, genesis, shard: empty.index, of: options.partitions)
+            } catch {
+                throw .failure(error)
+            }
+            engine.recallEveryone()
+        }
+        _ = engine.rememberEveryone()
+        var record = JournalRecord(
+            genesis: genesis, shard: empty.index, batch: 1, slices: [], offsets: offsets, version: configured.digest,
+            clock: engine.clock, effects: .zero)
+        let bytes = record.seal(after: .zero)
+        let identity = SnapshotIdentity(
+            group: context.group, topics: empty.inputs.map(\.partition.topic), shard: empty.index, batch: 1,
+            chain: record.chain, journalRecord: bytes)
+        do { try context.storage.publish(engine, as: identity, previousVersion: nil, pause: context.pause) } catch {
+            if let failure = error as? TransportFailure { throw .failure(.transport(failure)) }
+            let reason = (error as? SnapshotFailure)?.text ?? "\(error)"
+            throw .failure(.refused("shard \(empty.index) cannot save its rebuilt state: \(reason)"))
+        }
+        return (source, record, identity)
+    }
+}
+
+extension Genesis {
+    /// True if the state holds more than the inputs gave it since `startOffsets`. No topic has the empty name.
+    package var beginsWithState: Bool { startOffsets[""] != nil }
+
+    /// Marks a new genesis as the continuation of an earlier one's state.
+    package mutating func begin(withStateOf earlier: Genesis) {
+        startOffsets[""] = 0
+        hasFixedHashKey = earlier.hasFixedHashKey
+        if !hasFixedHashKey { id.low = earlier.id.low }
+    }
+}
