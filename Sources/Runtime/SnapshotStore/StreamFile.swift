@@ -18,6 +18,12 @@ package enum StreamFile {
         }
     }
 
+    package static func regularFile(_ path: String, startsWith prefix: [UInt8]) -> Bool {
+        var status = stat()
+        guard stat(path, &status) == 0, status.st_mode & S_IFMT == S_IFREG else { return false }
+        return (try? FrameReader(name: path, source(path)).bytes(prefix.count)) == prefix
+    }
+
     /// Writes a file that only its owner can read. It is named `PATH.NUMBER.tmp` until it is complete and on disk, so a
     /// failure leaves `path` unchanged. A pipe or a device is written in place.
     package static func write<Result>(

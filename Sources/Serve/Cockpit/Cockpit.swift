@@ -121,6 +121,16 @@ package final class Cockpit: Sendable {
     /// Call it once a second.
     package func reconstructPastIfDue() { if let history { reconstructor.checkInBackground(history) } }
 
+    /// Reconstructs the past at once if that is due, for a state that no longer changes. It takes two checks to see that
+    /// no more orders arrive.
+    package func completeHistory() {
+        guard let history else { return }
+        for _ in 0..<2 { reconstructor.check(history) }
+        do { _ = try history.store.updateProspects(from: AllShards(shards)) } catch {
+            history.reportProblem(error.text)
+        }
+    }
+
     func json<Failure: Error>(_ body: (JSONWriter) throws(Failure) -> Void) throws(Failure) -> HTTPResponse {
         let json = JSONWriter()
         var failure: Failure?

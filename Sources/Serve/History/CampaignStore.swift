@@ -34,7 +34,7 @@ package final class CampaignStore: Sendable {
     package init(_ path: String) throws(DatabaseFailure) {
         self.path = path
         database = Mutex(nil)
-        if access(path, F_OK) == 0 { try withDatabase { _ in } }
+        if access(String(path.trimmingPrefix(Database.inMemory)), F_OK) == 0 { try withDatabase { _ in } }
     }
 
     private static func open(_ path: String) throws(DatabaseFailure) -> Database {

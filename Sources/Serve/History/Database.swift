@@ -45,7 +45,7 @@ package final class Database {
     /// Prepared statements cached by their SQL, so that each is prepared only once.
     private var statements: [String: OpaquePointer] = [:]
 
-    /// The path of a database that exists only in memory.
+    /// The path of a database that exists only in memory. If a file's path follows, a store begins as its copy.
     package static let inMemory = ":memory:"
 
     /// Opens the file, and creates it if it does not exist.
@@ -65,10 +65,17 @@ package final class Database {
     /// Opens a store's file, and throws if it was emptied, which SQLite would mistake for a new database. A missing file
     /// is created with the pragmas in `layout`, and gets its name only when it has a header.
     package convenience init(store path: String, layout: String = "") throws(DatabaseFailure) {
+        if path.hasPrefix(Database.inMemory) {
+            try self.init(Database.inMemory)
+            if path == Database.inMemory {
+                try execute(layout)
+            } else {
+                try load(path.trimmingPrefix(Database.inMemory))
+            }
+            return
+        }
         var status = stat()
-        if path == Database.inMemory {
-            // There is no file to create or to check.
-        } else if stat(path, &status) == 0 {
+        if stat(path, &status) == 0 {
             // SQLite takes a single byte for nothing too.
             if status.st_size <= 1 { throw DatabaseFailure(text: "the file is empty", isCorrupt: true) }
         } else if errno == ENOENT {
@@ -82,6 +89,17 @@ package final class Database {
         }
         try self.init(path)
         if try number("PRAGMA page_count") == 0 { try execute(layout) }
+    }
+
+    private func load(_ path: Substring) throws(DatabaseFailure) {
+        let source = try Database(String(path))
+        defer { source.close() }
+        guard let copy = sqlite3_backup_init(pointer, "main", source.pointer, "main") else {
+            throw failure(SQLITE_ERROR)
+        }
+        let code = sqlite3_backup_step(copy, -1)
+        sqlite3_backup_finish(copy)
+        if code != SQLITE_DONE { throw failure(code) }
     }
 
     deinit { close() }

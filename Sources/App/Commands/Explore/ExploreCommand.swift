@@ -18,6 +18,9 @@ enum ExploreCommand {
         sigemptyset(&emptyMask)
         pthread_sigmask(SIG_SETMASK, &emptyMask, nil)
         let server = try PageServer(invocation)
+        if let backup = try BackedUpShop(among: invocation.operands, invocation) {
+            return serve(backup.cockpit, on: server, backup.summary, next: nil)
+        }
         var files = try ExploredFiles(invocation, asking: Prompt())
         printOut(files.report)
         let shop = try ExploredShop(files.takeEvents(), files.configuration, until: files.end)
@@ -28,14 +31,18 @@ enum ExploreCommand {
         options.shopName = files.shopName
         options.source = .files(
             names: files.names, until: shop.time, report: files.report + shop.report, reading: files.reading)
-        server.serve(
-            try shop.cockpit(options, files.configuration.campaigns))
+        let zoneHint = files.locale.isZoneChosen ? "" : "If the shop is in another time zone, add --zone\n"
+        let cockpit = try shop.cockpit(options, files.configuration.campaigns)
+        return serve(cockpit, on: server, shop.report + zoneHint, next: nextStep(invocation, files))
+    }
+
+    private static func serve(_ cockpit: Cockpit, on server: PageServer, _ report: String, next: String?) -> Int32 {
+        server.serve(cockpit)
         // From here on, a signal is the normal way to stop.
         for number in [SIGINT, SIGTERM] { signal(number) { _ in _exit(ExitCode.success) } }
-        let zoneHint = files.locale.isZoneChosen ? "" : "If the shop is in another time zone, add --zone\n"
-        printOut(shop.report + zoneHint + "\nOpen the cockpit: \(server.link)\nPress Ctrl-C to stop.\n")
+        printOut(report + "\nOpen the cockpit: \(server.link)\nPress Ctrl-C to stop.\n")
         if hasOutputFailed { return ExitCode.failure }
-        NextStep.print(nextStep(invocation, files))
+        if let next { NextStep.print(next) }
         while true { withExtendedLifetime(server) { _ = pause() } }
     }
 

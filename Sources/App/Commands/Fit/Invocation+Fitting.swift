@@ -40,7 +40,7 @@ extension Invocation {
             return (CustomerQueryRunner(live), live)
         }
         let configuration = try value("config").map { try Configuration.load($0, isForKafka: false) }
-        return (CustomerQueryRunner(try self.state(at: state)), configuration)
+        return (try runner(forState: state), configuration)
     }
 
     /// Returns the value of --horizon in days.

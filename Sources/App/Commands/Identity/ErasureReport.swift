@@ -7,7 +7,7 @@ struct ErasureReport {
     /// The result of searching one store, such as a topic or a file.
     struct Place {
         enum Kind: String {
-            case state, snapshot, topic, database, segment
+            case state, snapshot, topic, database, segment, backup
         }
 
         var kind: Kind

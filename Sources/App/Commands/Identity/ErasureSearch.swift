@@ -1,4 +1,5 @@
 // Searches for a customer id in every configured store that this machine can reach.
+import Backup
 import Codec
 import Config
 import Engine
@@ -18,7 +19,7 @@ struct ErasureSearch {
     private let configuration: Configuration
     private let outputs: OutputTopics
     private let matcher: IDMatcher
-    private var report: ErasureReport
+    private(set) var report: ErasureReport
 
     /// The wall-clock time in ms.
     static var now: Int64 { TrustedClock.systemClocks().real }
@@ -31,6 +32,7 @@ struct ErasureSearch {
     mutating func run(logDirectories: [String]) -> ErasureReport {
         searchState()
         searchSnapshots()
+        if let folder = configuration.settings.backup.folder { searchBackups(in: folder) }
         searchTopics()
         for folder in Set([configuration.settings.cockpit.folder.value, configuration.settings.deliver.folder.value])
             .sorted()
@@ -48,7 +50,7 @@ struct ErasureSearch {
         }
         report.notSearched += [
             "snapshots, databases and segment files on other machines",
-            "the shop's own topics, subscribers, backups, exported lists, logs and evidence files",
+            "the shop's own topics, subscribers, backups outside backup.folder, exported lists, logs and evidence files",
         ]
         return report
     }
@@ -100,13 +102,55 @@ struct ErasureSearch {
         do throws(SnapshotFailure) {
             try SnapshotScan.read(path, group: group) {
                 (index: Int, chunk: UnsafeRawBufferPointer) throws(SnapshotFailure) in
-                // The first chunk is the header, which names the customers whose merge is under way.
-                if index == 0 {
-                    if matcher.isInBinary(chunk) { place.hits += 1 }
-                    return
+                do throws(TextFailure) { place.hits += try hits(in: chunk, isHeader: index == 0) } catch {
+                    throw .damaged(file: path, reason: error.text)
                 }
-                do throws(Engine.CorruptState) { place.hits += try SnapshotIDs.count(matcher.id, in: chunk) } catch {
-                    throw .damaged(file: path, reason: error.reason)
+            }
+        } catch { place.failure = error.text }
+        return place
+    }
+
+    private func hits(in chunk: UnsafeRawBufferPointer, isHeader: Bool) throws(TextFailure) -> Int {
+        // The header names the customers whose merge is under way.
+        if isHeader { return matcher.isInBinary(chunk) ? 1 : 0 }
+        do { return try SnapshotIDs.count(matcher.id, in: chunk) } catch { throw TextFailure(text: error.reason) }
+    }
+
+    // MARK: Backups
+
+    /// Searches the group's backups, including renamed and unfinished ones.
+    mutating func searchBackups(in folder: String) {
+        guard let paths = names(in: folder, .backup)?.map({ "\(folder)/\($0)" }) else { return }
+        let places = paths.filter(BackupReader.isBackup).compactMap(searchBackup)
+        add(places, otherwise: Place(kind: .backup, name: "\(places.count.counted("file")) in \(folder)"))
+    }
+
+    private func searchBackup(_ path: String) -> Place? {
+        var place = Place(kind: .backup, name: path)
+        let topics: [BackupTopic: String] = [
+            .intake: outputs.intake, .versions: outputs.versions, .erased: outputs.erased,
+        ]
+        do throws(TextFailure) {
+            let reader = try BackupReader(path: path)
+            guard reader.manifest.group == configuration.settings.kafka.group else { return nil }
+            while let section = try reader.next() {
+                switch section {
+                case .shard:
+                    var isHeader = true
+                    try reader.chunks { (chunk) throws(TextFailure) in
+                        place.hits += try hits(in: chunk, isHeader: exchange(&isHeader, with: false))
+                    }
+                case .records(let topic, _):
+                    let name = topics[topic] ?? outputs.events
+                    try reader.records { if $0.withBytes({ matches(name, key: $0, value: $1) }) { place.hits += 1 } }
+                case .file(let name) where name.hasSuffix(".db"):
+                    try reader.withTemporaryFile { file in
+                        var search = DatabaseSearch(matcher)
+                        let found = searchFile(file, isDatabase: true, &search)
+                        place.hits += found.hits
+                        place.failure = found.failure.map { "\(name): \($0)" } ?? place.failure
+                    }
+                case .file: break
                 }
             }
         } catch { place.failure = error.text }
@@ -168,19 +212,23 @@ struct ErasureSearch {
         for name in names(in: folder, .database) ?? [] where name.contains(".db") && !name.hasSuffix("-shm") {
             let isDatabase = name.hasSuffix(".db")
             guard isDatabase || matcher.isDistinctive else { continue }
-            var place = Place(kind: .database, name: "\(folder)/\(name)")
-            if isDatabase {
-                do throws(DatabaseFailure) { place.hits = try search.rows(in: place.name) } catch {
-                    place.failure = error.text
-                }
-            }
-            if place.hits == 0 && matcher.isDistinctive {
-                do throws(TextFailure) { place.hits = try search.occurrences(in: place.name) } catch {
-                    place.failure = error.text
-                }
-            }
-            report.places.append(place)
+            report.places.append(searchFile("\(folder)/\(name)", isDatabase: isDatabase, &search))
         }
+    }
+
+    private func searchFile(_ path: String, isDatabase: Bool, _ search: inout DatabaseSearch) -> Place {
+        var place = Place(kind: .database, name: path)
+        if isDatabase {
+            do throws(DatabaseFailure) { place.hits = try search.rows(in: place.name) } catch {
+                place.failure = error.text
+            }
+        }
+        if place.hits == 0 && matcher.isDistinctive {
+            do throws(TextFailure) { place.hits = try search.occurrences(in: place.name) } catch {
+                place.failure = error.text
+            }
+        }
+        return place
     }
 
     // MARK: Segment files

@@ -17,6 +17,7 @@ final class CustomerQueryRunner {
     private var local: (shards: FollowedShards, cockpit: Cockpit)?
     /// The time that the state file has reached, in ms, or nil when a daemon's state is queried.
     private(set) var stateTime: Int64?
+    private(set) var stateKind = "replay"
     /// The caveats of all responses so far, without duplicates.
     private var caveats: [String] = []
     private static let progressIntervalMilliseconds: Int64 = 2_000
@@ -32,6 +33,11 @@ final class CustomerQueryRunner {
         shards.start([shard])
         stateTime = shard.status.shards.first?.asOf
         local = (shards, CustomerQueryRunner.cockpit(shards, .init()))
+    }
+
+    init(_ backup: BackedUpShop) {
+        live = nil
+        (local, stateTime, stateKind) = ((backup.shards, backup.cockpit), backup.time, "backup")
     }
 
     /// Creates an in-process cockpit for a single command. It fits the churn model on demand, because the command does

@@ -1,7 +1,8 @@
-// Loads the file that --state names. It is either a saved state, or a file of events, which is replayed first. If the
+// Loads the file that --state names. It is a backup, a saved state, or an event file, which is replayed first. If the
 // rules need a fit (a churn model and population statistics), the events are replayed twice: once to compute the fit,
 // and once to apply the rules with it.
 import Analysis
+import Backup
 import Cockpit
 import Codec
 import Config
@@ -14,7 +15,13 @@ import TextIO
 import Worker
 
 extension Invocation {
-    func state(at path: String) throws -> StaticShard {
+    func runner(forState path: String) throws -> CustomerQueryRunner {
+        guard path == "-" || BackupReader.isBackup(path) else { return CustomerQueryRunner(try state(at: path)) }
+        let needsHistory = !givenOptions.isDisjoint(with: ["moved", "list"])
+        return CustomerQueryRunner(try BackedUpShop(path, self, needsHistory: needsHistory))
+    }
+
+    private func state(at path: String) throws -> StaticShard {
         guard Invocation.holdsEvents(path) else {
             return try SavedState.read(path)
         }

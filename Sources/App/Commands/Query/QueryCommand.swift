@@ -15,7 +15,7 @@ enum QueryCommand {
             try invocation.requireConfigurationFile()
             return CustomerQueryRunner(try .forQueries(invocation.configPath))
         }
-        return CustomerQueryRunner(try invocation.state(at: path))
+        return try invocation.runner(forState: path)
     }
 
     static func run(_ invocation: Invocation) throws -> Int32 {
@@ -90,7 +90,7 @@ enum QueryCommand {
             }
         guard code == ExitCode.success else { return code }
         if let time = runner.stateTime, time >= Limits.earliestTime, isTable || isatty(STDERR_FILENO) == 1 {
-            printError("The results are as of \(CivilTime.text(time)), the end of the replay.\n")
+            printError("The results are as of \(CivilTime.text(time)), the end of the \(runner.stateKind).\n")
         }
         step.show(afterMachineOutput: !isTable)
         return code

@@ -68,8 +68,7 @@ struct ReportCommand {
         }
     }
 
-    private func request(_ configuration: Configuration) throws -> HTTPRequest {
-        let settings = configuration.settings.cockpit.report
+    private func request(_ settings: ReportSettings) throws -> HTTPRequest {
         if isDelivering && settings.mail.isEmpty {
             throw invocation.failure(
                 "--deliver needs recipients: set cockpit.report.mail in the configuration", code: ExitCode.configuration
@@ -84,14 +83,18 @@ struct ReportCommand {
     /// cockpit has the history and the campaigns.
     private func fromCockpit() throws -> (CockpitClient.Response, ReportSettings) {
         let configuration = try invocation.configuration(isForKafka: false)
-        let request = try request(configuration)
+        let request = try request(configuration.settings.cockpit.report)
         let response = try CockpitClient(configuration).send(request)
         return (response, configuration.settings.cockpit.report)
     }
 
     private func fromFiles() throws -> (CockpitClient.Response, ReportSettings) {
+        if let backup = try BackedUpShop(among: inputFiles, invocation) {
+            let settings = backup.configuration?.settings.cockpit.report ?? ReportSettings()
+            return (try CustomerQueryRunner(backup).send(request(settings)), settings)
+        }
         var files = try ExploredFiles(invocation, asking: Prompt())
-        let (configuration, request) = (files.configuration, try request(files.configuration))
+        let (configuration, request) = (files.configuration, try request(files.configuration.settings.cockpit.report))
         printError(files.report)
         let shop = try ExploredShop(files.takeEvents(), configuration, until: files.end)
         printError(shop.report)

@@ -5,6 +5,8 @@ package struct ReportSettings: Sendable {
     package var shop: String?
     package var mail: [Located<String>] = []
     package var language = DestinationSettings.Language.en
+
+    package init() {}
 }
 
 extension SettingsLoader {

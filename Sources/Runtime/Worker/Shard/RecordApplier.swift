@@ -68,7 +68,7 @@ package final class RecordApplier {
     /// The topic to which rfmd writes the records that it has mapped and repartitioned, and that topic's index among
     /// the inputs. It is the only input that has control records, which erase and merge customers.
     let controlTopic: String?
-    let controlInput: Int?
+    package let controlInput: Int?
     /// The state of each customer who was merged into another since the caller last emptied this array.
     package var handovers: [Handover] = []
     private let usesWallClock: Bool

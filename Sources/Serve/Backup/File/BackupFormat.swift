@@ -6,6 +6,8 @@ import Worker
 package enum BackupFormat {
     package static let suffix = ".rfmbackup"
     package static let magic = Array("RFMDBACK".utf8)
+    /// The times that can be printed and computed with, in ms.
+    package static let times = 0..<Limits.latestTime
     static let version: UInt32 = 1
     /// The size at which the writer ends a data frame.
     static let frameBytes = 1 << 20
@@ -40,6 +42,12 @@ package struct BackupRecord: Equatable, Sendable, FieldCodable {
     package init(_ raw: RawRecord, headers: [RecordHeader] = []) {
         self.init(key: raw.key.map(Array.init), value: raw.value.map(Array.init))
         (offset, timestamp, self.headers) = (raw.offset, raw.timestamp, headers)
+    }
+
+    package func withBytes<T>(_ body: (_ key: UnsafeRawBufferPointer?, _ value: UnsafeRawBufferPointer?) -> T) -> T {
+        (key ?? []).withUnsafeBytes { keyBytes in
+            (value ?? []).withUnsafeBytes { body(key == nil ? nil : keyBytes, value == nil ? nil : $0) }
+        }
     }
 }
 

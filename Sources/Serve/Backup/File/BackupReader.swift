@@ -14,6 +14,11 @@ package final class BackupReader {
     /// The kind of the frame that has been read but not used yet. It is nil after the manifest.
     private var ahead: BackupFormat.Frame?
 
+    /// Returns true if a file is named or begins like a backup. It consumes nothing from a pipe.
+    package static func isBackup(_ path: String) -> Bool {
+        path.hasSuffix(BackupFormat.suffix) || StreamFile.regularFile(path, startsWith: BackupFormat.magic)
+    }
+
     package convenience init(path: String) throws(TextFailure) {
         try self.init(name: path == "-" ? "standard input" : "'\(path)'", StreamFile.source(path))
     }
@@ -33,6 +38,7 @@ package final class BackupReader {
             _ = $0.coded(format)
             $0.code(&manifest, \.time, \.group)
         }
+        guard BackupFormat.times.contains(manifest.time) else { throw malformed }
         try advance()
     }
 
@@ -87,6 +93,15 @@ package final class BackupReader {
                 try body(record)
             }
         }
+    }
+
+    /// Copies the current section into a private file, which exists only while `body` runs.
+    package func withTemporaryFile(_ body: (String) throws(TextFailure) -> Void) throws(TextFailure) {
+        let folder: ScratchFolder
+        do { folder = try ScratchFolder() } catch { throw TextFailure(text: error.text) }
+        defer { withExtendedLifetime(folder) {} }
+        try StreamFile.write("\(folder.path)/file") { (sink) throws(TextFailure) in try chunks(sink) }
+        try body("\(folder.path)/file")
     }
 
     /// Loads the shard that `next` has just returned.

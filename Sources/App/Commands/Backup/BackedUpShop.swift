@@ -1,0 +1,70 @@
+// Shows a backup through an in-process cockpit, for `rfmd explore`, `rfmd report` and the commands that take `--state`.
+import Analysis
+import Backup
+import Cockpit
+import Config
+import Daemon
+import Engine
+import History
+import Model
+import Options
+import Settings
+import SnapshotStore
+import TextIO
+import Worker
+
+struct BackedUpShop {
+    let shards = FollowedShards()
+    let configuration: Configuration?
+    let cockpit: Cockpit
+    /// The latest clock of a shard, in ms.
+    let time: Int64
+    let summary: String
+
+    /// Returns nil unless the command's files include a backup.
+    init?(among files: [String], _ invocation: Invocation) throws {
+        guard let path = files.first(where: BackupReader.isBackup) else { return nil }
+        if files.count > 1 { throw invocation.usageError("the backup '\(path)' cannot be combined with other files") }
+        let usable = ["config", "listen", "month", "lang", "output", "deliver"]
+        if let option = invocation.givenOptions.subtracting(usable).min() {
+            throw invocation.usageError("--\(option) does not apply to a backup")
+        }
+        try self.init(path, invocation, needsHistory: true)
+    }
+
+    /// The rules are the backup's. `--config` only supplies the cockpit's settings.
+    init(_ path: String, _ invocation: Invocation, needsHistory: Bool) throws {
+        let configuration = try invocation.value("config").map { try Configuration.load($0, isForKafka: false) }
+        self.configuration = configuration
+        var (history, marks, campaigns): (HistoryStore?, FollowUpStore?, CampaignRecorder?)
+        let warn: @Sendable (String) -> Void = { printError("\(path): \($0)\n") }
+        func open(_ name: String, _ file: String) throws(TextFailure) {
+            do throws(DatabaseFailure) {
+                switch name {
+                case "cockpit/history.db": history = try HistoryStore(file, .init(days: 3_660, bytes: .max))
+                case "cockpit/ticks.db": marks = try FollowUpStore(file)
+                default:
+                    campaigns = try CampaignRecorder(file, configuration?.campaigns ?? .init(), reportProblem: warn)
+                }
+            } catch { throw TextFailure(text: "cannot read \(name) in '\(path)': \(error.text)") }
+        }
+        let stores = needsHistory ? ["cockpit/history.db", "cockpit/ticks.db", "cockpit/campaigns.db"] : []
+        for name in stores { try open(name, Database.inMemory) }
+        let reader = try BackupReader(path: path)
+        let state = try SettledBackup(reader) { (name) throws(TextFailure) in
+            guard stores.contains(name) else { return }
+            try reader.withTemporaryFile { (file) throws(TextFailure) in try open(name, Database.inMemory + file) }
+        }
+        time = state.shards.compactMap(\.engine.clock).max() ?? reader.manifest.time
+        summary = BackupVerification.summary(reader.manifest)
+        shards.start(state.shards.enumerated().map { StaticShard($1.engine, $1.version, index: Int32($0)) })
+
+        var options = configuration.map { Cockpit.Options($0) } ?? Cockpit.Options()
+        options.fetchEndOffsets = Cockpit.Options().fetchEndOffsets
+        options.fitsOnDemand = true
+        options.source = .files(names: [String(path.split(separator: "/").last ?? "")], until: time, report: summary)
+        cockpit = Cockpit(shards, options, followUpStore: marks, campaignRecorder: campaigns)
+        cockpit.history = history.map { HistoryQueries($0, nil, reportProblem: warn) }
+        cockpit.completeHistory()
+    }
+}
