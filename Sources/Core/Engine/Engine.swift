@@ -44,6 +44,8 @@ package final class Engine {
     /// The number of rules versions installed so far. Each row stores the lower 8 bits.
     package internal(set) var versionNumber: UInt64 = 0
     var sweep: Sweep?
+    /// Present from a restore until subscribers are up to date again (see Engine+CatchUp).
+    var catchUp: CatchUp?
 
     /// The engine's logical time in ms. It is nil until the first record is accepted.
     package internal(set) var clock: Int64?
@@ -97,6 +99,8 @@ package final class Engine {
     package var contactMemory: (any ContactMemory)?
     /// While this is true, customers keep waiting instead of entering playbooks. It is an input, like a slice's clock.
     package var pausesActions = false
+    /// True if this slice reads all inputs as of `gapEnd`. It is an input too.
+    package var hasReadGap = false
 
     /// The last two results of `day(at:)`. Two are cached because events and timers often fall on different days.
     private var today = DaySpan.none
@@ -201,6 +205,7 @@ package final class Engine {
     /// Returns true if a slice that advances the clock to `timestamp` would fire a timer or continue a sweep.
     package func hasDue(at timestamp: Int64) -> Bool {
         guard let clock else { return false }
+        if catchUp?.cursor ?? 0 > 0 { return true }
         if sweep != nil || visitors?.hasDue(at: max(clock, timestamp)) == true { return true }
         wheel.collect(upTo: max(clock, timestamp), table.rows)
         var next = wheel.due.next(from: 0)
@@ -214,6 +219,7 @@ package final class Engine {
     /// Ends a slice. It advances the clock to `timestamp`, but never moves it back, and handles a bounded number of due
     /// timers and sweep steps.
     package func finishSlice(advancingTo timestamp: Int64?) {
+        defer { if let catchUp { continueCatchUp(catchUp) } }
         guard var clock else { return }
         if let timestamp { clock = max(clock, timestamp) }
         self.clock = clock

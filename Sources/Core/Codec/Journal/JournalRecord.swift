@@ -54,6 +54,8 @@ package struct Slice: Sendable, Equatable {
     package var ranges: [Range<Int64>]
     /// True if no customer may enter a playbook in this slice.
     package var pausesActions = false
+    /// True if a restored shard has read all inputs as of the time of the restore, so that its catch-up can end.
+    package var hasReadGap = false
     /// What the engine found in the contact ledger. Unlike the other fields, it is known only after the slice.
     package var recalled: [Recalled] = []
 
@@ -66,7 +68,7 @@ package struct Slice: Sendable, Equatable {
     }
 
     fileprivate var flags: UInt8 {
-        [installsVersion, caughtUpAt != nil, pausesActions, !recalled.isEmpty].reversed().reduce(0) {
+        [installsVersion, caughtUpAt != nil, pausesActions, !recalled.isEmpty, hasReadGap].reversed().reduce(0) {
             $0 << 1 | ($1 ? 1 : 0)
         }
     }
@@ -199,6 +201,7 @@ package struct JournalRecord: Sendable, Equatable {
                     slice.ranges.append(from..<to)
                 }
                 slice.pausesActions = flags & 4 != 0
+                slice.hasReadGap = flags & 16 != 0
                 for _ in 0..<(flags & 8 == 0 ? 0 : try reader.read(UInt32.self)) {
                     let call: UInt32 = try reader.read()
                     guard let history = ContactHistory(encoded: try reader.readLengthPrefixed()) else { return nil }

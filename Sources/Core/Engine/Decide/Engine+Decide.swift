@@ -42,10 +42,11 @@ extension Engine {
                 if table.hasPlaybooks {
                     noteMove(on: ladder, from: before, to: rung, hasBought: features.ordersTotal > 0, decision)
                 }
-                if decision.mute == .none {
+                if decision.mute == .none,
                     emit(
                         decision, .rungChanged, name: names.ladders[ladder], from: rungName(ladder, before),
                         to: names.rung(rung, of: ladder), rung: rung, raisedAt: 0)
+                {
                     appendDistance(code, rung: rung, features, constants)
                 }
             }
@@ -87,10 +88,27 @@ extension Engine {
         return names.rung(Int(rung), of: ladder)
     }
 
+    @discardableResult
+    func emit(
+        _ decision: Decision, _ kind: EffectKind, texts: (name: String, from: String, to: String), rung: Int,
+        raisedAt: Int64
+    ) -> Bool {
+        Array(texts.name.utf8).withUnsafeBytes { name in
+            Array(texts.from.utf8).withUnsafeBytes { from in
+                Array(texts.to.utf8).withUnsafeBytes {
+                    emit(decision, kind, name: name, from: from, to: $0, rung: rung, raisedAt: raisedAt)
+                }
+            }
+        }
+    }
+
+    /// Appends an effect. Returns false if a catch-up withholds it, in which case the caller must append nothing to it.
+    @discardableResult
     func emit(
         _ decision: Decision, _ kind: EffectKind, name: UnsafeRawBufferPointer, from: UnsafeRawBufferPointer?,
         to: UnsafeRawBufferPointer, rung: Int, raisedAt: Int64
-    ) {
+    ) -> Bool {
+        if catchUp != nil && withholds(decision, kind, name: name, from: from, to: to, time: raisedAt) { return false }
         let empty = UnsafeRawBufferPointer(start: nil, count: 0)
         let start = effects.count
         withUnsafeTemporaryAllocation(of: (orders: Int64, spend: Int64).self, capacity: Limits.windows) { windows in
@@ -110,6 +128,7 @@ extension Engine {
         }
         if !rules.consentFields.isEmpty { effects.append(consents(of: decision.ordinal), toEffectAt: start) }
         effectCount += 1
+        return true
     }
 
     /// Computes the customer's features (the values that rules read) at `now`. The result is valid until the next call.

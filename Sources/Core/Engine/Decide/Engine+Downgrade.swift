@@ -53,7 +53,7 @@ extension Engine {
         let pending = entry?.pointee
         let isDowngrade = code.isDowngrade(from: current, to: placement.rung)
         let endsAt = pending?.time ?? decision.decidedAt + code.grace
-        func emitDowngrade(_ kind: EffectKind, rung: Int) {
+        func emitDowngrade(_ kind: EffectKind, rung: Int) -> Bool {
             emit(
                 decision, kind, name: names.ladders[ladder], from: rungName(ladder, UInt8(current)),
                 to: names.rung(placement.rung, of: ladder), rung: rung, raisedAt: endsAt)
@@ -65,9 +65,8 @@ extension Engine {
                 if decision.mute == .backfill { flags.insert(.muted) }
                 if isApplyingFirstFit { flags.insert(.causedByFirstFit) }
                 append(Entry(.downgrade, key: code.key, time: endsAt, value: 0, flags: flags), row)
-                if decision.mute == .none {
-                    let prevention = code.rule(preventingMoveFrom: current, to: placement.rung)
-                    emitDowngrade(.downgradePending, rung: prevention.rung)
+                let prevention = code.rule(preventingMoveFrom: current, to: placement.rung)
+                if decision.mute == .none && emitDowngrade(.downgradePending, rung: prevention.rung) {
                     appendConditions(of: prevention.rule, features, constants)
                     appendConditions(of: nil, features, constants)
                 }
@@ -80,9 +79,13 @@ extension Engine {
         remove(entry - store.first(of: row), row)
         guard isDowngrade else {
             if decision.mute == .none && !pending.flags.contains(.muted) {
-                emitDowngrade(.downgradeWithdrawn, rung: placement.rung)
+                _ = emitDowngrade(.downgradeWithdrawn, rung: placement.rung)
             }
             return decision
+        }
+        if catchUp != nil && !pending.flags.contains(.muted) {
+            // Subscribers need a withdrawal if the withheld downgrade is undone before the catch-up ends.
+            withholds(decision, .downgradeWithdrawn, name: names.ladders[ladder], from: nil, to: nil, time: endsAt)
         }
         var original = decision
         if pending.flags.contains(.causedByVersion) { original.cause = .version }

@@ -17,6 +17,7 @@ extension Engine {
         suspensions[Array(id)] = nil
         _ = takeVisitor(id)
         if let ordinal {
+            adoptTrials(ordinal, upTo: clock ?? .max)
             withDecision(ordinal, mute: mute) { endPlaybooks(.erased, $0, $1) }
             // Just after an upgrade, the memory does not have the customer's refusals yet.
             remember(ordinal)
@@ -46,17 +47,23 @@ extension Engine {
         var state = MovedCustomer(ids: [Array(id)])
         let rungs = ByteBuffer()
         if let ordinal {
+            adoptTrials(ordinal, upTo: now)
             state = MovedCustomer(ordinal, of: self)
             // In a chain of merges, this id may itself be a survivor. Pass on the warnings that were open for the ids
             // that were merged into it.
             state.markOpen(warnings: suspension?.openWarnings ?? [])
             withDecision(ordinal, mute: mute) { features, decision in
-                if mute == .none { emitEnds(decision) }
+                if mute == .none {
+                    emitEnds(decision)
+                    announceDifferences(features, decision, isLeaving: true)
+                }
                 endPlaybooks(.merged, features, decision)
             }
             for ladder in rules.ladders.indices {
-                guard let rung = rungName(ladder, table.row(ordinal).pointee.rung(ladder)) else { continue }
-                for name in [names.ladders[ladder], rung] { rungs.appendLengthPrefixed(name) }
+                let rung = announcedRung(ladder, ordinal)
+                for name in [rules.ladders[ladder].source.name, rung] where !rung.isEmpty {
+                    rungs.appendLengthPrefixed(name)
+                }
             }
             archive?.beginMove(of: ordinal)
             removeCustomer(ordinal)
@@ -115,6 +122,7 @@ extension Engine {
         suspensions[Array(id)] = isLast ? nil : suspension
         if isLast, let ordinal {
             resume(ordinal, after: suspension, mute: !suspension.isLive ? .backfill : wasSentBefore ? .rebuild : .none)
+            noteLatecomer(ordinal)
         }
         return bytes.isEmpty || state != nil
     }
@@ -200,7 +208,7 @@ extension Engine {
 
     /// Opens the customer's stored entries, and calls `body` with the values needed to emit events about the customer's
     /// removal.
-    private func withDecision(_ ordinal: Int, mute: Mute, _ body: (Features, Decision) -> Void) {
+    func withDecision(_ ordinal: Int, mute: Mute, _ body: (Features, Decision) -> Void) {
         let (row, now) = (table.row(ordinal), clock ?? 0)
         let savedBlock = store.open(row)
         let features = features(ordinal, row, at: now)
@@ -238,6 +246,7 @@ extension Engine {
         _ kind: EffectKind, of id: UnsafeRawBufferPointer, into survivor: UnsafeRawBufferPointer? = nil,
         rungs: [UInt8] = [], at now: Int64
     ) {
+        if withholdsDeparture(kind, of: id) { return }
         let empty = UnsafeRawBufferPointer(start: nil, count: 0)
         rungs.withUnsafeBytes { rungs in
             effects.appendEffect(

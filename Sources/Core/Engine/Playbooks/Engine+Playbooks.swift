@@ -20,6 +20,7 @@ extension Engine {
         var features = features
         // Storing the customer's tags may have moved the profile data that `features` points to, so load it again.
         if portrait != nil { loadPortrait(ordinal, into: &features) }
+        if catchUp != nil { adoptTrials(ordinal, upTo: decision.decidedAt, includesUnmatched: false) }
         let before = playbookStates[ordinal]
         var pass = PlaybookPass(engine: self, features: features, decision: decision, state: before)
         pass.forgetExpired()
@@ -73,13 +74,8 @@ extension Engine {
         _ kind: EffectKind, _ name: String, arm: String = "", word: String = "", at time: Int64, triggeredAt: Int64 = 0,
         favourite: [UInt8] = [], _ features: Features, _ decision: Decision
     ) {
-        if decision.mute == .rebuild { return }
-        Array(name.utf8).withUnsafeBytes { name in
-            Array(word.utf8).withUnsafeBytes { word in
-                Array(arm.utf8).withUnsafeBytes { arm in
-                    emit(decision, kind, name: name, from: word, to: arm, rung: 0, raisedAt: time)
-                }
-            }
+        guard decision.mute != .rebuild, emit(decision, kind, texts: (name, word, arm), rung: 0, raisedAt: time) else {
+            return
         }
         effects.appendTrial(
             triggeredAt: triggeredAt, spendTotal: features.spendTotal,
@@ -95,6 +91,7 @@ private struct PlaybookPass {
     var state: PlaybookState
 
     private var now: Int64 { decision.decidedAt }
+    private var isHeld: Bool { engine.heldKey(decision.ordinal) != nil }
     private var lastOrder: Int64 { features.ordersTotal == 0 ? .min : features.lastOrder }
 
     /// The time of the order whose payment is on its way, if any.
@@ -139,7 +136,15 @@ private struct PlaybookPass {
         // The quiet hours may have changed during the wait.
         if engine.rules.contact.quiet?.contain(now, in: engine.rules.zone) == true {
             state.steps[index].until = entryTime(playbook, from: now)
-        } else if engine.pausesActions && decision.mute != .rebuild {
+        } else if let catchUp = engine.catchUp, !catchUp.isComplete, isHeld,
+            state.steps[index].until <= catchUp.restoredAt
+        {
+            // The action may have been sent before the restore, so it counts towards the caps.
+            state.steps.remove(at: index)
+            if reasonToSkip(playbook) == nil {
+                state.entries.addUnlessKnown(.init(playbook: playbook.source.name, time: now))
+            }
+        } else if engine.pausesActions && decision.mute != .rebuild || isHeld {
             state.steps[index].until = entryTime(playbook, from: now + 1)
         } else if awaitsPayment(state.steps[index], playbook) {
             state.steps[index].until = entryTime(playbook, from: now + CivilTime.millisecondsPerDay)

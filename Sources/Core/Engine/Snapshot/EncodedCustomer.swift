@@ -162,7 +162,7 @@ struct EncodedCustomer {
 struct EncodedCustomerIterator {
     private var remaining: UnsafeRawBufferPointer
 
-    init(_ bytes: UnsafeRawBufferPointer) { remaining = bytes }
+    init(_ bytes: UnsafeRawBufferPointer) { remaining = CatchUp.isChunk(bytes) ? .init(start: nil, count: 0) : bytes }
 
     /// Returns the next customer, or nil at the end.
     mutating func next() throws(Engine.CorruptState) -> EncodedCustomer? {

@@ -21,6 +21,8 @@ struct SnapshotCursor {
     var bufferedBytes = 0
     /// The visitors' engine when the snapshot began. It writes its rows first, and may no longer be in use by then.
     var visitors: Engine?
+    /// The records of the `CatchUp` that have not been written yet.
+    var catchUpRecords: [CatchUp.Record]
 
     static let copyBufferBytes = 256 << 10
 
@@ -46,7 +48,8 @@ extension Engine {
     /// Begins a snapshot and writes its header. Never call it between `apply` and the following `finishSlice`.
     package func beginSnapshot(into buffer: ByteBuffer) {
         endSnapshot()
-        var cursor = SnapshotCursor(count: table.count, visitors: visitors)
+        var cursor = SnapshotCursor(
+            count: table.count, visitors: visitors, catchUpRecords: catchUp?.sortedRecords ?? [])
         cursor.copied.grow(toHold: table.count + 1)
         snapshot = cursor
         snapshotEnd = cursor.count
@@ -55,11 +58,13 @@ extension Engine {
             pruneCursor: pruneCursor)
         appendSuspensions(to: buffer)
         if let visitors { buffer.appendSection(HeaderSection.visitors) { visitors.beginSnapshot(into: buffer) } }
+        if let catchUp { buffer.appendSection(HeaderSection.catchUp) { catchUp.appendHeader(to: buffer) } }
     }
 
     private enum HeaderSection: UInt16 {
         case suspensions = 1
         case visitors
+        case catchUp
     }
 
     private func appendSuspensions(to buffer: ByteBuffer) {
@@ -106,11 +111,15 @@ extension Engine {
 
     /// Writes the next chunk of customers, about `limit` bytes in size. Returns false when there are none left.
     package func continueSnapshot(into buffer: ByteBuffer, limit: Int) -> Bool {
-        guard var cursor = snapshot else { return false }
+        guard var cursor = snapshot.take() else { return false }
+        defer { snapshot = cursor }
+        if !cursor.catchUpRecords.isEmpty {
+            CatchUp.appendChunk(of: &cursor.catchUpRecords, to: buffer, limit: limit)
+            return true
+        }
         if let buffered = cursor.buffered.popLast() {
             cursor.bufferedBytes -= buffered.count
             buffer.append(contentsOf: buffered.bytes)
-            snapshot = cursor
             return true
         }
         if cursor.visitors?.continueSnapshot(into: buffer, limit: limit) == true { return true }
@@ -118,7 +127,6 @@ extension Engine {
             if !cursor.copied.contains(cursor.next) { encode(cursor.next, into: buffer) }
             cursor.next += 1
         }
-        snapshot = cursor
         return cursor.next < cursor.count
     }
 
@@ -207,6 +215,8 @@ extension Engine {
         appendCursorAndRates(to: buffer, pruneCursor: pruneCursor)
         appendSuspensions(to: buffer)
         if let visitors { buffer.append(visitors.stateDigest()) }
+        catchUp?.appendHeader(to: buffer)
+        if var records = catchUp?.sortedRecords { CatchUp.appendChunk(of: &records, to: buffer, limit: .max) }
         var digest = Digest(of: buffer.bytes)
         for ordinal in 0..<table.count {
             buffer.removeAll()
@@ -242,6 +252,7 @@ extension Engine {
                 switch section {
                 case .suspensions: suspensions = try .init(encoded: try reader.readBytes(reader.remaining))
                 case .visitors: visitorsHeader = try reader.readBytes(reader.remaining)
+                case .catchUp: catchUp = try CatchUp(header: &reader)
                 }
             }
             // Unused fields must be 0. A state must have only one encoding, or equal states would have different
@@ -281,6 +292,7 @@ extension Engine {
 
     /// Restores customers that `continueSnapshot` wrote. The chunks may arrive in any order.
     package func restoreCustomers(_ bytes: UnsafeRawBufferPointer) throws(CorruptState) {
+        if CatchUp.isChunk(bytes) && (try? catchUp?.restore(chunk: bytes)) == nil { throw .invalidCatchUp }
         var iterator = EncodedCustomerIterator(bytes)
         while let customer = try iterator.next() { try restore(customer) }
     }
@@ -382,6 +394,9 @@ extension Engine {
     package func finishRestore() throws(CorruptState) {
         try visitors?.finishRestore()
         try placeDeferred()
+        guard catchUp?.records.count == catchUp?.expectedRecords, visitors?.catchUp == nil else {
+            throw .invalidCatchUp
+        }
         guard let restoring, restoring.expected == restoring.placed.count, restoring.deferredCount == 0 else {
             throw CorruptState(reason: "customers are missing or duplicated")
         }

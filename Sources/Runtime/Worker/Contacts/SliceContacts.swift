@@ -20,6 +20,7 @@ package final class SliceContacts: ContactMemory {
     package func begin(_ slice: Slice, _ engine: Engine, ledger: ContactLedger?) {
         (self.ledger, recalled, calls) = (ledger, slice.recalled[...], 0)
         (engine.contactMemory, engine.pausesActions) = (self, slice.pausesActions)
+        engine.hasReadGap = slice.hasReadGap
     }
 
     /// Adds to a live slice what the engine has recalled.

@@ -71,6 +71,8 @@ final class AssignedShards {
         let didRead = try read(shard)
         guard var slice = try nextSlice(active) else { return didRead }
         slice.pausesActions = session.versions.pause?.isPaused == true
+        // Subscribers may already have the results of the configured rules, so a catch-up must not end under older ones.
+        if shard.versionDigest != session.configuredVersion.digest { slice.hasReadGap = false }
         pacer.noteSlice(at: ports.clock.elapsed())
         if slice.installsVersion {
             shard.install(session.configuredVersion, slice: slice)

@@ -17,8 +17,9 @@ extension Shard {
         let isAtEnd = inputs.indices.allSatisfy { inputs[$0].bufferedCount == taken[$0] && caughtUpTimes[$0] != nil }
         // In event-time mode, only records advance the clock.
         if isAtEnd && applier.version.clockMode == .wall { caughtUpAt = caughtUpTimes.compactMap { $0 }.min() }
-        let slice = Slice(version: versionDigest, wallTime: wallTime, caughtUpAt: caughtUpAt, ranges: ranges)
-        if taken.contains(where: { $0 > 0 }) { return slice }
+        var slice = Slice(version: versionDigest, wallTime: wallTime, caughtUpAt: caughtUpAt, ranges: ranges)
+        if isAtEnd, let gapEnd = engine.gapEnd { slice.hasReadGap = caughtUpTimes.allSatisfy { $0 ?? .min >= gapEnd } }
+        if slice.hasReadGap || taken.contains(where: { $0 > 0 }) { return slice }
         guard let clock = engine.clock else { return nil }
         return engine.hasDue(at: max(clock, caughtUpAt ?? clock)) ? slice : nil
     }

@@ -1,0 +1,79 @@
+// The state of an engine that was restored from a backup and reads the gap, the time between the backup and the
+// restore, for a second time. Its encoding is described in docs/development/formats/snapshot.md.
+import Model
+
+final class CatchUp {
+    typealias Record = (key: Digest, value: [UInt8])
+
+    /// Begins a snapshot chunk that holds records. No customer has this ordinal.
+    static let chunkMark = UInt32.max
+
+    let restoredAt: Int64
+    /// False if some of the gap's events could not be read.
+    let isComplete: Bool
+    /// The time of the latest published decision.
+    var publishedUpTo = Int64.min
+    /// The customers below this ordinal have yet to be reconciled. It is nil until the gap has been read.
+    var cursor: Int?
+    /// Each id's encoded announcements. The keys are digests, because some of the ids have been erased.
+    var records: [Digest: [UInt8]] = [:]
+    /// The number of records according to the header, while a snapshot is restored.
+    private(set) var expectedRecords = 0
+    /// The ids to reconcile at the end of this slice, because the cursor may have passed them.
+    var latecomers: [[UInt8]] = []
+    /// True while the engine emits the differences, which must not be withheld.
+    var isAnnouncing = false
+
+    init(restoredAt: Int64, isComplete: Bool) { (self.restoredAt, self.isComplete) = (restoredAt, isComplete) }
+
+    func key(_ id: UnsafeRawBufferPointer) -> Digest { Digest(of: id, seed: UInt64(bitPattern: restoredAt)) }
+
+    /// Returns true if the id's changes are withheld, and it enters no playbook.
+    func holds(_ key: Digest) -> Bool { cursor == nil || records[key] != nil }
+
+    subscript(key: Digest) -> [Announcement] {
+        get { records[key]?.withUnsafeBytes { try? .init(encoded: $0) } ?? [] }
+        set { records[key] = newValue.encoded }
+    }
+
+    // MARK: Snapshots
+
+    var sortedRecords: [Record] { records.sorted { ($0.key.high, $0.key.low) < ($1.key.high, $1.key.low) } }
+
+    func appendHeader(to buffer: ByteBuffer) {
+        buffer.append(restoredAt)
+        buffer.append(isComplete ? UInt8(1) : 0)
+        for number in [publishedUpTo, Int64(cursor ?? -1), Int64(records.count)] { buffer.append(number) }
+    }
+
+    convenience init(header reader: inout ByteReader) throws(ByteReader.CorruptDataError) {
+        let (restoredAt, flag) = try (reader.read(Int64.self), reader.read(UInt8.self))
+        self.init(restoredAt: restoredAt, isComplete: flag == 1)
+        publishedUpTo = try reader.read()
+        let position: Int = try reader.read()
+        (cursor, expectedRecords) = (position < 0 ? nil : position, try reader.read())
+        guard flag <= 1, position >= -1, publishedUpTo <= Limits.latestTime else { throw .init(offset: reader.offset) }
+    }
+
+    /// Moves about `limit` bytes of `records` into an empty chunk.
+    static func appendChunk(of records: inout [Record], to chunk: ByteBuffer, limit: Int) {
+        chunk.append(chunkMark)
+        while let record = records.popLast() {
+            chunk.append(record.key)
+            record.value.withUnsafeBytes(chunk.appendLengthPrefixed)
+            if chunk.count >= limit { return }
+        }
+    }
+
+    static func isChunk(_ bytes: UnsafeRawBufferPointer) -> Bool {
+        bytes.count > 4 && bytes.loadUnaligned(as: UInt32.self) == chunkMark
+    }
+
+    func restore(chunk: UnsafeRawBufferPointer) throws(ByteReader.CorruptDataError) {
+        var reader = ByteReader(UnsafeRawBufferPointer(rebasing: chunk[4...]))
+        while reader.remaining > 0 {
+            let key = try reader.readDigest()
+            self[key] = try .init(encoded: reader.readLengthPrefixed())
+        }
+    }
+}

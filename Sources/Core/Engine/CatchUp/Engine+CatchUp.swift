@@ -1,0 +1,147 @@
+// Keeps a restored engine from repeating the events of the gap (see `CatchUp`).
+//
+// The engine decides as usual, but withholds changes of rungs, warnings, pending downgrades and tags. It only keeps
+// what subscribers last received, and Engine+Reconcile later emits the differences. Other events pass unless they were
+// published. Nobody enters a playbook, and the published entries are adopted instead.
+import Model
+import Rules
+
+extension Engine {
+    package var isCatchingUp: Bool { catchUp != nil }
+
+    /// The time as of which all inputs must be read before `hasReadGap` is set. It is nil if no gap is left to read.
+    package var gapEnd: Int64? { catchUp?.cursor == nil ? catchUp?.restoredAt : nil }
+
+    /// Begins to catch up. `isComplete` is false if `addAnnouncements` will not get all of the gap's events.
+    package func beginCatchUp(restoredAt: Int64, isComplete: Bool) {
+        catchUp = CatchUp(restoredAt: restoredAt, isComplete: isComplete)
+    }
+
+    /// Adds encoded announcements, in any order, before the first slice. The id need not be a customer.
+    package func addAnnouncements(_ encoded: UnsafeRawBufferPointer, for id: UnsafeRawBufferPointer)
+        throws(CorruptState)
+    {
+        guard let catchUp, let announcements = try? [Announcement](encoded: encoded) else { throw .invalidCatchUp }
+        for item in announcements {
+            catchUp[catchUp.key(id)].fold(item)
+            // A departure from a shard without a clock carries the wall time.
+            if item.kind.isMergeOrErasure { continue }
+            catchUp.publishedUpTo = max(catchUp.publishedUpTo, min(item.decidedAt, catchUp.restoredAt))
+        }
+    }
+
+    /// Returns the customer's key in `catchUp`, or nil if they are not held.
+    func heldKey(_ ordinal: Int) -> Digest? {
+        guard let catchUp, !catchUp.isAnnouncing else { return nil }
+        let key = table.withID(ordinal) { catchUp.key($0) }
+        return catchUp.holds(key) ? key : nil
+    }
+
+    /// Returns true if an effect must not be emitted. The arguments are those of `emit`.
+    @inline(never) @discardableResult
+    func withholds(
+        _ decision: Decision, _ kind: EffectKind, name: UnsafeRawBufferPointer, from: UnsafeRawBufferPointer?,
+        to: UnsafeRawBufferPointer?, time: Int64
+    ) -> Bool {
+        guard let catchUp, let key = heldKey(decision.ordinal) else { return false }
+        func text(_ bytes: UnsafeRawBufferPointer?) -> String {
+            bytes.map { String(decoding: $0, as: UTF8.self) } ?? ""
+        }
+        let name = text(name)
+        var known = catchUp[key]
+        if let subject = kind.subject {
+            if known.index(of: subject, name) == nil {
+                // Nothing was published on this subject, so subscribers have the value from before this effect.
+                let before = Announcement(
+                    subject, name: name, value: text(kind == .rungChanged ? from : to), time: time)
+                let hadValue = known.departure == nil && (kind != subject || kind == .rungChanged)
+                known.insert(hadValue ? before : .absent(subject, name), at: 0)
+            }
+            let index = known.index(of: subject, name) ?? 0
+            (known[index].cause, known[index].event) = (decision.cause, decision.event.map(Array.init) ?? [])
+            noteLatecomer(decision.ordinal)
+        } else if kind == .trialSkipped, let index = known.result(ofWait: name, since: time) {
+            if known[index].kind == kind { known.remove(at: index) }
+        } else if kind == .feedback,
+            let index = known.firstIndex(where: {
+                ($0.kind, $0.name, $0.value, $0.time) == (kind, name, text(from), time)
+            })
+        {
+            known.remove(at: index)
+        } else {
+            return false
+        }
+        catchUp[key] = known
+        return true
+    }
+
+    /// Forgets what subscribers knew of an id that is merged or erased. Returns true if that event was published.
+    func withholdsDeparture(_ kind: EffectKind, of id: UnsafeRawBufferPointer) -> Bool {
+        guard let catchUp, case let key = catchUp.key(id), catchUp.records[key] != nil else { return false }
+        var known = catchUp[key]
+        let published = known.firstIndex { $0.kind == kind }.map { known.remove(at: $0) }
+        // Later announcements belong to a new customer with the same id.
+        known.removeAll { $0.kind.subject != nil && $0.order < published?.order ?? (.max, .max) }
+        catchUp[key] = known
+        return published != nil
+    }
+
+    /// Ends the waits and actions of a held customer as the published events did. `includesUnmatched` also adopts the
+    /// entries for which there is no wait, as is necessary before the customer is released or removed.
+    @inline(never)
+    func adoptTrials(_ ordinal: Int, upTo now: Int64 = .max, includesUnmatched: Bool = true) {
+        guard let catchUp, let key = heldKey(ordinal) else { return }
+        var (known, state) = (catchUp[key], playbookStates[ordinal])
+        guard known.contains(where: \.kind.isCampaignEffect) else { return }
+        func adopt(after wait: PlaybookState.Step?, where isAdopted: (Announcement) -> Bool) {
+            for entry in known where isAdopted(entry) && entry.kind == .trialEntered {
+                state.adopt(entry, after: wait, rules.playbooks.first { $0.source.name == entry.name }?.source)
+            }
+            known.removeAll(where: isAdopted)
+        }
+        for wait in state.steps where !wait.isAction {
+            // A wait that a merge ended must last until that merge, which passes it on to the survivor.
+            guard let result = known.result(ofWait: wait.playbook, since: wait.since).map({ known[$0] }),
+                result.decidedAt <= now, (result.kind, result.value) != (.trialSkipped, PlaybookReason.merged.rawValue)
+            else { continue }
+            state.steps.removeAll { $0 == wait }
+            adopt(after: wait) { item in
+                // An entry is listed twice if both its trial and its action were read.
+                let isCopy = (item.kind, item.decidedAt) == (.trialEntered, result.decidedAt)
+                return item.endsWait && item.name == result.name && (item.order <= result.order || isCopy)
+            }
+        }
+        if includesUnmatched { adopt(after: nil) { $0.kind == .trialEntered && $0.decidedAt <= now } }
+        for item in known where item.kind == .actionWithdrawn {
+            state.steps.removeAll { $0.isAction && $0.playbook == item.name && $0.since <= item.decidedAt }
+        }
+        catchUp[key] = known
+        if exchange(&playbookStates[ordinal], with: state).entries != state.entries { remember(ordinal) }
+    }
+}
+
+extension Engine.CorruptState {
+    static var invalidCatchUp: Self { Self(reason: "the list of published events is invalid") }
+}
+
+extension [Announcement] {
+    /// Returns the index of the event that ended a wait. Decisions can have other times when they are made again, so
+    /// the nearest trigger counts.
+    fileprivate func result(ofWait playbook: String, since: Int64) -> Int? {
+        indices.filter { self[$0].endsWait && self[$0].name == playbook }
+            .min { abs(self[$0].time - since) < abs(self[$1].time - since) }
+    }
+}
+
+extension PlaybookState {
+    /// Adds a published entry and its action. `source` is nil if the rules no longer have the playbook.
+    fileprivate mutating func adopt(_ entry: Announcement, after wait: Step?, _ source: PlaybookSource?) {
+        entries.addUnlessKnown(Entry(playbook: entry.name, time: entry.decidedAt))
+        if entry.value == Assignment.holdoutName { return }
+        let until = entry.decidedAt + (source?.expires ?? PlaybookSource.delays.upperBound)
+        let lastOrder = wait?.lastOrder ?? (source?.onOrder == .continue ? .max : entry.decidedAt)
+        steps.removeAll { $0.isAction && $0.playbook == entry.name }
+        steps.append(
+            Step(playbook: entry.name, arm: entry.value, since: entry.decidedAt, until: until, lastOrder: lastOrder))
+    }
+}

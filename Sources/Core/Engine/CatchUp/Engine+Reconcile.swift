@@ -1,0 +1,177 @@
+// Ends a catch-up (see Engine+CatchUp). For each held customer, it emits the differences between their state and what
+// subscribers last received, and then releases them.
+import Model
+import Rules
+
+extension Engine {
+    /// Reconciles a bounded number of customers, once the gap has been read and its timers have fired.
+    @inline(never)
+    func continueCatchUp(_ state: CatchUp) {
+        if state.cursor == nil {
+            guard hasReadGap else { return }
+            // In event time, a customer's former shard may have had a later clock than this one.
+            clock = clock.map { max($0, state.publishedUpTo) }
+            guard isSettled else { return }
+            for id in suspensions.keys { state[id.withUnsafeBytes(state.key)] += [] }
+        }
+        // The cursor runs downwards, because a removal moves the last customer to a lower ordinal.
+        let end = min(state.cursor ?? .max, table.count)
+        let start = max(0, end - Limits.deadlinesPerSlice)
+        state.cursor = start
+        for id in state.latecomers + (start..<end).map({ table.withID($0) { Array($0) } }) where suspensions[id] == nil
+        {
+            id.withUnsafeBytes { reconcile($0, state) }
+        }
+        state.latecomers = []
+        if start == 0 && !suspensions.keys.contains(where: { state.holds($0.withUnsafeBytes(state.key)) }) {
+            catchUp = nil
+        }
+    }
+
+    func noteLatecomer(_ ordinal: Int) {
+        if let catchUp, catchUp.cursor != nil { catchUp.latecomers.append(table.withID(ordinal) { Array($0) }) }
+    }
+
+    private func reconcile(_ id: UnsafeRawBufferPointer, _ state: CatchUp) {
+        guard state.holds(state.key(id)), let ordinal = catchUp(id, to: nil), let now = clock else { return }
+        let row = table.row(ordinal)
+        let savedBlock = store.open(row)
+        adoptTrials(ordinal)
+        // This withdraws the adopted actions that have become pointless, and loads the rungs that rules refer to.
+        decide(ordinal, row, at: now, cause: .deadline, mute: .none, event: nil)
+        store.close(row, savedBlock)
+        withDecision(ordinal, mute: .none) { features, decision in
+            announceDifferences(features, decision, isLeaving: false)
+            state.records[state.key(id)] = nil
+            // This sets the timer for the adopted times.
+            decide(ordinal, row, at: now, cause: .deadline, mute: .none, event: nil)
+        }
+        wheel.update(ordinal, table.rows)
+    }
+
+    /// Emits what a held customer's subscribers lack. If the id `isLeaving`, that is the end of all that they hold open.
+    func announceDifferences(_ features: Features, _ decision: Decision, isLeaving: Bool) {
+        guard let catchUp, let key = heldKey(decision.ordinal) else { return }
+        var known = catchUp[key]
+        if known.departure != nil {
+            if isLeaving { return }
+            // Subscribers have dropped this id, and yet it is a customer.
+            let subjects: [Announcement] =
+                rules.ladders.map { .absent(.rungChanged, $0.source.name) }
+                + rules.warnings.map { .absent(.warningRaised, $0.source.name) }
+                + rules.tags.map { .absent(.tagEntered, $0.source.name) }
+            known += subjects.filter { known.index(of: $0.kind.subject ?? $0.kind, $0.name) == nil }
+        }
+        catchUp.isAnnouncing = true
+        defer { catchUp.isAnnouncing = false }
+        let pass = Reconciliation(
+            engine: self, row: table.row(decision.ordinal), features: features, base: decision, isLeaving: isLeaving)
+        for ladder in rules.ladders.indices { pass.reconcile(ladder: ladder, known, catchUp.publishedUpTo) }
+        for last in known where last.kind.subject == .warningRaised { pass.reconcile(warning: last) }
+        for last in known where last.kind.subject == .tagEntered { pass.reconcile(tag: last) }
+    }
+
+    /// Returns the rung that subscribers have for a customer, or an empty string if they have none.
+    func announcedRung(_ ladder: Int, _ ordinal: Int) -> String {
+        let known = heldKey(ordinal).flatMap { catchUp?[$0] } ?? []
+        if let index = known.index(of: .rungChanged, rules.ladders[ladder].source.name) { return known[index].value }
+        return rungName(ladder, table.row(ordinal).pointee.rung(ladder)).map { String(decoding: $0, as: UTF8.self) }
+            ?? ""
+    }
+}
+
+extension Announcement {
+    /// Returns the announcement that a customer has no such rung, warning, pending downgrade or tag.
+    static func absent(_ subject: EffectKind, _ name: String) -> Announcement {
+        let ends: [EffectKind] = [.warningResolved, .downgradeWithdrawn, .tagLeft]
+        return Announcement(ends.first { $0.subject == subject } ?? subject, name: name, time: Limits.earliestTime)
+    }
+}
+
+/// The comparison of one customer with their last announcements. The customer's entries must be open.
+private struct Reconciliation {
+    let engine: Engine
+    let row: UnsafeMutablePointer<CustomerRow>
+    let features: Features
+    let base: Engine.Decision
+    let isLeaving: Bool
+
+    func reconcile(ladder: Int, _ known: [Announcement], _ publishedUpTo: Int64) {
+        let (source, code) = (engine.rules.ladders[ladder].source, engine.rules.decisions.ladders[ladder])
+        let move = known.index(of: .rungChanged, source.name).map { known[$0] }
+        let notice = known.index(of: .downgradePending, source.name).map { known[$0] }
+        guard let last = notice ?? move else { return }
+        let rung = Int(row.pointee.rung(ladder))
+        let current = rung < source.rungs.count ? source.rungs[rung].name : ""
+        let from = move?.value ?? current
+        let to = isLeaving ? from : current
+        let entry = isLeaving ? nil : engine.find(.downgrade, code.key, row)
+        // A change of rung ends a pending downgrade without a withdrawal.
+        if let notice, notice.isOpen, notice.order >= (move ?? notice).order, code.grace > 0 {
+            if let entry, from == to, notice.time > base.decidedAt,
+                entry.pointee.time == notice.time || entry.pointee.time - code.grace < publishedUpTo
+            {
+                let flags = entry.pointee.flags.subtracting(.muted)
+                entry.pointee = Entry(.downgrade, key: code.key, time: notice.time, value: 0, flags: flags)
+                return
+            }
+            let before = source.rungs.firstIndex { $0.name == from } ?? rung
+            if from == to || !code.isDowngrade(from: before, to: rung) {
+                emit(.downgradeWithdrawn, notice, from: from, to: to, time: notice.time)
+            }
+        }
+        if let move, from != to {
+            emit(.rungChanged, move, from: from, to: to, rung: rung)
+            engine.appendDistance(code, rung: rung, features, engine.rules.constants)
+        }
+        guard let entry, !entry.pointee.flags.contains(.muted) else { return }
+        var target = code.decide(features, engine.rules.constants)
+        code.applyMargin(to: &target, current: rung, features, engine.rules.constants)
+        let prevention = code.rule(preventingMoveFrom: rung, to: target.rung)
+        let time = beginEpisode(entry, after: last)
+        emit(.downgradePending, last, from: to, to: source.rungs[target.rung].name, rung: prevention.rung, time: time)
+        for rule in [prevention.rule, nil] { engine.appendConditions(of: rule, features, engine.rules.constants) }
+    }
+
+    func reconcile(warning last: Announcement) {
+        guard !isLeaving, let warning = engine.rules.warnings.first(where: { $0.source.name == last.name }),
+            let entry = engine.find(.warning, warning.key, row), entry.pointee.flags.contains(.open)
+        else {
+            if last.isOpen { emit(.warningResolved, last, to: last.value, time: last.time) }
+            return
+        }
+        let own = entry.pointee
+        if last.isOpen {
+            // The published episode continues. The cooldown runs from the later of the two raises.
+            entry.pointee = Entry(.warning, key: own.key, time: last.time, value: own.lastOrderMarker, flags: .open)
+            if let raise = own.announcedRaise, raise.time > last.time { entry.pointee.inheritRaise(of: raise) }
+        } else if !own.flags.contains(.muted) {
+            emit(.warningRaised, last, to: warning.source.severity.rawValue, time: beginEpisode(entry, after: last))
+        }
+    }
+
+    func reconcile(tag last: Announcement) {
+        let items = engine.portraits.items(base.ordinal)
+        let tags = isLeaving ? 0 : items.index(of: .tags).map { items[$0].value } ?? 0
+        let holds = engine.rules.tags.firstIndex { $0.source.name == last.name }.map { tags >> $0 & 1 == 1 } ?? false
+        if holds != last.isOpen { emit(holds ? .tagEntered : .tagLeft, last) }
+    }
+
+    /// Returns the time that identifies the entry's episode, which must follow the episodes that have ended.
+    private func beginEpisode(_ entry: UnsafeMutablePointer<Entry>, after last: Announcement) -> Int64 {
+        let own = entry.pointee
+        entry.pointee = Entry(
+            own.kind, key: own.key, time: max(own.time, last.time + 1), value: own.value, flags: own.flags)
+        return entry.pointee.time
+    }
+
+    private func emit(
+        _ kind: EffectKind, _ last: Announcement, from: String = "", to: String = "", rung: Int = 0, time: Int64 = 0
+    ) {
+        last.event.withUnsafeBytes { event in
+            var decision = base
+            if !isLeaving { (decision.cause, decision.event) = (last.cause, event) }
+            engine.emit(decision, kind, texts: (last.name, from, to), rung: rung, raisedAt: time)
+        }
+    }
+}
