@@ -55,6 +55,7 @@ struct BackedUpShop {
             guard stores.contains(name) else { return }
             try reader.withTemporaryFile { (file) throws(TextFailure) in try open(name, Database.inMemory + file) }
         }
+        for omission in reader.manifest.omissions { warn("the backup is incomplete: \(omission)") }
         time = state.shards.compactMap(\.engine.clock).max() ?? reader.manifest.time
         summary = BackupVerification.summary(reader.manifest)
         shards.start(state.shards.enumerated().map { StaticShard($1.engine, $1.version, index: Int32($0)) })
