@@ -73,6 +73,7 @@ private func run(_ invocation: Invocation) throws -> Int32 {
     case "import": try ImportCommand.run(invocation)
     case "replay": try ReplayCommand.run(invocation)
     case "dlq": return try DLQCommand.run(invocation)
+    case "backup": try BackupCommand.run(invocation)
     case "resume": try ResumeCommand.run(invocation)
     case "recount": try RecountCommand.run(invocation)
     case "erase": return try EraseCommand.run(invocation)

@@ -32,7 +32,7 @@ package final class BackupCut {
     private let copier: RecordCopier
     private let progress: (String) -> Void
 
-    /// `progress` receives the name of the current step, again and again.
+    /// `progress` receives the name of what is being read, again and again.
     package init(
         _ options: Options, _ reader: any BackupLogReader, _ clock: TrustedClock, _ writer: BackupWriter,
         progress: @escaping (String) -> Void = { _ in }
@@ -57,7 +57,6 @@ package final class BackupCut {
         var copiedAt = clock.elapsed()
         let count = options.partitions[topics.journal] ?? 0
         for index in 0..<count {
-            progress("shard \(index + 1) of \(count)")
             guard try write(index, of: shards) else { break }
             if clock.elapsed() - copiedAt < options.snapshotInterval / 4 { continue }
             try copier.copy(to: reader.lastStableOffsets(of: copier.partitions))
@@ -93,6 +92,9 @@ package final class BackupCut {
             let shard = BackupShard(
                 record: state.record, version: state.version, previousVersion: state.previousVersion)
         else { preconditionFailure("a shard that was loaded cannot be decoded") }
+        if state.engine.isCatchingUp {
+            try copier.omit("rfmd has not caught up since its restore: let it run, and then make a new backup")
+        }
         let events = TopicPartition(topic: options.topics.events, partition: index)
         let needs: [(BackupTopic, Bool)] = [
             (.intake, shard.version.mappings.contains { $0.topic == events.topic }),
@@ -138,7 +140,7 @@ package final class BackupCut {
                 try copier.omit("a transaction of the intake does not end: restart rfmd, which aborts it")
                 return ends
             }
-            progress("waiting for the intake's transaction")
+            progress("the intake, once its transaction ends")
             clock.sleep(2)
         }
         return [:]

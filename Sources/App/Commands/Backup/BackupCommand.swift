@@ -1,0 +1,136 @@
+// `rfmd backup` saves the whole state to a file, to standard output, or into `backup.folder`. It only reads from Kafka.
+import Backup
+import Config
+import Daemon
+import Glibc
+import KafkaTransport
+import Model
+import Offline
+import Options
+import Settings
+import SnapshotStore
+import TextIO
+import Worker
+
+extension PartitionReader: BackupLogReader {}
+
+enum BackupCommand {
+    static func run(_ invocation: Invocation) throws {
+        let (file, isScheduled) = (invocation.operands.first, invocation.flags.contains("scheduled"))
+        if isScheduled && file != nil { throw invocation.usageError("--scheduled takes no FILE") }
+        if invocation.flags.contains("verify") {
+            guard let file else { throw invocation.usageError("--verify needs the FILE to read") }
+            return try BackupVerification.run(file)
+        }
+        if isScheduled && invocation.lacksConfiguration { return }
+        let saved: (path: String, manifest: BackupManifest)
+        var problems: [String] = []
+        if let file {
+            if file == "-" && isatty(STDOUT_FILENO) == 1 {
+                throw invocation.usageError("standard output is a terminal: redirect it, or name a file")
+            }
+            let configuration = try invocation.configuration()
+            saved = (file, try write(file, configuration, isLenient: false))
+            if saved.manifest.omissions.isEmpty { BackupFolder(configuration.settings).noteBackupElsewhere() }
+        } else {
+            try invocation.requireConfigurationFile()
+            let folder = BackupFolder(try Configuration.load(invocation.configPath, isForKafka: false).settings)
+            if folder.path == nil {
+                if isScheduled { return }
+                throw invocation.usageError("name a FILE, or set backup.folder in the configuration")
+            }
+            // Expired backups hold erased people, so they must go even if no new one can be made.
+            let now = TrustedClock().now()
+            for warning in folder.rotate(now: now) + [folder.scheduleWarning].compactMap(\.self) {
+                printError("rfmd backup: \(warning)\n")
+            }
+            saved = try save(invocation.configuration(), isLenient: false)
+            problems = folder.rotate(now: now)
+        }
+        let summary = BackupVerification.summary(saved.manifest)
+        if isStream(saved.path) { printError(summary) } else { printOut(summary + "Saved to \(saved.path)\n") }
+        if !saved.manifest.omissions.isEmpty { problems.append("the backup is incomplete") }
+        if !problems.isEmpty { throw invocation.failure(problems.joined(separator: "; ")) }
+    }
+
+    /// Writes a backup into `backup.folder`. With `isLenient`, it saves what is left of a damaged state.
+    static func save(_ configuration: Configuration, isLenient: Bool) throws(TextFailure) -> (
+        path: String, manifest: BackupManifest
+    ) {
+        let (folder, now) = (BackupFolder(configuration.settings), TrustedClock().now())
+        let (partial, complete) = (try folder.newPath(at: now, label: "partial"), try folder.newPath(at: now))
+        let manifest = try write(partial, configuration, isLenient: isLenient)
+        ServiceFile.handOver(partial, in: folder.path ?? "")
+        return (manifest.omissions.isEmpty && rename(partial, complete) == 0 ? complete : partial, manifest)
+    }
+
+    private static func isStream(_ path: String) -> Bool {
+        var status = stat()
+        return path == "-" || (stat(path, &status) == 0 && status.st_mode & S_IFMT != S_IFREG)
+    }
+
+    private static func write(_ path: String, _ configuration: Configuration, isLenient: Bool) throws(TextFailure)
+        -> BackupManifest
+    {
+        var status = stat()
+        if !isStream(path), stat(path, &status) == 0, status.st_size > 0, !BackupReader.isBackup(path) {
+            throw TextFailure(text: "'\(path)' exists and is not a backup: choose another name")
+        }
+        let client = ClientOptions(configuration, instance: "backup")
+        // What has gone into a pipe cannot be taken back.
+        var attempts = isStream(path) ? 1 : 5
+        while true {
+            var isOvertaken = false
+            do {
+                return try StreamFile.write(path) { (sink) throws(TextFailure) in
+                    let writer = try BackupWriter(time: TrustedClock().now(), group: client.group, sink)
+                    do throws(TransportFailure) {
+                        try cut(configuration, client, to: writer, isLenient: isLenient)
+                    } catch {
+                        guard case .abort = error else { throw client.failure(error) }
+                        isOvertaken = true
+                        throw TextFailure(text: "\(error.text). If this keeps happening, raise snapshots.every")
+                    }
+                    // The files come last, so that they have seen the events of the saved batches.
+                    let problems = try ServiceFile.backUp(configuration.settings, to: writer)
+                    writer.manifest.omissions += problems
+                    try writer.finish()
+                    return writer.manifest
+                }
+            } catch {
+                attempts -= 1
+                if !isOvertaken || attempts == 0 { throw error }
+            }
+        }
+    }
+
+    private static func cut(
+        _ configuration: Configuration, _ client: ClientOptions, to writer: BackupWriter, isLenient: Bool
+    ) throws(TransportFailure) {
+        let (topics, snapshots, admin) = (configuration.outputs, configuration.settings.snapshots, try client.admin())
+        let partitions = try admin.topics()
+        for topic in [topics.journal, topics.versions] where partitions[topic] == nil {
+            throw .denied("there is no state to save: the topic '\(topic)' does not exist, or may not be read")
+        }
+        writer.manifest.release = programVersion
+        writer.manifest.clusterID = (try? admin.clusterID()) ?? ""
+        var options = BackupCut.Options(topics: topics, version: configuration.version, partitions: partitions)
+        (options.snapshotInterval, options.isLenient) = (snapshots.interval, isLenient)
+        options.patience = max(options.patience, 2 * client.transactionTimeoutMilliseconds)
+        let storage: FileSnapshotStorage
+        do { storage = try .init(following: snapshots.folder.value, diagnosticsFolder: "") } catch {
+            throw .denied(error.text)
+        }
+        let (reader, clock, line) = (try client.reader(), TrustedClock(), ProgressLine())
+        defer { line.end() }
+        let shards = CommittedShards(
+            group: client.group, topics: topics, storage: storage, reader: reader,
+            makeSource: { () throws(TransportFailure) in
+                try client.consumer(name: "backup", prefetch: PrefetchLimits(followedPartitions: 2), clock: clock)
+            }, executors: ThreadExecutorFactory(), clock: clock,
+            progress: {
+                line.show("reading shard \(writer.manifest.partitions + 1) of \(partitions[topics.journal] ?? 0)")
+            })
+        try BackupCut(options, reader, clock, writer) { line.show("reading \($0)") }.run(shards)
+    }
+}
