@@ -41,6 +41,7 @@ extension LogCode {
         .hangingTransaction: "ee89fd59a210a54a0708fd4b56838941",
         .shardRecovered: "78ba636c2a2f3c3855728751480cc9d0",
         .shardCaughtUp: "6b952ce87fb0438aa0236b9a4433e5d3",
+        .restoreCaughtUp: "95d97f29afe6496abbd773a809dda193",
         .shardRebuilt: "17eb1fdea9d16f744fda8730ece80666",
         .snapshotUnusable: "b5a6511c0f857e5447e044379f800525",
         .snapshotWriteFailed: "1b65a98d1377a4d7546bebfc1e644115",

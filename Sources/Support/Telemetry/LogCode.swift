@@ -59,6 +59,7 @@ package enum LogCode: String, Sendable, CaseIterable {
     case hangingTransaction = "hanging_transaction"
     case shardRecovered = "shard_recovered"
     case shardCaughtUp = "shard_caught_up"
+    case restoreCaughtUp = "restore_caught_up"
     case shardRebuilt = "shard_rebuilt"
     case upgradeChecking = "upgrade_checking"
     case upgradeResultsDiffer = "upgrade_results_differ"

@@ -12,7 +12,7 @@ enum StatusLine {
         let lags = shards.map(\.lag)
         let lag = lags.contains(nil) ? "unknown" : String(lags.compactMap { $0 }.reduce(0, +))
         let phases = Set(workers.map(\.phase.rawValue)).sorted().joined(separator: ", ")
-        let replayingCount = shards.filter(\.isReplaying).count
+        let replayingCount = shards.count { $0.isReplaying || $0.isCatchingUp }
         let replaying = replayingCount > 0 ? " (\(replayingCount) catching up)" : ""
         let customers = shards.map(\.customers).reduce(0, +)
         let (counts, totals) = sum(workers)

@@ -33,6 +33,9 @@ struct WorkerLog: WorkerObserver {
                     workerField, ("shard", String(shard)), ("from", WorkerLog.text(point)),
                     ("batches_to_apply_again", String(batches)),
                 ])
+        case .restoreCaughtUp(let shard):
+            logger.notice(
+                .restoreCaughtUp, "shard caught up after the restore", [workerField, ("shard", String(shard))])
         case .live(let shard, let batch):
             logger.info(
                 .shardCaughtUp, "shard caught up with its journal",

@@ -269,6 +269,12 @@ final class FollowedShard {
 
     // MARK: Queries
 
+    /// Why the shard answers no queries, or nil. A restored state lacks orders and refusals until it has caught up.
+    var unavailability: String? {
+        shard?.engine.isCatchingUp == true
+            ? "the daemon has not caught up since the restore: start it, or wait" : problem
+    }
+
     var storedVersions: [Digest: [UInt8]] { context.versions.stored }
 
     /// Whether the state is at a batch boundary, with no batch partly applied.

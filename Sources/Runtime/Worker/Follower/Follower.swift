@@ -118,7 +118,7 @@ package final class Follower: Sendable {
         var unfinished: [PendingQuery] = []
         for var query in waiting {
             for followed in shards where query.remaining.contains(followed.index) && followed.isBetweenBatches {
-                guard let shard = followed.shard else { continue }
+                guard let shard = followed.shard, followed.unavailability == nil else { continue }
                 query.remaining.remove(followed.index)
                 query.visit(
                     ShardView(
@@ -129,7 +129,7 @@ package final class Follower: Sendable {
                         storedVersions: followed.storedVersions))
             }
             let hasTimedOut = ports.clock.elapsed() - query.submittedAt > Follower.queryTimeoutMilliseconds
-            let canStillRun = shards.contains { query.remaining.contains($0.index) && $0.shard != nil }
+            let canStillRun = shards.contains { query.remaining.contains($0.index) && $0.unavailability == nil }
             if canStillRun && !hasTimedOut { unfinished.append(query) } else { query.finally(query.remaining.sorted()) }
         }
         if !unfinished.isEmpty { state.withLock { $0.queries.insert(contentsOf: unfinished, at: 0) } }

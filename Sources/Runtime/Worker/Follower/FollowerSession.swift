@@ -135,7 +135,8 @@ final class FollowerSession {
         nextStatusAt = now + FollowerSession.statusIntervalMilliseconds
         let status = shards.map { followed in
             FollowerStatus.Shard(
-                index: followed.index, problem: followed.problem, customers: followed.shard?.engine.customerCount ?? 0,
+                index: followed.index, problem: followed.unavailability,
+                customers: followed.shard?.engine.customerCount ?? 0,
                 batch: followed.shard?.sealed.batch ?? 0, asOf: followed.asOf(source),
                 lagMilliseconds: followed.lagMilliseconds(source),
                 appliedJournalOffset: followed.appliedJournalOffset(),

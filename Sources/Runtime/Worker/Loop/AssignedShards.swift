@@ -73,6 +73,7 @@ final class AssignedShards {
         slice.pausesActions = session.versions.pause?.isPaused == true
         // Subscribers may already have the results of the configured rules, so a catch-up must not end under older ones.
         if shard.versionDigest != session.configuredVersion.digest { slice.hasReadGap = false }
+        let wasCatchingUp = shard.engine.isCatchingUp
         pacer.noteSlice(at: ports.clock.elapsed())
         if slice.installsVersion {
             shard.install(session.configuredVersion, slice: slice)
@@ -85,6 +86,7 @@ final class AssignedShards {
             pacer.noteRecords(shard.pending.records - before)
             if shard.engine.overfullMerges > overfullMerges { session.observe(.mergeOverflowed(shard: shard.index)) }
         }
+        if wasCatchingUp && !shard.engine.isCatchingUp { session.observe(.restoreCaughtUp(shard: shard.index)) }
         return true
     }
 

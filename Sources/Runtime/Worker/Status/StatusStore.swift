@@ -54,6 +54,8 @@ package struct WorkerStatus: Sendable, Equatable {
         package var deadlines = 0
         package var visitors = 0
         package var droppedVisits: UInt64 = 0
+        /// True from a restore until the shard emits events as usual again.
+        package var isCatchingUp = false
     }
 
     package struct Snapshot: Sendable, Equatable {

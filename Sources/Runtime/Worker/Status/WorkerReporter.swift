@@ -63,7 +63,7 @@ struct WorkerReporter {
                 inputs: inputs.partitions,
                 tiers: active.shard.engine.customers(on: WorkerStatus.tierLadder),
                 deadlines: active.shard.engine.pendingDeadlines, visitors: active.shard.engine.visitorCount,
-                droppedVisits: active.shard.engine.droppedVisits)
+                droppedVisits: active.shard.engine.droppedVisits, isCatchingUp: active.shard.engine.isCatchingUp)
         }
         var recovery: Int64?
         if let since = recoveryStartedAt, case .running = session.stage, !shards.contains(where: \.isReplaying) {
