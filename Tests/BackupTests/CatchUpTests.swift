@@ -1,0 +1,183 @@
+// Tests that a restored engine brings subscribers up to date without repeating what was published after the backup.
+import Model
+import Rules
+import TestSupport
+import Testing
+
+@testable import Engine
+
+@Suite struct CatchUpTests {
+    /// Returns a shop that was backed up on day `backup` and failed on day `failure`. Ann ordered on day 0.
+    private func shop(backup: Double = 3, failure: Double) throws -> CatchUpShop {
+        let shop = try CatchUpShop()
+        shop.run(.order("ann"), on: 0)
+        shop.run(.wait, on: backup)
+        shop.backUp()
+        shop.run(.wait, on: failure)
+        return shop
+    }
+
+    @Test func aDowngradeThatWasUndoneUnseenIsOnlyWithdrawn() throws {
+        let shop = try shop(backup: 9, failure: 9)
+        try shop.restore(on: 15)
+        shop.run(.order("ann"), on: 12)
+        shop.endCatchUp(on: 15)
+        #expect(shop.news.suffix(2) == ["ann downgradeWithdrawn tier silver silver", "ann warningResolved silent low"])
+        #expect(shop.subscriber.events.last?.hasSuffix(" event") == true)
+        #expect(!shop.news.contains { $0.contains("rungChanged") } && !shop.engine.isCatchingUp)
+    }
+
+    @Test func aPublishedActionIsWithdrawnByAnOrderInTheOutage() throws {
+        let shop = try shop(failure: 6)
+        try shop.restore(on: 7)
+        shop.run(.order("ann"), on: 6.5)
+        #expect(shop.news == ["ann actionWithdrawn win ordered action"] && shop.subscriber.problems == [])
+    }
+
+    @Test(arguments: [true, false])
+    func aWaitThatFellDueEntersOnlyIfTheOutputsAreReadable(isReadable: Bool) throws {
+        let shop = try shop(failure: 4.5)
+        shop.firstOffset = isReadable ? 0 : 1
+        try shop.restore(on: 7)
+        shop.endCatchUp(on: 7)
+        #expect(!shop.news.contains("ann actionDue win action"))
+        shop.run(.wait, on: 7.05)
+        #expect(shop.news.contains("ann actionDue win action") == isReadable)
+        #expect(shop.engine.playbookStates[0].entries.map(\.playbook) == ["thank", "win"])
+    }
+
+    @Test func aClockBehindThePublishedEventsUndoesNothing() throws {
+        let shop = try shop(failure: 12)
+        try shop.restore(on: 100)
+        shop.endCatchUp(on: 3)
+        #expect(shop.news == [] && !shop.engine.isCatchingUp)
+    }
+
+    @Test func aCustomerWhoseMergeWasLostIsAnnouncedAgain() throws {
+        let shop = try shop(backup: 7, failure: 7)
+        shop.run(.leave("ann", into: "bob"), on: 7)
+        try shop.restore(on: 7)
+        shop.endCatchUp(on: 7)
+        #expect(shop.news == ["ann rungChanged tier silver", "ann warningRaised silent low"])
+    }
+
+    @Test func aSnapshotHoldsNoErasedIDAndNeedsAllItsChunks() throws {
+        let shop = try shop(failure: 6)
+        shop.run(.erase("ann"), on: 6)
+        try shop.restore(on: 7)
+        shop.run(.erase("ann"), on: 6)
+        let digest = shop.engine.stateDigest()
+        var chunks = shop.snapshot { shop.endCatchUp(on: 7) }
+        #expect(shop.news == [] && !chunks.contains { $0.contains("ann".utf8) })
+        #expect(try chunks[1].withUnsafeBytes { try SnapshotIDs.count(Array("ann".utf8), in: $0) } == 0)
+        try shop.load(chunks)
+        #expect(shop.engine.isCatchingUp && shop.engine.stateDigest() == digest)
+        while chunks[1].popLast() != nil { #expect(throws: Engine.CorruptState.self) { try shop.load(chunks) } }
+    }
+
+    @Test func theLastSweepIsBoundedAndSurvivesRemovalsAndARestart() throws {
+        let shop = try CatchUpShop()
+        shop.backUp()
+        shop.run(.order("late"), on: 0)
+        try shop.restore(on: 0.5)
+        let count = 2 * Limits.deadlinesPerSlice + 10
+        for index in 0..<count { shop.run(.order("c\(index)"), on: 0) }
+        #expect(shop.snapshot().allSatisfy { $0.count < 1_000 })
+        shop.endCatchUp(on: 0.5)
+        #expect(shop.subscriber.events.count == 2 * Limits.deadlinesPerSlice && !shop.engine.isSettled)
+        shop.run(.erase("c3"), on: 0.5)
+        try shop.load(shop.snapshot())
+        shop.run(.feedback("late"), on: 0.5)
+        #expect(!shop.engine.isCatchingUp && shop.subscriber.view.count == count && shop.subscriber.problems == [])
+        #expect(shop.subscriber.view["late"]?["tier"] == "bronze")
+    }
+
+    /// How the second reading of the gap differs from the first.
+    enum Difference: CaseIterable { case nothing, outage, timing, lateJoins, rules, lostOrders }
+
+    private func steps(_ random: inout RandomSource) -> [(step: CatchUpShop.Step, day: Double)] {
+        var ids = (0..<6).map { "c\($0)" }
+        var (survivor, day) = (nil as String?, 0.0)
+        return (0..<120).map { index in
+            day += Double(random.int(100...900)) / 997
+            let (slot, other) = (random.int(0...5), random.pick(ids))
+            if random.one(in: 3) || index == 119, let id = survivor.take() { return (.join(id), day) }
+            switch random.int(0...19) {
+            case 0 where survivor == nil: return (.erase(other), day)
+            case 1...2 where survivor == nil && ids[slot] != other && index < 119:
+                survivor = other
+                return (.leave(exchange(&ids[slot], with: "n\(index)"), into: other), day)
+            case 3: return (.feedback(other), day)
+            case 4...5: return (.order("imported", mute: random.pick([.none, .backfill])), day)
+            case 6...7: return (.wait, day)
+            default: return (.order(other), day)
+            }
+        }
+    }
+
+    @Test(arguments: Difference.allCases)
+    func subscribersEndRightAfterRandomRestores(difference: Difference) throws {
+        for seed in 0..<TestMode.choose(short: 400 as UInt64, long: 2_000) {
+            var random = RandomSource(seed: seed)
+            let (steps, shop, steady) = (steps(&random), try CatchUpShop(), try CatchUpShop())
+            shop.isBinary = random.one(in: 2)
+            let backup = random.int(0...60)
+            var end = backup + random.int(1...30)
+            for (index, (step, day)) in steps[..<end].enumerated() {
+                if index == backup { shop.backUp() }
+                shop.run(step, on: day, delay: difference == .timing ? random.int64(0...5_000_000) : 0)
+            }
+            if difference == .rules && random.one(in: 2) { try shop.changeRules() }
+            // The second restore finds the events of the first, which may not have finished, in its gap.
+            for isLast in random.one(in: 2) ? [false, true] : [true] {
+                if difference != .nothing { end += random.int(0...14) }
+                let restoredAt = steps[end - 1].day + (difference == .timing ? 0.08 : 0)
+                try shop.restore(on: restoredAt)
+                if difference == .rules { try shop.changeRules() }
+                var lateJoin: CatchUpShop.Step?
+                for (step, day) in steps[backup..<end] {
+                    switch step {
+                    case .order("c0", _) where difference == .lostOrders && shop.states["c0"] != nil: continue
+                    case .join where difference == .lateJoins:
+                        lateJoin = step
+                        continue
+                    case .leave, .erase: if let join = lateJoin.take() { shop.run(join, on: day - 0.01) }
+                    default: break
+                    }
+                    shop.run(step, on: day)
+                    if random.one(in: 10) { try shop.load(shop.snapshot()) }
+                }
+                if isLast || random.one(in: 2) { shop.endCatchUp(on: restoredAt) }
+                if let lateJoin { shop.run(lateJoin, on: restoredAt) }
+            }
+            for (step, day) in steps[..<end] { steady.run(step, on: day) }
+            steady.subscriber.events = []
+            for (step, day) in steps[end...] {
+                for shop in [shop, steady] { shop.run(step, on: day) }
+                if shop.engine.suspendedCount > 0 { continue }
+                try check(shop, against: [.nothing, .outage].contains(difference) ? steady : nil, seed)
+            }
+            guard difference == .nothing else { continue }
+            let events = [shop, steady].map { $0.subscriber.events.filter { !$0.hasPrefix("imported") }.sorted() }
+            let different = Set(events[0]).symmetricDifference(events[1]).sorted()
+            try #require(different == [] && events[0].count == events[1].count, "seed \(seed)")
+        }
+    }
+
+    private func check(_ shop: CatchUpShop, against steady: CatchUpShop?, _ seed: UInt64) throws {
+        try #require(shop.subscriber.problems == [] && !shop.engine.isCatchingUp, "seed \(seed)")
+        var states = shop.states.filter { $0.key != "imported" }
+        if let steady { try #require(states == steady.states.filter { $0.key != "imported" }, "seed \(seed)") }
+        // A merge reopens a warning without an event.
+        for ordinal in 0..<shop.engine.customerCount {
+            let id = shop.engine.table.withID(ordinal) { String(decoding: $0, as: UTF8.self) }
+            shop.engine.store.forEach(of: shop.engine.table.row(ordinal)) {
+                if $0.kind == .warning && $0.flags.contains(.muted) { states[id]?.subtract(["silent", "quiet"]) }
+            }
+        }
+        let view = shop.subscriber.view.filter { $0.key != "imported" }.mapValues {
+            Set($0.map { $0 == "tier" ? $1 : $0 })
+        }
+        try #require(view == states, "seed \(seed)")
+    }
+}
