@@ -3,6 +3,7 @@ import HTTPClient
 import Intake
 import Model
 import Testing
+import Worker
 
 @testable import Delivery
 
@@ -39,6 +40,21 @@ extension SenderSimulation {
 }
 
 @Suite struct LaterRefusalTests {
+    @Test(arguments: [KindName.klaviyo, .webhook], [false, true])
+    func onlyThePauseOfARestoreHoldsMarketingEvents(kind: KindName, isRestore: Bool) throws {
+        let simulation = try SenderSimulation(kind: kind)
+        let known = try simulation.watchRefusals()
+        #expect(simulation.destination.readsContactLedger == kind.isMarketing)
+        var pause = ActionPause(group: "")
+        let begun = isRestore ? pause.beginAfterRestore() : pause.begin()
+        try simulation.add(0..<4, customers: 4)
+        for (record, done) in [(begun, isRestore && kind.isMarketing ? 0 : 4), (pause.confirmation, 4)] {
+            record.key.withUnsafeBytes { key in record.value.withUnsafeBytes { known.load(key: key, value: $0) } }
+            try simulation.runReadingRefusals(seconds: 4)
+            #expect(try simulation.queue.counts().done == done)
+        }
+    }
+
     @Test(arguments: [KindName.klaviyo, .webhook]) func onlyAMarketingSystemLosesTheEvent(kind: KindName) throws {
         let simulation = try SenderSimulation(kind: kind)
         let known = try simulation.watchRefusals(of: "mail")

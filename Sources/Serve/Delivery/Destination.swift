@@ -74,6 +74,9 @@ package struct Destination: Sendable, Equatable {
 }
 
 extension Destination {
+    /// Whether a later refusal, or the pause after a restore, can stop a queued message.
+    package var readsContactLedger: Bool { kind.isMarketing || !watchedConsents.isEmpty || !actions.routes.isEmpty }
+
     /// Returns the number of messages that count towards `queueLimit`. If a contact is looked up, refused messages do
     /// not count: many customers may lack that contact, and their messages must not block reading from Kafka.
     package func fill(_ counts: QueueCounts) -> Int64 {

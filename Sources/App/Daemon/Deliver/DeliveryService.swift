@@ -156,7 +156,7 @@ package final class DeliveryService: Sendable {
             slot.running = RunningDestination(
                 destination, slot.configured.topics, try DeliveryQueue(path, overwritesDeleted: watch != nil),
                 FeedPorts(client, destination: slot.name), erasures: erasures,
-                refusals: destination.watchedConsents.isEmpty ? nil : refusalWatch.start()
+                refusals: destination.readsContactLedger ? refusalWatch.start() : nil
             ) { log.record($0) }
             slot.openingProblem = nil
             logger.notice(

@@ -221,6 +221,7 @@ package struct DaemonProcess {
                 let fits = service.fitStatus
                 fits?.log(after: loggedFits, to: logger)
                 loggedFits = fits
+                service.updateFitWatcher()
                 let isPaused = service.areActionsPaused == true
                 if !exchange(&wasPaused, with: isPaused) && isPaused {
                     logger.warning(
@@ -282,6 +283,7 @@ package struct DaemonProcess {
 
 extension ActionPause {
     /// Why actions are paused, and how to go on.
-    package static let reason = "refusals and playbook entries from before the last recount or rebuild may be lost"
+    package static let reason =
+        "refusals and playbook entries from before the last recount, rebuild or restore may be lost"
     package static let remedy = "send or import your opt-outs again, and then run 'rfmd resume'"
 }

@@ -161,7 +161,11 @@ package final class Service: Sendable {
         intake?.reconfigure(Service.intakeOptions(configuration, environment))
         for worker in workers { worker.reload(configuration.version) }
         configured.withLock { $0 = configuration.compiled }
-        watchFits(FitWatcher.isNeeded(by: configuration.rules))
+        updateFitWatcher()
+    }
+
+    func updateFitWatcher() {
+        watchFits(areActionsPaused == true || configured.withLock { FitWatcher.isNeeded(by: $0.rules) })
     }
 
     private func watchFits(_ isNeeded: Bool) {
@@ -171,9 +175,10 @@ package final class Service: Sendable {
         }
     }
 
-    /// Nil if there are no playbooks.
+    /// Nil if there are no playbooks, and no restore has paused the marketing destinations.
     var areActionsPaused: Bool? {
-        configured.withLock { $0.rules.playbooks.isEmpty } ? nil : fits.current?.pause.isPaused ?? false
+        if fits.current?.pause.holdsMarketing == true { return true }
+        return configured.withLock { $0.rules.playbooks.isEmpty } ? nil : fits.current?.pause.isPaused ?? false
     }
 
     var fitStatus: FitStatus? { FitStatus(fits.current, configured.withLock { $0 }) }
@@ -186,7 +191,7 @@ package final class Service: Sendable {
     package func start() {
         intake?.start()
         for worker in workers { worker.start() }
-        watchFits(configured.withLock { FitWatcher.isNeeded(by: $0.rules) })
+        updateFitWatcher()
     }
 
     package func requestStop() {

@@ -3,21 +3,29 @@
 import Intake
 import Model
 import Synchronization
+import Worker
 
 package final class KnownRefusals: Sendable {
     private let ledger: Mutex<ContactLedger>
+    private let pause: Mutex<ActionPause>
     private let readAt = Mutex<Int64?>(nil)
 
     /// Messages wait while the copy is older than this, in ms.
     private static let maxAge: Int64 = 10_000
 
-    package init(group: String) { ledger = Mutex(ContactLedger(group: group)) }
+    package init(group: String) {
+        ledger = Mutex(ContactLedger(group: group))
+        pause = Mutex(ActionPause(group: group))
+    }
 
     /// Adds one record of `rfm.versions`.
     package func load(key: UnsafeRawBufferPointer?, value: UnsafeRawBufferPointer?) {
         guard let key = key.map({ Array($0) }), let value = value.map({ Array($0) }) else { return }
         ledger.withLock { ledger in
             key.withUnsafeBytes { key in value.withUnsafeBytes { ledger.load(key: key, value: $0) } }
+        }
+        pause.withLock { pause in
+            key.withUnsafeBytes { key in value.withUnsafeBytes { pause.add(key: key, value: $0) } }
         }
     }
 
@@ -38,7 +46,13 @@ package final class KnownRefusals: Sendable {
         let wait = DeliveryOutcome.later(
             due: now + min(max((now - claim.queuedAt) / 4, 250), 2_000), attempts: claim.attempts,
             reason: "the latest refusals have not been read")
-        guard let readAt = readAt.withLock({ $0 }), now - readAt <= Self.maxAge else { return wait }
+        guard let readAt = readAt.withLock({ $0 }), now - readAt <= Self.maxAge || destination.watchedConsents.isEmpty
+        else { return wait }
+        if pause.withLock({ $0.holdsMarketing }) {
+            return .later(
+                due: now + min(max((now - claim.queuedAt) / 4, 1_000), 30_000), attempts: claim.attempts,
+                reason: "it waits for 'rfmd resume' after a restore")
+        }
         guard !refused(by: claim.customer, destination).isEmpty, let event = item.message.event(Document()),
             !allows(event, to: destination)
         else { return nil }
