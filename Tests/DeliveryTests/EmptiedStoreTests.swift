@@ -31,6 +31,15 @@ import Testing
         #expect(try FileManager.default.contentsOfDirectory(atPath: folder.url.path) == ["new.db"])
     }
 
+    @Test func aVanishedCampaignStoreIsNoticed() throws {
+        let path = folder.url("campaigns.db").path
+        #expect(!CampaignStore.noticeLoss(at: path))
+        try CampaignStore(path).record([], offsets: [0: 1], of: "t", playbooks: [], window: 1)
+        #expect(!CampaignStore.noticeLoss(at: path))
+        unlink(path)
+        #expect(CampaignStore.noticeLoss(at: path))
+    }
+
     @Test func aNewQueueHasItsLayout() throws {
         let database = try Database(DeliveryQueue(folder.url("erp.db").path).path)
         #expect(try [database.number("PRAGMA page_size"), database.number("PRAGMA auto_vacuum")] == [16_384, 2])

@@ -47,7 +47,15 @@ package final class CampaignStore: Sendable {
             CREATE TABLE IF NOT EXISTS selections (campaign INTEGER, parameter TEXT, value TEXT NOT NULL,
                 PRIMARY KEY (campaign, parameter)) WITHOUT ROWID
             """)
+        if path != Database.inMemory {
+            close(Glibc.open("\(path.dropLast(3)).created", O_RDONLY | O_CREAT | O_CLOEXEC, 0o600))
+        }
         return database
+    }
+
+    /// Returns true, once, if a store was at this path and has vanished.
+    package static func noticeLoss(at path: String) -> Bool {
+        access(path, F_OK) != 0 && unlink("\(path.dropLast(3)).created") == 0
     }
 
     /// Whether anything has ever been stored.

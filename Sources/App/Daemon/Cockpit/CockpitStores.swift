@@ -68,6 +68,9 @@ struct CockpitStores {
         throws(TextFailure)
         -> CampaignRecorder
     {
+        if CampaignStore.noticeLoss(at: path) {
+            logger.warning(.campaignsMissing, "the file of campaign results has vanished", [("file", path)])
+        }
         do throws(DatabaseFailure) {
             return try CampaignRecorder(path, settings) { reason in
                 logger.log(
