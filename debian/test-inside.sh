@@ -36,7 +36,7 @@ is "$(systemctl is-active rfmd || true)" inactive
 ok
 
 now="the unit verifies"
-is "$(systemd-analyze verify rfmd.service rfmd-cockpit.service rfmd-deliver.service 'rfmd-list@a.service' 'rfmd-list@a.timer' rfmd-fit.service rfmd-fit.timer rfmd-report.service rfmd-report.timer 2>&1)" ""
+is "$(systemd-analyze verify rfmd.service rfmd-cockpit.service rfmd-deliver.service 'rfmd-list@a.service' 'rfmd-list@a.timer' rfmd-fit.service rfmd-fit.timer rfmd-report.service rfmd-report.timer rfmd-backup.service rfmd-backup.timer 2>&1)" ""
 ok
 
 now="without a daemon, a scheduled fit is skipped and does not fail"
@@ -198,6 +198,33 @@ within grep -q "^webhook-signature: v1," /test/received
 systemctl reload rfmd-deliver
 is "$(find /var/lib/rfmd-deliver ! -user rfmd)" ""
 kill "$receiver"
+ok
+
+now="the nightly backup does nothing until it has a folder, and then keeps the newest private files"
+is "$(systemctl is-active rfmd-backup.timer)" active
+systemctl start rfmd-backup.service
+is "$(ls /var/lib/rfmd-backup)" ""
+command install -d -o rfmd -g rfmd /srv/backup
+sed -i "/^instance: mine/i backup: { folder: /srv/backup, keep: 1 }" /etc/rfmd/rfmd.yaml
+systemctl start rfmd-backup.service
+systemctl start rfmd-backup.service
+is "$(stat -c '%U %a' /srv/backup/*)" "rfmd 600"
+rfmd backup --verify /srv/backup/*
+ok
+
+now="root restores it after the disks are lost, and the services own their files"
+restore() { CREDENTIALS_DIRECTORY=/etc/rfmd/credentials rfmd restore --yes /srv/backup/*; }
+not restore
+systemctl stop rfmd rfmd-cockpit rfmd-deliver
+is "$(systemctl is-active rfmd-backup.timer)" active
+rm -r /var/lib/rfmd /var/lib/rfmd-cockpit /var/lib/rfmd-deliver
+restore
+ls /var/lib/rfmd-cockpit/ticks.db /var/lib/rfmd-deliver/erp.db
+is "$(find /var/lib/rfmd/snapshots /var/lib/rfmd-cockpit /var/lib/rfmd-deliver ! -user rfmd)" ""
+systemctl reset-failed
+systemctl start rfmd rfmd-cockpit rfmd-deliver
+within counts 400
+echo "a customer" > /var/lib/rfmd/snapshots/kept
 ok
 
 now="remove stops the service, and leaves configuration and state"

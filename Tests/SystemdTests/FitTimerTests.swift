@@ -1,13 +1,12 @@
-// Uses systemd's own tools to check the units that run `rfmd fit` on a schedule. That command fits the churn model and
-// statistics to a shop's customers.
+// Uses systemd's own tools to check the units that run `rfmd fit` and `rfmd backup` on a schedule.
 import Foundation
 import TestSupport
 import Testing
 
 @Suite struct FitTimerTests {
-    @Test func unitsVerifyAndAreHardened() throws {
+    @Test(arguments: ["fit", "backup"]) func unitsVerifyAndAreHardened(job: String) throws {
         let (folder, binary) = (try TemporaryFolder(), try Repository.binary())
-        let paths = try ["rfmd-fit.service", "rfmd-fit.timer", "rfmd.service"].map { name in
+        let paths = try ["rfmd-\(job).service", "rfmd-\(job).timer", "rfmd.service"].map { name in
             try folder.write(try Repository.text("systemd/\(name)").replacing("/usr/bin/rfmd", with: binary), to: name)
         }
         let verification = try Command.run("systemd-analyze", ["verify", "--man=no"] + paths)
@@ -18,7 +17,25 @@ import Testing
     }
 
     @Test func theDaemonStartsTheTimer() throws {
-        #expect(try Repository.text("systemd/rfmd.service").contains(#/\nWants=.*rfmd-fit\.timer/#))
+        #expect(try Repository.text("systemd/rfmd.service").contains(#/\nWants=.*rfmd-fit\.timer rfmd-backup\.timer/#))
+    }
+
+    /// The credential does not exist, so no backup can be made.
+    @Test(arguments: [false, true]) func aBackupIsTriedOnlyWithAFolderAndRotatesEvenIfItFails(hasFolder: Bool) throws {
+        let folder = try TemporaryFolder()
+        let old = try folder.write("", to: "rfmd-2020-01-01T00_00_00.000Z.rfmbackup")
+        let file = try folder.write(
+            """
+            kafka: { bootstrap: "127.0.0.1:1", properties: { sasl.password: { credential: none } } }
+            inputs: [{ topic: t }]
+            erasure:
+            backup: { \(hasFolder ? "folder: \(folder.url.path)" : "") }
+            """, to: "rfmd.yaml")
+        let unit = try Repository.text("systemd/rfmd-backup.service").replacing("${RFMD_CONFIG}", with: file)
+        let line = try #require(unit.firstMatch(of: #/\nExecStart=\S+ (.*)/#)).1
+        let run = try Command.run(try Repository.binary(), line.split(separator: " ").map(String.init))
+        #expect((run.status != 0) == hasFolder, "\(run.errorText)")
+        #expect(FileManager.default.fileExists(atPath: old) != hasFolder)
     }
 
     /// No broker is running and the credential does not exist, so the command fails if it needs either.

@@ -34,6 +34,8 @@ import Testing
                 "opt/rfmd/lib/systemd/system/rfmd-list@.timer": 0o644,
                 "opt/rfmd/lib/systemd/system/rfmd-fit.service": 0o644,
                 "opt/rfmd/lib/systemd/system/rfmd-fit.timer": 0o644,
+                "opt/rfmd/lib/systemd/system/rfmd-backup.service": 0o644,
+                "opt/rfmd/lib/systemd/system/rfmd-backup.timer": 0o644,
                 "opt/rfmd/lib/systemd/system/rfmd-report.service": 0o644,
                 "opt/rfmd/lib/systemd/system/rfmd-report.timer": 0o644,
                 "opt/rfmd/lib/systemd/system/rfmd.service.d/credentials.conf": 0o644,
