@@ -8,6 +8,27 @@ import Worker
 @testable import Delivery
 
 @Suite struct TopicFeedTests {
+    @Test func aRestoredQueueDoubtsTheGapAndReadsItBeforeAnAddedPartition() throws {
+        let folder = try TemporaryFolder()
+        let queue = try DeliveryQueue(folder.url("erp.db").path)
+        let (old, added) = (TopicPartition(topic: "t", partition: 0), TopicPartition(topic: "t", partition: 1))
+        try queue.append([], offsets: [old: 0], now: 0)
+        try queue.readFirst(below: [old: 2, added: 0])
+        try queue.noteRestore(deduplicates: false, now: 1)
+        let ports = FeedPorts(source: { _ in ShortPartitions() }, ranges: { _ in [old: (0, 4), added: (0, 4)] })
+        let feed = TopicFeed(
+            Destination(name: "erp", kind: .webhook), DestinationTopics(events: ["t"], ladders: []), queue, ports,
+            clock: TrustedClock(), report: { _ in })
+        for _ in 0..<3 { _ = try feed.step() }
+        var states: [MessageState] = []
+        try queue.forEachMessage(includesOpen: true) {
+            states.append($0.state)
+            return true
+        }
+        #expect(states == [.inDoubt, .inDoubt, .new, .new, .new, .new])
+        #expect(try [queue.counts().inDoubt, queue.counts().waiting] == [2, 4])
+    }
+
     /// An action is a message from an automated campaign. Earlier actions went to another destination, so an existing
     /// destination skips them even with `start: earliest`.
     @Test func anExistingDestinationStartsAtTheEndOfTheActionsTopic() throws {

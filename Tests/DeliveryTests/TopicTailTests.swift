@@ -4,15 +4,19 @@ import Testing
 import Worker
 
 /// Every partition has records at offsets 0 to 2, and a transaction marker at offset 3.
-private final class ShortPartitions: RecordSource, @unchecked Sendable {
+final class ShortPartitions: RecordSource, @unchecked Sendable {
     private var next = TopicTail.Offsets()
+    private static let event: StaticString =
+        #"{"id":"i","type":"rfm.tier.changed.v1","time":"2026-01-01T00:00:00Z","data":{"customer_id":"c"}}"#
     private(set) var unreleased = 0
     private(set) var isClosed = false
 
     func assign(_ offsets: [TopicPartition: Int64]) { next = offsets }
     func take(_ partition: TopicPartition, limit: Int, into records: inout [RawRecord]) -> Int64? {
-        for offset in (next[partition, default: 0]..<3).prefix(limit) {
-            records.append(RawRecord(offset: offset, timestamp: nil, key: nil, value: nil, message: nil))
+        for offset in (min(3, next[partition, default: 0])..<3).prefix(limit) {
+            let value = UnsafeRawBufferPointer(start: Self.event.utf8Start, count: Self.event.utf8CodeUnitCount)
+            let time = 10 * Int64(partition.partition) + offset
+            records.append(RawRecord(offset: offset, timestamp: time, key: nil, value: value, message: nil))
             next[partition] = offset + 1
             unreleased += 1
         }

@@ -46,7 +46,7 @@ package struct ServiceFile {
         var problems: [String] = []
         for file in all(settings) where file.exists {
             let source: ByteSource
-            do { source = try file.copy() } catch {
+            do { source = try file.copy(at: writer.manifest.time) } catch {
                 problems.append("\(file.path) is not in the backup: \(text(of: error))")
                 continue
             }
@@ -55,7 +55,7 @@ package struct ServiceFile {
         return problems
     }
 
-    private func copy() throws -> ByteSource {
+    private func copy(at time: Int64) throws -> ByteSource {
         if kind == .users {
             _ = try UserStore(path)
             return try StreamFile.source(path)
@@ -64,7 +64,9 @@ package struct ServiceFile {
         return try withExtendedLifetime(scratch) {
             // This reads in one transaction, and leaves out the bytes of deleted rows.
             try Database(store: path).run("VACUUM INTO ?", .text("\(scratch.path)/copy"))
-            try Database("\(scratch.path)/copy").checkIntegrity()
+            let copy = try Database("\(scratch.path)/copy")
+            try copy.checkIntegrity()
+            try copy.execute("CREATE TABLE IF NOT EXISTS backups (at); INSERT INTO backups VALUES (\(time))")
             return try StreamFile.source("\(scratch.path)/copy")
         }
     }

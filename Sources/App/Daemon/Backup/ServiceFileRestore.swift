@@ -63,7 +63,12 @@ package final class ServiceFileRestore {
         do throws(DatabaseFailure) {
             let database = try Database(store: file.path)
             try database.checkIntegrity()
-            return try database.identity() == Database(copy).identity() ? nil : "has started empty since the backup"
+            let saved = try Database(copy)
+            if try database.identity() != saved.identity() { return "has started empty since the backup" }
+            // A rehearsal leaves a file from an earlier backup, which this one does not descend from.
+            guard let origin = try? database.number("SELECT max(at) FROM backups") else { return nil }
+            let isOutdated = try saved.number("SELECT max(at) > ?1 AND NOT max(at = ?1) FROM backups", .number(origin))
+            return isOutdated == 1 ? "comes from an older backup" : nil
         } catch {
             if error.isCorrupt { return "is damaged" }
             throw error
@@ -75,10 +80,22 @@ package final class ServiceFileRestore {
         throw TextFailure(text: "\(file.folder) is in use: stop the cockpit and the sender before a restore")
     }
 
+    /// A damaged file without a copy is left to its service, which reports it.
+    private var usableFiles: [ServiceFile] {
+        files.filter { file in
+            if staged[file.name] != nil { return true }
+            if !file.exists || file.kind == .users { return false }
+            do throws(DatabaseFailure) { _ = try Database(store: file.path).storedOffsets() } catch {
+                return !error.isCorrupt
+            }
+            return true
+        }
+    }
+
     /// The offsets in the former cluster from which any file would continue.
     package func positions() throws(TextFailure) -> [TopicPartition: Set<Int64>] {
         var positions: [TopicPartition: Set<Int64>] = [:]
-        for file in files where file.kind != .users && (staged[file.name] != nil || file.exists) {
+        for file in usableFiles where file.kind != .users {
             try explaining(file) {
                 let database = try Database(staged[file.name] ?? file.path)
                 if try staged[file.name] == nil && database.belongs(to: cluster) { return }
@@ -94,7 +111,7 @@ package final class ServiceFileRestore {
         throws(TextFailure)
     {
         try checkServicesAreStopped()
-        for file in files where staged[file.name] != nil || file.exists {
+        for file in usableFiles {
             try ServiceFile.createFolder(file.folder)
             let lock = try SenderLock(file.folder)
             defer { withExtendedLifetime(lock) {} }
@@ -126,8 +143,10 @@ package final class ServiceFileRestore {
             lost = Set(rows.filter { isCopy || $0.next > ends[$0.partition] ?? 0 }.map(\.partition.topic))
                 .filter(isReplaced)
             rows = rows.map { lost.contains($0.partition.topic) ? $0.moved(to: 0) : $0 }
+            if file.kind == .history && rows.contains(where: { isReplaced($0.partition.topic) }) {
+                try history(path).expectRepeats(after: now)
+            }
         }
-        if file.kind == .history && !lost.isEmpty { try history(path).expectRepeats(after: now) }
         if case .queue(let deduplicates) = file.kind {
             let queue = try DeliveryQueue(path)
             try queue.readFirst(below: ends)
