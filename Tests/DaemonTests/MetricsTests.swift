@@ -10,6 +10,7 @@ import Testing
 
 @testable import Commands
 @testable import Daemon
+@testable import Settings
 @testable import Worker
 
 @Suite struct MetricsTests {
@@ -49,11 +50,15 @@ import Testing
         let fits = FitStatus(
             inForce: FitRecord(fit, publishedAt: fit.asOf),
             heldBack: FitRecord(fit, publishedAt: fit.asOf, heldBackShare: 3_400), needsModel: true)
+        var settings = Settings()
+        settings.backup.folder = "/nonexistent"
+        settings.snapshots.folder.value = "/nonexistent"
         let metrics = DaemonMetrics(
             workers: [worker], intake: intake, isReady: true,
             settings: .init(
                 memoryLimit: 1 << 30, bytesPerShard: 1 << 29, snapshotIntervalMilliseconds: 300_000, schema: schema,
-                playbooks: playbooks, mergesCustomers: routesCustomers, erasesCustomers: routesCustomers),
+                playbooks: playbooks, mergesCustomers: routesCustomers, erasesCustomers: routesCustomers,
+                backups: BackupFolder(settings)),
             fits: fits, areActionsPaused: playbooks.isEmpty ? nil : false,
             now: 1_796_083_200_000,
             monotonicNow: 1_000_000)

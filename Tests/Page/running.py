@@ -25,6 +25,7 @@ def daemon(isIll: bool) -> Answer:  # pylint: disable=invalid-name
         "records": {"accepted": 38_320_679, "duplicate": 1_204, "skipped": 88, "rejected": 171},
         "recoveries": 1,
         "snapshot_age_seconds": 131.0,
+        "backup_age_seconds": 25_200.0,
     }
 
 

@@ -78,6 +78,25 @@ tests:
           - { labels: '{alertname="RfmdActionsPaused"}', value: 1 }
           - { labels: '{alertname="RfmdRecoversOften"}', value: 1 }
 
+  # Backups are nightly, have stopped, have never worked (across a restart), or were made once by hand.
+  - interval: 5m
+    input_series:
+      - { series: 'rfmd_backup_last_success_timestamp_seconds{instance="nightly"}', values: '0x20 6000x287 92400x100' }
+      - { series: 'rfmd_backup_last_success_timestamp_seconds{instance="stopped"}', values: '1x400' }
+      - { series: 'rfmd_backup_last_success_timestamp_seconds{instance="never"}', values: '0x200 stale _ 0x200' }
+      - { series: 'rfmd_backup_last_success_timestamp_seconds{instance="manual"}', values: '1x400' }
+      - { series: 'rfmd_backup_scheduled{instance="nightly"}', values: '1x400' }
+      - { series: 'rfmd_backup_scheduled{instance="stopped"}', values: '1x400' }
+      - { series: 'rfmd_backup_scheduled{instance="never"}', values: '1x400' }
+      - { series: 'rfmd_backup_scheduled{instance="manual"}', values: '0x400' }
+    promql_expr_test:
+      - { expr: 'ALERTS{alertname=~"RfmdBackup.*", alertstate="firing"}', eval_time: 29h, exp_samples: [] }
+      - expr: 'count by (alertname, instance) (ALERTS{alertname=~"RfmdBackup.*", alertstate="firing"})'
+        eval_time: 32h
+        exp_samples:
+          - { labels: '{alertname="RfmdBackupOld", instance="stopped"}', value: 1 }
+          - { labels: '{alertname="RfmdBackupMissing", instance="never"}', value: 1 }
+
   # An instance stops responding. In the last case, the job has no targets at all.
   - interval: 1m
     input_series:

@@ -131,6 +131,22 @@ groups:
           summary: rfmd rejected a new configuration
           description: "{{ $labels.instance }} keeps using the previous configuration. Its next start reads the file again, and may fail."
           runbook_url: "file:///usr/share/doc/rfmd/tasks/monitor.md#RfmdConfigurationRefused"
+      - alert: RfmdBackupOld
+        expr: time() - (rfmd_backup_last_success_timestamp_seconds > 0) > 30 * 3600 and rfmd_backup_scheduled == 1
+        labels: { severity: warning }
+        annotations:
+          summary: the nightly backup is overdue
+          description: "The last good backup of {{ $labels.instance }} is {{ $value | humanizeDuration }} old."
+          runbook_url: "file:///usr/share/doc/rfmd/tasks/monitor.md#RfmdBackupOld"
+      # The range keeps a restart from resetting the wait.
+      - alert: RfmdBackupMissing
+        expr: max_over_time(rfmd_backup_last_success_timestamp_seconds[1h]) == 0
+        for: 30h
+        labels: { severity: warning }
+        annotations:
+          summary: there is no backup
+          description: "{{ $labels.instance }} finds no good backup in backup.folder."
+          runbook_url: "file:///usr/share/doc/rfmd/tasks/monitor.md#RfmdBackupMissing"
       - alert: RfmdActionsPaused
         expr: rfmd_actions_paused == 1
         labels: { severity: warning }

@@ -96,6 +96,10 @@ struct DaemonStatus {
                 "\(DaemonStatus.formatBytes(scraped.process("resident_memory_bytes"))) of \(DaemonStatus.formatBytes(scraped["memory_limit_bytes"]))",
             ],
         ]
+        if let time = scraped["backup_last_success_timestamp_seconds"] {
+            let age = DaemonStatus.formatDuration(nowSeconds - time)
+            rows.append(["backup", time > 0 ? "\(age) old" : "none yet: 'systemctl start rfmd-backup' makes one"])
+        }
         if scraped["fit_missing"] != nil { rows += fitRows }
         if scraped["actions_paused"] == 1 { rows.append(["actions", "paused: \(ActionPause.remedy)"]) }
         if let runsHere = scraped["intake_here"] {

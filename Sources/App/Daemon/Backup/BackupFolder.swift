@@ -3,6 +3,7 @@ import Backup
 import Glibc
 import Model
 import Settings
+import Telemetry
 import TextIO
 
 package struct BackupFolder: Sendable {
@@ -50,9 +51,13 @@ package struct BackupFolder: Sendable {
         return Int64(status.st_mtim.tv_sec) * 1_000 + Int64(status.st_mtim.tv_nsec) / 1_000_000
     }
 
-    /// When the last good backup was made, in ms.
-    var lastSuccess: Int64? {
-        [files.first { $0.kind.isEmpty }?.time, BackupFolder.modified(marker)].compactMap(\.self).max()
+    func add(to metrics: inout MetricsText) {
+        let last = [files.first { $0.kind.isEmpty }?.time, BackupFolder.modified(marker)].compactMap(\.self).max()
+        if path == nil && last == nil { return }
+        metrics.add("rfmd_backup_scheduled", .gauge, "1 if backup.folder is set.", path == nil ? 0 : 1)
+        metrics.add(
+            "rfmd_backup_last_success_timestamp_seconds", .gauge, "When the last good backup was made, or 0.",
+            Double(last ?? 0) / 1_000)
     }
 
     /// Records a good backup outside the folder, if this user may write to the snapshot folder.

@@ -51,12 +51,14 @@ package final class DaemonMonitor: Sendable {
             report.failedChecks = failedChecks.map { String($0.dropFirst(3)) }
             let now = Double(TrustedClock.systemClocks().real) / 1_000
             let snapshots = metrics.all("snapshot_last_success_timestamp_seconds")
+            let backup = metrics["backup_last_success_timestamp_seconds"] ?? 0
             report.metrics = [
                 ("up_seconds", metrics.process("start_time_seconds").map { now - $0 }),
                 ("memory_bytes", metrics.process("resident_memory_bytes")),
                 ("memory_limit_bytes", metrics["memory_limit_bytes"]), ("lag_records", metrics.sum("lag_records")),
                 ("lag_seconds", metrics.maximum("lag_seconds")), ("recoveries", metrics["recoveries_total"]),
                 ("snapshot_age_seconds", snapshots.map(\.value).min().map { now - $0 }),
+                ("backup_age_seconds", backup > 0 ? now - backup : nil),
             ]
             report.records = ["accepted", "duplicate", "skipped", "rejected"].map { ($0, metrics["records_total", $0]) }
             for shard in metrics.all("customers") {

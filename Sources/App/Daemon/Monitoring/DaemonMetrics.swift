@@ -24,6 +24,7 @@ struct DaemonMetrics {
         var readsFeedback = false
         var mergesCustomers = false
         var erasesCustomers = false
+        var backups: BackupFolder?
         /// When the configuration was loaded, in milliseconds since the Unix epoch.
         var loadedAt = TrustedClock.systemClocks().real
         /// Whether a newer configuration was rejected.
@@ -61,6 +62,7 @@ struct DaemonMetrics {
         addRecoveries(to: &metrics)
         addShards(to: &metrics)
         addSnapshots(to: &metrics)
+        settings.backups?.add(to: &metrics)
         fits?.add(to: &metrics)
         if let areActionsPaused {
             metrics.add("rfmd_actions_paused", .gauge, "1 if actions wait for 'rfmd resume'.", areActionsPaused ? 1 : 0)
@@ -247,6 +249,6 @@ extension DaemonMetrics.Settings {
             schema: configuration.version.schema, playbooks: configuration.version.playbooks,
             readsFeedback: configuration.version.contact.readsFeedback,
             mergesCustomers: configuration.version.mergesCustomers,
-            erasesCustomers: configuration.version.erasesCustomers)
+            erasesCustomers: configuration.version.erasesCustomers, backups: BackupFolder(configuration.settings))
     }
 }

@@ -113,6 +113,11 @@ function facts(x) {
         known(d?.snapshot_age_seconds, n => t('time.ago', { x: span(n) })),
         t('snapshot.note'),
       ),
+      fact(
+        t('backup'),
+        known(d?.backup_age_seconds, n => t('time.ago', { x: span(n) })),
+        d?.backup_age_seconds === null ? t('backup.none') : t('backup.note'),
+      ),
       fact(t('running'), known(d?.up_seconds, span), d && t('version', { x: d.version })),
     ),
   );

@@ -1,0 +1,190 @@
+// Tests how the files of the cockpit and the sender are backed up and put back, and how backups are rotated.
+import Backup
+import Config
+import Foundation
+import History
+import Model
+import Settings
+import SnapshotStore
+import Telemetry
+import TestSupport
+import Testing
+import Worker
+
+@testable import Commands
+@testable import Daemon
+@testable import Delivery
+@testable import Intake
+
+@Suite struct ServiceFileTests {
+    private let folder: TemporaryFolder
+    private let configuration: Configuration
+    private let tiers = TopicPartition(topic: "tiers", partition: 0)
+    private let day = CivilTime.millisecondsPerDay
+
+    init() throws {
+        folder = try TemporaryFolder()
+        let root = folder.url.path
+        let text = """
+            kafka: { bootstrap: "127.0.0.1:1" }
+            inputs: [{ topic: t }]
+            preset: four-tier
+            erasure: { within: 10d }
+            snapshots: { folder: \(root) }
+            backup: { folder: \(root)/backups, keep: 2 }
+            cockpit: { folder: \(root)/data }
+            deliver: { folder: \(root)/data }
+            destinations:
+              - { name: erp, kind: webhook, url: { credential: a }, secrets: [{ credential: b }] }
+              - { name: chat, kind: slack, url: { credential: c } }
+            """
+        configuration = try Configuration.load(text: Array(text.utf8), file: "f", isForKafka: false)
+        mkdir("\(root)/data", 0o700)
+    }
+
+    private func path(_ name: String) -> String { folder.url("data/\(name)").path }
+    private func queue(_ name: String = "erp") throws -> DeliveryQueue { try DeliveryQueue(path("\(name).db")) }
+    private func history() throws -> HistoryStore { try HistoryStore(path("history.db"), .init(days: 9, bytes: .max)) }
+
+    private func add(_ customer: String, next: Int64, from: String? = nil, to: String = "gold") throws {
+        let json = #"{"id":"i","type":"rfm.tier.changed.v1","time":"\#(CivilTime.text(1_000))","#
+        let body = Array((json + #""data":{"customer_id":"\#(customer)"}}"#).utf8)
+        let event = body.withUnsafeBytes { OutputEvent($0, Document()) }
+        let entry = DeliveryQueue.Entry(try #require(event), body: body)
+        for name in ["erp", "chat"] { try queue(name).append([entry], offsets: [tiers: next], now: 1_000) }
+        let id = Array(customer.utf8)
+        var batch = HistoryBatch()
+        batch.offsets[.init("tiers", 0)] = next
+        batch.changes = [
+            Change(
+                at: 9, day: 0, customer: id, kind: .rung, subject: "t", from: from, to: to, cause: .event, version: "")
+        ]
+        try history().write(batch)
+        try FollowUpStore(path("ticks.db")).add(.init(reason: "r", episode: 1, by: nil, at: 1), of: id)
+    }
+
+    @discardableResult private func backUp(at time: Int64 = 1) throws -> [String] {
+        try StreamFile.write(folder.url("backup\(time)").path) { sink throws(TextFailure) in
+            let writer = try BackupWriter(time: time, group: "rfmd", sink)
+            let problems = try ServiceFile.backUp(configuration.settings, to: writer)
+            try writer.beginRecords(.versions)
+            try writer.finish()
+            return problems
+        }
+    }
+
+    private func staged(from time: Int64 = 1) throws -> ServiceFileRestore {
+        let reader = try BackupReader(path: folder.url("backup\(time)").path)
+        let files = try ServiceFileRestore(configuration, cluster: "new")
+        while case .file(let name)? = try reader.next() { try files.stage(name, reader.chunks) }
+        return files
+    }
+
+    private func restore(
+        from time: Int64 = 1, _ outputs: ServiceFileRestore.Outputs = .replaced { _ in false }, end: Int64 = 99,
+        erased: ErasedList = ErasedList()
+    ) throws { try staged(from: time).apply(outputs, ends: [tiers: end], erased: erased, now: 5_000) }
+
+    @Test func openFilesComeBackPrivateWithoutErasedPeopleAndAChatsMessagesInDoubt() throws {
+        _ = try folder.write("ann\twork\thash\n", to: "data/people")
+        // Open connections keep the rows in the write-ahead logs.
+        try withExtendedLifetime((queue(), history())) {
+            for customer in ["erased-7f3a", "bystander"] { try add(customer, next: 5) }
+            try backUp()
+        }
+        try FileManager.default.removeItem(atPath: path(""))
+        var erased = ErasedList()
+        _ = erased.set(.init(cutoff: 2_000, erasedAt: 2_000, returnedAt: nil), for: Array("erased-7f3a".utf8))
+        try restore(erased: erased)
+        for name in ["erp.db", "chat.db", "history.db", "ticks.db"] {
+            let bytes = try #require(FileManager.default.contents(atPath: path(name)))
+            #expect(["erased-7f3a", "bystander"].map { bytes.range(of: Data($0.utf8)) != nil } == [false, true])
+            var status = stat()
+            #expect(stat(path(name), &status) == 0 && status.st_mode & 0o777 == 0o600)
+        }
+        #expect(try String(contentsOfFile: path("people"), encoding: .utf8) == "ann\twork\thash\n")
+        let counts = try [queue().counts(), queue("chat").counts()]
+        #expect(counts.map(\.waiting) == [1, 0] && counts.map(\.inDoubt) == [0, 1])
+        #expect(try queue().offsets() == [tiers: 5])
+    }
+
+    @Test func aSurvivorStaysButADamagedOrRestartedFileIsReplaced() throws {
+        try add("a", next: 5)
+        try backUp()
+        try add("b", next: 6)
+        unlink(path("ticks.db"))
+        _ = try FollowUpStore(path("ticks.db"))
+        for name in ["erp", "campaigns"] { _ = try folder.write("", to: "data/\(name).db") }
+        #expect(try backUp(at: 2).count == 2)
+        try restore()
+        #expect(try [queue().counts().waiting, queue("chat").counts().waiting] == [1, 2])
+        #expect(try FollowUpStore(path("ticks.db")).marks.count == 1)
+    }
+
+    @Test func theFileOfARehearsalGivesWayToANewerBackup() throws {
+        for time: Int64 in [1, 2] {
+            try add("a", next: time)
+            try backUp(at: time)
+        }
+        unlink(path("erp.db"))
+        for time: Int64 in [1, 2, 1] { try restore(from: time) }
+        #expect(try queue().offsets() == [tiers: 2])
+        try backUp(at: 3)
+        try add("a", next: 4)
+        try restore(from: 3)
+        #expect(try queue().offsets() == [tiers: 4])
+    }
+
+    @Test func aRunningServiceIsRefused() throws {
+        try backUp()
+        let lock = try SenderLock(path(""))
+        let failure = #expect(throws: TextFailure.self) { try restore() }
+        #expect(failure?.text.contains("stop the cockpit") == true)
+        withExtendedLifetime(lock) {}
+    }
+
+    @Test func offsetsIntoCopiedTopicsAreTranslatedOnce() throws {
+        try add("a", next: 50)
+        try backUp()
+        try add("b", next: 60)
+        unlink(path("erp.db"))
+        #expect(try staged().positions() == [tiers: [50, 60]])
+        for _ in 0..<2 { try restore(.copied { $1 - 50 }) }
+        #expect(try [queue().offsets()[tiers], history().offsets().first?.value] == [0, 10])
+    }
+
+    @Test func survivorsReadANewTopicFromItsStartAndCountNothingTwice() throws {
+        try add("a", next: 5)
+        try backUp()
+        try add("a", next: 6, from: "gold", to: "plain")
+        try restore(.replaced { _ in true }, end: 0)
+        #expect(try [queue().offsets()[tiers], history().offsets().first?.value] == [0, 0])
+        try add("a", next: 1, from: "gold", to: "plain")
+        try add("a", next: 2, from: "plain", to: "gold")
+        #expect(try Database(path("history.db")).number("SELECT sum(customers) FROM flows") == 3)
+        try restore(.replaced { _ in true }, end: 2)
+        #expect(try queue().offsets() == [tiers: 2])
+    }
+
+    @Test func rotationKeepsTheNewestWithinTheErasureDeadlineAndTheStatusFollows() throws {
+        let (backups, now) = (BackupFolder(configuration.settings), TrustedClock().now())
+        func status() -> String {
+            var metrics = MetricsText()
+            backups.add(to: &metrics)
+            return DaemonStatus(scrapedAt: 0, metrics: metrics.text, readiness: "").text(at: "here")
+        }
+        let own = try [2, 3, 4].map { try backups.newPath(at: now - $0 * day - 1_000) }
+        let foreign = [own[2].replacing("backups/rfmd-", with: "backups/rfmd-eu-"), "\(own[2]).gpg"]
+        let partial = try backups.newPath(at: now - day, label: "partial")
+        let all = own + foreign + [partial, "\(own[0]).7.tmp"]
+        for path in all { close(creat(path, 0o600)) }
+        #expect(backups.rotate(now: now) == [])
+        #expect(all.filter { access($0, F_OK) == 0 } == [own[0], own[1]] + foreign + [partial])
+        #expect(status().contains(/backup +2 d 0 h old/))
+        #expect(backups.rotate(now: now + 8 * day) == [])
+        #expect(all.filter { access($0, F_OK) == 0 } == foreign)
+        #expect(status().contains(/backup +none yet/))
+        backups.noteBackupElsewhere()
+        #expect(status().contains(/backup +[\d.]+ m?s old/))
+    }
+}
