@@ -10,7 +10,7 @@ import Worker
 @Suite struct SupersessionTests {
     private enum Entry {
         case deadLetter(String, offset: Int64, timestamp: Int64 = 5, isReplayed: Bool = false)
-        case recount(firstOffset: Int64 = 0)
+        case recount(firstOffset: Int64 = 0, isRestore: Bool = false)
     }
 
     private static let shop = TopicPartition(topic: "shop", partition: 0)
@@ -26,8 +26,9 @@ import Worker
             var record = CopiedRecord(
                 RawRecord(offset: id.offset, timestamp: 1, key: nil, value: nil, message: nil), headers: [])
             switch entry {
-            case .recount(let first):
-                record.headers = [RecountMarker(firstOffsets: [SupersessionTests.shop: first]).header]
+            case .recount(let first, let isRestore):
+                record.headers =
+                    RecountMarker(firstOffsets: [SupersessionTests.shop: first], isRestore: isRestore).headers
             case .deadLetter(let topic, let offset, let timestamp, let isReplayed):
                 let headers: [(String, String)] = [
                     ("topic", topic), ("partition", "0"), ("offset", "\(offset)"), ("timestamp", "\(timestamp)"),
@@ -51,6 +52,13 @@ import Worker
             .deadLetter("shop", offset: 9), .deadLetter("shop", offset: 10), .recount(firstOffset: 10),
             .deadLetter("shop", offset: 10))
         #expect(found == [nil, .recount, nil])
+    }
+
+    @Test func aRestoreSupersedesItsGapAndKeepsAnEarlierRecount() {
+        let found = causes(
+            .deadLetter("shop", offset: 1), .recount(), .deadLetter("shop", offset: 2), .deadLetter("shop", offset: 3),
+            .recount(firstOffset: 3, isRestore: true))
+        #expect(found == [.recount, nil, .recount])
     }
 
     @Test func onlyOneDeadLetterPerRecordIsReplayed() {

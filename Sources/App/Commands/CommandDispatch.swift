@@ -75,6 +75,7 @@ private func run(_ invocation: Invocation) throws -> Int32 {
     case "dlq": return try DLQCommand.run(invocation)
     case "backup": try BackupCommand.run(invocation)
     case "resume": try ResumeCommand.run(invocation)
+    case "restore": try RestoreCommand.run(invocation)
     case "recount": try RecountCommand.run(invocation)
     case "erase": return try EraseCommand.run(invocation)
     case "merge": try MergeCommand.run(invocation)

@@ -16,13 +16,21 @@ struct StateDeletion {
     /// Fails while a daemon runs, because Kafka refuses to delete a group that has members.
     func deleteConsumerGroups() throws(TransportFailure) {
         let admin = try client.admin()
-        let groups = [client.group, ClientOptions.intakeGroup(client.group)]
+        try waitWhile { (group) throws(TransportFailure) in try admin.delete(group: group.group) == .isInUse }
+        printOut("deleted: the committed offsets of the group '\(client.group)'\n")
+    }
+
+    func awaitEmptyGroup() throws(TransportFailure) {
+        try waitWhile { (group) throws(TransportFailure) in try group.groupHasMembers() }
+    }
+
+    private func waitWhile(_ isInUse: (any Brokers) throws(TransportFailure) -> Bool) throws(TransportFailure) {
         let session = configuration.settings.kafka.properties.last { $0.name == "session.timeout.ms" }
         // A stopped static member remains in its group until its session times out.
         let until = TrustedClock.monotonic() + (session.flatMap { Int64($0.value.value) } ?? 45_000) + 15_000
         var hasReportedWait = false
-        for group in groups {
-            while try admin.delete(group: group) == .isInUse {
+        for group in [client, client.ofIntake] {
+            while try isInUse(group) {
                 if TrustedClock.monotonic() > until {
                     throw .fatal(
                         "the group '\(client.group)' still has members: stop all rfmd instances first. If they are already stopped, their sessions have not timed out yet: try again in a minute"
@@ -36,7 +44,6 @@ struct StateDeletion {
                 usleep(500_000)
             }
         }
-        printOut("deleted: the committed offsets of the group '\(client.group)'\n")
     }
 
     /// Deletes those of the topics that exist.
@@ -58,7 +65,7 @@ struct StateDeletion {
     /// Marks as superseded the dead letters whose records the daemon will read again. It reads from `offsets`, and
     /// every other partition from its oldest record.
     func supersedeDeadLetters(from offsets: [TopicPartition: Int64] = [:]) throws(TransportFailure) {
-        do { try write(RecountMarker(firstOffsets: offsets)) } catch {
+        do { try write(RecountMarker(firstOffsets: offsets, isRestore: !offsets.isEmpty)) } catch {
             guard case .denied(let text) = error else { throw error }
             printError("rfmd: cannot mark the existing dead letters as superseded, so do not replay them: \(text)\n")
         }
@@ -86,7 +93,7 @@ struct StateDeletion {
             for partition in used {
                 try writer.add(
                     topic: writer.topicIndex(partition.topic), partition: partition.partition, key: nil, value: nil,
-                    headers: writer.addHeaders([marker.header]))
+                    headers: writer.addHeaders(marker.headers))
             }
             switch try writer.commit(.none) {
             case .committed: return printOut("superseded: the dead letters whose records will be read again\n")

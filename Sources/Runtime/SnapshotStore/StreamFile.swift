@@ -24,6 +24,14 @@ package enum StreamFile {
         return (try? FrameReader(name: path, source(path)).bytes(prefix.count)) == prefix
     }
 
+    /// Passes a whole file to `sink`.
+    package static func copy(_ path: String, to sink: ByteSink) throws(TextFailure) {
+        let source = try source(path)
+        let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: 1 << 20, alignment: 1)
+        defer { buffer.deallocate() }
+        while case let count = try source(buffer), count > 0 { try sink(.init(rebasing: buffer[..<count])) }
+    }
+
     /// Writes a file that only its owner can read. It is named `PATH.NUMBER.tmp` until it is complete and on disk, so a
     /// failure leaves `path` unchanged. A pipe or a device is written in place.
     package static func write<Result>(

@@ -26,8 +26,6 @@ final class DeadLetterReplay {
     /// The maximum number of dead letters per transaction. `maxBytes` limits their total size.
     private static let maxDeadLetters = 1_000
     private static let maxBytes = 8 << 20
-    /// The header added to each resent record. It holds the dead letter's topic, partition and offset.
-    private static let sourceHeader = "rfmd-replayed-from"
 
     private let producer: TransactionalProducer?
     private let queue: DeadLetterQueue
@@ -66,8 +64,10 @@ final class DeadLetterReplay {
     }
 
     /// Creates this group's replay producer. Doing so fences any earlier replay so that it can no longer commit.
-    static func makeProducer(_ client: any Brokers) throws(TransportFailure) -> TransactionalProducer {
-        let producer = try client.transactionalProducer(name: "dlq", messageBytes: DeadLetterReplay.messageBytes)
+    static func makeProducer(_ client: any Brokers, name: String = "dlq") throws(TransportFailure)
+        -> TransactionalProducer
+    {
+        let producer = try client.transactionalProducer(name: name, messageBytes: DeadLetterReplay.messageBytes)
         var until = TrustedClock.monotonic() + DeadLetterReplay.timeoutMilliseconds
         do throws(TransportFailure) { try producer.initialize { TrustedClock.monotonic() > until } } catch {
             producer.close()
@@ -126,10 +126,10 @@ final class DeadLetterReplay {
             return .skip(.controlRecord)
         }
         record.headers = StoredDeadLetter.originalHeaders(record.headers).filter {
-            $0.name != DeadLetterReplay.sourceHeader
+            $0.name != SourceRecord.replayHeader
         }
         let location = "\(queue.topic)[\(deadLetter.id.partition)]@\(deadLetter.id.offset)"
-        record.headers.append(RecordHeader(name: DeadLetterReplay.sourceHeader, value: Array(location.utf8)))
+        record.headers.append(RecordHeader(name: SourceRecord.replayHeader, value: Array(location.utf8)))
         // The header is already present if the record has been replayed before.
         let originalOffset = SourceRecord.originalOffsetHeader
         if sources.contains(deadLetter.source.topic) && record.header(originalOffset) == nil {

@@ -12,7 +12,13 @@ struct RecountMarker {
     /// the deleted records again.
     var firstOffsets: [TopicPartition: Int64] = [:]
 
-    /// The marker's only header. Its value lists each entry of `firstOffsets` as `TOPIC:PARTITION:OFFSET`.
+    /// A restore keeps what earlier recounts have counted, so their markers still apply.
+    var isRestore = false
+    private static let restoreHeader = RecordHeader(name: DeadLetter.headerPrefix + "restored", value: nil)
+
+    var headers: [RecordHeader] { isRestore ? [Self.restoreHeader, header] : [header] }
+
+    /// The marker's last header. Its value lists each entry of `firstOffsets` as `TOPIC:PARTITION:OFFSET`.
     var header: RecordHeader {
         let entries = firstOffsets.map { "\($0.key.topic):\($0.key.partition):\($0.value)" }.sorted()
         return RecordHeader(name: RecountMarker.headerName, value: Array(entries.joined(separator: " ").utf8))
@@ -23,7 +29,7 @@ extension RecountMarker {
     /// Returns nil if the record is not a recount marker.
     init?(_ record: CopiedRecord) {
         guard let header = record.headers.last, header.name == RecountMarker.headerName else { return nil }
-        self.init()
+        self.init(isRestore: record.headers.contains(Self.restoreHeader))
         for entry in String(decoding: header.value ?? [], as: UTF8.self).split(separator: " ") {
             let parts = entry.split(separator: ":")
             guard parts.count == 3, let partition = Int32(parts[1]), let offset = Int64(parts[2]) else { return nil }
@@ -82,10 +88,10 @@ struct Supersession {
 
     /// Returns why a dead letter is superseded, or nil if replaying it is the only way to count its record.
     func cause(for deadLetter: StoredDeadLetter, replayed: Set<DeadLetterID>) -> Cause? {
-        if let recount = recounts[deadLetter.id.partition]?.last, deadLetter.id.offset < recount.offset,
-            deadLetter.offset >= recount.marker.firstOffsets[deadLetter.source] ?? 0
-        {
-            return .recount
+        for (offset, marker) in recounts[deadLetter.id.partition, default: []].reversed()
+        where deadLetter.id.offset < offset {
+            if deadLetter.offset >= marker.firstOffsets[deadLetter.source] ?? 0 { return .recount }
+            if !marker.isRestore { break }
         }
         let all = deadLetters[original(of: deadLetter)] ?? [deadLetter.id]
         if all.last != deadLetter.id || all.dropLast().contains(where: replayed.contains) { return .otherDeadLetter }

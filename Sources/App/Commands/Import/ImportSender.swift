@@ -176,7 +176,8 @@ struct ImportSender {
             let timestamp = topic == configuration.outputs.events ? event.time : nil
             try producer.send(
                 to: TopicPartition(topic: topic, partition: index), key: key, value: event.json,
-                header: ("rfm-backfill", event.isAlreadyKnown ? "told" : "true"), timestamp: timestamp)
+                header: ("rfm-backfill", event.isAlreadyKnown ? "told" : "true"), flag: SourceRecord.importHeader,
+                timestamp: timestamp)
             count += 1
         }
         try producer.flush()

@@ -53,7 +53,7 @@ package struct TopicPreparation: Sendable {
     /// The topics that the intake reads, excluding those that rfmd creates.
     let sources: [String]
     /// The partition count for the intake's output topic. It applies only if there are no direct inputs.
-    let eventPartitions: Int32?
+    var eventPartitions: Int32?
     let outputs: OutputTopics
     let ladders: [LadderSource]
     let optionalOutputs: OptionalOutputs
@@ -64,6 +64,8 @@ package struct TopicPreparation: Sendable {
     var checkUpgrade: @Sendable (Int32) -> Problem? = { _ in nil }
     /// Runs before any topic is created. It receives the partition counts of the existing topics.
     package var checkIdentity: @Sendable ([String: Int32]) -> Problem? = { _ in nil }
+    /// Runs first if the journal is missing, which it is for a moment during a restore.
+    var checkRestore: @Sendable () throws(TransportFailure) -> String? = { nil }
     var retention: ErasureRetention?
     /// If this is false, the existing topics are only checked.
     package var createsTopics = true
@@ -76,8 +78,26 @@ package struct TopicPreparation: Sendable {
     func prepare() -> Outcome {
         do throws(TransportFailure) {
             let cluster = try admin.clusterID()
-            return try check(try admin.topics()).map { ($0, cluster) }
+            let existing = try admin.topics()
+            if existing[outputs.journal] == nil, existing[outputs.versions] != nil, let problem = try checkRestore() {
+                return .failure(.upgradeRefused(problem, exitCode: ExitCode.failure))
+            }
+            return try check(existing).map { ($0, cluster) }
         } catch { return .failure(.transport(error)) }
+    }
+
+    /// Prepares the topics for a restore, which may add partitions to them. `ignored` are about to be deleted.
+    package mutating func prepare(partitions: Int32, ignoring ignored: [String]) throws {
+        eventPartitions = partitions
+        var existing = try admin.topics().filter { !ignored.contains($0.key) }
+        for topic in specifications(Result(partitions: partitions, maxInputMessageBytes: 0), [:])
+        where existing[topic.name] ?? .max < topic.partitions {
+            existing[topic.name] = partitions
+            guard createsTopics else { continue }
+            try admin.grow(topic.name, to: partitions)
+            for _ in 0..<Self.maxMetadataPolls where try admin.topics()[topic.name] != partitions { usleep(100_000) }
+        }
+        if case .failure(.refused(let text)) = try check(existing) { throw TextFailure(text: text) }
     }
 
     private func check(_ existing: [String: Int32]) throws(TransportFailure) -> Swift.Result<Result, Problem> {
@@ -314,5 +334,10 @@ extension TopicPreparation {
             ladders: configuration.version.ladders, optionalOutputs: configuration.optionalOutputs,
             snapshotIntervalMilliseconds: configuration.settings.snapshots.interval, admin: admin)
         retention = ErasureRetention(configuration)
+        let (client, versions) = (ClientOptions(configuration, instance: configuration.instance), outputs.versions)
+        checkRestore = { () throws(TransportFailure) in
+            try RestoreMarker.problem(
+                group: client.group, in: versions, client.reader("marker", endsAtLastStableOffset: true))
+        }
     }
 }

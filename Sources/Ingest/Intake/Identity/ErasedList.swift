@@ -26,11 +26,25 @@ package struct ErasedList: Sendable {
         package var coveredUntil: Int64 { returnedAt.map { max(cutoff, min($0, erasedAt) - 1) } ?? .max }
 
         package func covers(_ time: Int64) -> Bool { time <= coveredUntil }
+
+        fileprivate func newer(_ other: Erasure?) -> Erasure {
+            guard let other, (other.cutoff, returnedAt ?? .max) > (cutoff, other.returnedAt ?? .max) else {
+                return self
+            }
+            return other
+        }
+
+        fileprivate func record(_ digest: Digest) -> Record {
+            let times = [cutoff, erasedAt, returnedAt].compactMap { $0?.description }
+            return (Array(digest.description.utf8), Array(times.joined(separator: " ").utf8))
+        }
     }
 
     package typealias Record = (key: [UInt8], value: [UInt8])
 
     private var salt: [UInt8] = []
+    /// The salts of the lists that a restore has added to this one.
+    private var formerSalts: [[UInt8]] = []
     private var erasures: [Digest: Erasure] = [:]
     private static let saltKey = Array("salt".utf8)
 
@@ -44,10 +58,16 @@ package struct ErasedList: Sendable {
 
     /// Returns the erasure of an id. An email address is found in any spelling.
     package subscript(id: UnsafeRawBufferPointer) -> Erasure? {
-        isEmpty ? nil : erasures[digest(id)] ?? id.respelledAddress.flatMap { self[exactly: $0] }
+        isEmpty ? nil : find(id) ?? id.respelledAddress.flatMap { self[exactly: $0] }
     }
 
-    subscript(exactly id: [UInt8]) -> Erasure? { erasures[id.withUnsafeBytes(digest)] }
+    subscript(exactly id: [UInt8]) -> Erasure? { id.withUnsafeBytes(find) }
+
+    private func find(_ id: UnsafeRawBufferPointer) -> Erasure? {
+        formerSalts.reduce(erasures[digest(id)]) { found, salt in
+            erasures[Digest(of: id, salt: salt)]?.newer(found) ?? found
+        }
+    }
     package subscript(id: [UInt8]) -> Erasure? { id.withUnsafeBytes { self[$0] } }
 
     /// Loads one record from the `rfm.erased` topic. Records in any other format are ignored, such as the tombstone
@@ -58,6 +78,7 @@ package struct ErasedList: Sendable {
             salt = Array(value)
             return
         }
+        if key.starts(with: ErasedList.saltKey) { return add(salt: Array(value)) }
         // A damaged time is clamped, so that the id stays erased and no deadline overflows.
         let times = String(decoding: value, as: UTF8.self).split(separator: " ").compactMap { Int64($0) }
             .map { min(max($0, Limits.earliestTime), Limits.latestTime) }
@@ -75,8 +96,25 @@ package struct ErasedList: Sendable {
         }
         let digest = id.withUnsafeBytes(digest)
         erasures[digest] = erasure
-        let times = [erasure.cutoff, erasure.erasedAt, erasure.returnedAt].compactMap { $0?.description }
-        return records + [(Array(digest.description.utf8), Array(times.joined(separator: " ").utf8))]
+        return records + [erasure.record(digest)]
+    }
+
+    private mutating func add(salt other: [UInt8]) {
+        if !([[], salt] + formerSalts).contains(other) { formerSalts.append(other) }
+    }
+
+    /// Adds another list, whose salt differs if the topic was lost in between.
+    package mutating func unite(with other: ErasedList) {
+        if salt.isEmpty { salt = other.salt }
+        for salt in [other.salt] + other.formerSalts { add(salt: salt) }
+        erasures.merge(other.erasures) { $0.newer($1) }
+    }
+
+    /// Returns the records that turn `stored` into this list.
+    package func records(missingFrom stored: ErasedList) -> [Record] {
+        let missing = erasures.filter { stored.erasures[$0] != $1 }.map { $1.record($0) }
+        let salts: [Record] = [(ErasedList.saltKey, salt)] + formerSalts.map { (Array("salt/".utf8) + $0, $0) }
+        return missing.isEmpty ? [] : salts + missing.sorted { $0.key.lexicographicallyPrecedes($1.key) }
     }
 
     package func digest(_ id: UnsafeRawBufferPointer) -> Digest { Digest(of: id, salt: salt) }

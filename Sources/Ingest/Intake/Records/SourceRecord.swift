@@ -45,6 +45,10 @@ package struct SourceRecord {
 
     /// The header of a replayed dead letter that holds the offset of the original rejected record.
     package static let originalOffsetHeader = "rfmd-original-offset"
+    /// The header of a replayed dead letter that holds its topic, partition and offset.
+    package static let replayHeader = "rfmd-replayed-from"
+    /// The header by which a restore recognises the events of `rfmd import --send`.
+    package static let importHeader = "rfmd-import"
 
     /// The offset from which event ids are derived. A replayed dead letter uses the offset of its original record. The
     /// two records then get the same event ids, so the duplicate is recognised when `rfmd recount` reads both of them

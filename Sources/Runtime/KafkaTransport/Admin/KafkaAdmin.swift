@@ -158,6 +158,20 @@ package final class KafkaAdmin: @unchecked Sendable {
         return rejections
     }
 
+    package func grow(_ topic: String, to partitions: Int32) throws(TransportFailure) {
+        var growth = rd_kafka_NewPartitions_new(topic, Int(partitions), nil, 0)
+        defer { rd_kafka_NewPartitions_destroy(growth) }
+        try request("add partitions to \(topic)", RD_KAFKA_ADMIN_OP_CREATEPARTITIONS) { options, queue in
+            rd_kafka_CreatePartitions(client.pointer, &growth, 1, options, queue)
+        } read: { (event) throws(TransportFailure) -> Void in
+            var count = 0
+            let results = rd_kafka_CreatePartitions_result_topics(rd_kafka_event_CreatePartitions_result(event), &count)
+            guard let results, count == 1 else { return }
+            let error = rd_kafka_topic_result_error(results[0])
+            if error != RD_KAFKA_RESP_ERR_NO_ERROR { throw TransportFailure(error, "add partitions to \(topic)") }
+        }
+    }
+
     /// Deletes topics. A topic that does not exist is not an error. A deleted topic may briefly stay in the metadata.
     package func delete(_ topics: [String]) throws(TransportFailure) {
         if topics.isEmpty { return }

@@ -17,11 +17,12 @@ enum PartitionWatermarks: Int64 {
         query(client, [partition], timeout: timeout).map { $0[partition] ?? 0 }
     }
 
-    /// Returns this offset for several partitions at once. Fails if the query fails for any of them.
+    /// Returns this offset for several partitions at once. Fails if the query fails for any of them. With `time`,
+    /// returns the first offset from that time on instead, which is negative if there is none.
     func query(
-        _ client: OpaquePointer, _ partitions: [TopicPartition], timeout: Int32
+        _ client: OpaquePointer, _ partitions: [TopicPartition], at time: Int64? = nil, timeout: Int32
     ) -> Result<[TopicPartition: Int64], KafkaError> {
-        let list = PartitionList(partitions.map { ($0, rawValue) })
+        let list = PartitionList(partitions.map { ($0, time ?? rawValue) })
         let error = rd_kafka_offsets_for_times(client, list.pointer, timeout)
         if error != RD_KAFKA_RESP_ERR_NO_ERROR { return .failure(KafkaError(error)) }
         var offsets: [TopicPartition: Int64] = [:]

@@ -78,6 +78,12 @@ package final class PartitionReader: LogReader {
         try endOffsets(of: partitions, client)
     }
 
+    /// Returns the offset of the first record with this timestamp or a later one, if there is any.
+    package func offset(in partition: TopicPartition, at time: Int64) throws(TransportFailure) -> Int64? {
+        try PartitionWatermarks.first.query(client.pointer, [partition], at: time, timeout: Self.requestTimeout)
+            .mapError { TransportFailure($0.code, "offsets of \(partition)") }.get().values.first { $0 >= 0 }
+    }
+
     /// Returns the high watermarks, which also count the records of open transactions.
     package func highWatermarks(of partitions: [TopicPartition]) throws(TransportFailure) -> [TopicPartition: Int64] {
         try endOffsets(of: partitions, uncommittedClient)

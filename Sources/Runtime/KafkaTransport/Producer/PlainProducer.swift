@@ -36,13 +36,14 @@ package final class PlainProducer {
     /// Enqueues a copy of the message without waiting for its delivery. `flush` reports whether it was delivered.
     package func send(
         to partition: TopicPartition, key: [UInt8], value: UnsafeRawBufferPointer,
-        header: (name: String, value: String)?, timestamp: Int64?
+        header: (name: String, value: String)?, flag: String? = nil, timestamp: Int64?
     ) throws(TransportFailure) {
         let topic = try topic(partition.topic)
         while true {
             if let deliveryFailure { throw deliveryFailure }
             let headers: OpaquePointer = rd_kafka_headers_new(1)
             if let header { rd_kafka_header_add(headers, header.name, -1, header.value, header.value.utf8.count) }
+            if let flag { rd_kafka_header_add(headers, flag, -1, "true", 4) }
             let error = key.withUnsafeBytes { key in
                 rfmd_produce_to(
                     client.pointer, topic, partition.partition, RD_KAFKA_MSG_F_COPY, key.baseAddress, key.count,

@@ -20,12 +20,20 @@ package struct PublishedFits: Sendable, Equatable {
     /// The pause of actions, which reaches the workers in the same way as a fit.
     package private(set) var pause: ActionPause
 
-    package init(group: String) { (self.group, pause) = (group, ActionPause(group: group)) }
+    /// Whether the group's `RestoreMarker` is set.
+    package private(set) var isRestoring = false
+    private let markerKey: [UInt8]
+
+    package init(group: String) {
+        (self.group, pause) = (group, ActionPause(group: group))
+        markerKey = RestoreMarker.record(group: group, isSet: true).key
+    }
 
     // MARK: Reading
 
     /// Adds the next record from `rfm.versions` if it is a fit record for this group.
-    mutating func add(_ raw: RawRecord) {
+    package mutating func add(_ raw: RawRecord) {
+        if raw.key?.elementsEqual(markerKey) == true { isRestoring = raw.value?.first == UInt8(ascii: "1") }
         pause.add(raw)
         let prefix = FitRecord.keyPrefix(group: group).utf8
         // Skip groups that merely share the prefix, such as `shop:eu` when this group is `shop`.
@@ -48,7 +56,8 @@ package struct PublishedFits: Sendable, Equatable {
         guard newEnd > end else { return }
         var fits = self
         try reader.read(partition, from: end, end: newEnd, progress: progress) { fits.add($0) }
-        (entries, pause, end) = (fits.entries, fits.pause, newEnd)
+        self = fits
+        end = newEnd
     }
 
     // MARK: Choosing

@@ -49,12 +49,14 @@ struct AssignmentRecovery {
         var journals: [JournalHistory] = []
         for index in shards { journals.append(try journal(of: index)) }
         let ledger = ContactLedger(group: options.group, now: session.ports.clock.now())
+        let fits: PublishedFits
         do throws(TransportFailure) {
-            let fits = try session.versions.readStored(
+            fits = try session.versions.readStored(
                 options.topics.versions, group: options.group, session.reader, ledger: ledger,
                 progress: context.progress)
             session.ports.fits.updateIfNewer(fits)
         } catch { throw .transport(error) }
+        if fits.isRestoring { throw .refused(RestoreMarker.refusal) }
         // Also check output topics that were used by earlier rules but not by the current ones. Removing a tag or a
         // campaign from the configuration emits events, so those topics may still hold an open transaction from an
         // earlier session.

@@ -1,0 +1,100 @@
+// Connects a restore to the real brokers and the snapshot folder.
+import Backup
+import Config
+import Daemon
+import Glibc
+import Intake
+import KafkaTransport
+import Model
+import Settings
+import SnapshotStore
+import TextIO
+import Worker
+
+struct KafkaRestorePorts: RestoreCluster, RestorePorts {
+    let id: String
+    let clock = TrustedClock()
+    let deletion: StateDeletion
+    private let admin: KafkaAdmin
+    private let partitionReader: PartitionReader
+    private var configuration: Configuration { deletion.configuration }
+    var folder: String { configuration.settings.snapshots.folder.value }
+    private var keptPath: String { "\(folder)/restore-\(Digest(of: Array(deletion.client.group.utf8)).short)" }
+
+    init(_ configuration: Configuration) throws(TransportFailure) {
+        let client = ClientOptions(configuration, instance: "restore")
+        deletion = StateDeletion(configuration: configuration, client: client)
+        admin = try client.admin()
+        id = try admin.clusterID()
+        partitionReader = try client.reader(nil, endsAtLastStableOffset: true)
+    }
+
+    var options: RestoreOptions {
+        var options = RestoreOptions(
+            group: deletion.client.group, topics: configuration.outputs, version: configuration.version,
+            sources: configuration.sources.map(\.topic))
+        options.partitions = configuration.eventPartitions
+        if !configuration.settings.destinations.isEmpty { options.contactsCustomers = true }
+        return options
+    }
+
+    var reader: any LogReader { partitionReader }
+    func topics() throws(TransportFailure) -> [String: Int32] { try admin.topics() }
+    func headers(of record: RawRecord) -> [RecordHeader] { partitionReader.headers(of: record) }
+    func offset(in partition: TopicPartition, at time: Int64) throws(TransportFailure) -> Int64? {
+        try partitionReader.offset(in: partition, at: time)
+    }
+
+    func randomID() -> Digest { Digest(high: .random(in: 0 ... .max), low: .random(in: 0 ... .max)) }
+    func sink(_ name: String) throws -> any TransactionSink {
+        try DeadLetterReplay.makeProducer(deletion.client, name: name)
+    }
+    func deleteConsumerGroups() throws { try deletion.deleteConsumerGroups() }
+    func deleteTopics(_ names: [String]) throws { try deletion.deleteTopics(names) }
+    func deleteRecords(before offsets: [(TopicPartition, Int64)]) throws {
+        try patiently(admin.deleteRecords(before: offsets))
+    }
+
+    func prepareTopics(partitions: Int32) throws {
+        var preparation = TopicPreparation(configuration, admin)
+        try patiently(preparation.prepare(partitions: partitions, ignoring: []))
+    }
+
+    func checkTopics(partitions: Int32) throws {
+        var preparation = TopicPreparation(configuration, admin)
+        preparation.createsTopics = false
+        try preparation.prepare(partitions: partitions, ignoring: options.recreatedTopics)
+    }
+
+    func storage() throws -> FileSnapshotStorage {
+        try ServiceFile.createFolder(folder)
+        return try FileSnapshotStorage(folder: folder, instance: configuration.instance)
+    }
+
+    func resetSnapshots() throws -> (any SnapshotStorage, ChunkSpool) {
+        try deletion.deleteSnapshots()
+        return try (storage(), .file(in: folder))
+    }
+
+    func keep(_ bytes: [UInt8]) throws -> [UInt8] {
+        var all: [UInt8] = []
+        if access(keptPath, F_OK) == 0 { try StreamFile.copy(keptPath) { all += $0 } }
+        all += bytes
+        try StreamFile.write(keptPath) { sink throws(TextFailure) in
+            try all.withUnsafeBufferPointer { bytes throws(TextFailure) in try sink(.init(bytes)) }
+        }
+        return all
+    }
+
+    /// Runs the restore, and gives what root has written to the daemon's user.
+    func run(_ restore: Restore, beforeFinish: () throws -> Void = {}) throws {
+        _ = try storage()
+        try restore.run(self) {
+            for name in Files.names(inFolder: folder) ?? [] where name.hasSuffix(".snapshot") {
+                ServiceFile.handOver("\(folder)/\(name)", in: folder)
+            }
+            try beforeFinish()
+        }
+        unlink(keptPath)
+    }
+}

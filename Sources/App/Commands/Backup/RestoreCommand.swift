@@ -1,0 +1,156 @@
+// `rfmd restore` verifies a backup, prints what restoring it will do, and after a confirmation does that.
+import Backup
+import Codec
+import Config
+import Daemon
+import Glibc
+import KafkaTransport
+import Model
+import Offline
+import Options
+import Settings
+import SnapshotStore
+import TextIO
+import Worker
+
+enum RestoreCommand {
+    static func run(_ invocation: Invocation) throws {
+        let from = try invocation.value("from").map { text in
+            let time = ["earliest": .min, "latest": .max][text] ?? CivilTime.parse(text)
+            if let time { return time }
+            throw invocation.usageError("--from must be earliest, latest, or a time such as 2026-03-01T08:00:00Z")
+        }
+        func connect(_ configuration: Configuration) throws -> KafkaRestorePorts {
+            try ClientOptions(configuration, instance: "restore").ask(KafkaRestorePorts(configuration))
+        }
+        let configuration = try invocation.configuration()
+        let open = try opener(invocation.operands[0])
+        let ports = try connect(configuration)
+        let former = try invocation.value("old-config").map { try connect(Configuration.load($0)) }
+        var options = ports.options
+        (options.from, options.acceptsLoss) = (from, invocation.flags.contains("accept-loss"))
+        let files = try ServiceFileRestore(configuration, cluster: ports.id)
+        let restore = try adding("Nothing was changed.") {
+            let restore = try Restore(options, ports, formerCluster: former, open: open) {
+                try files.stage($0, $1.chunks)
+            }
+            try ports.checkTopics(partitions: restore.plan.partitions)
+            return restore
+        }
+        printOut(text(of: restore.plan, files: files.plan, ports))
+        if invocation.flags.contains("dry-run") { return printOut("This was a dry run: nothing was changed.\n") }
+        try restore.checkLosses()
+        try files.checkServicesAreStopped()
+        try invocation.confirm("Restore this backup?")
+        let isMove = former != nil && former?.id != ports.id
+        try adding("The restore has not finished. Fix the cause, and run the same command again.") {
+            if isMove {
+                try former?.deletion.awaitEmptyGroup()
+                restore.readerOffsets = try files.positions()
+            }
+            printOut("Restoring. If this is interrupted, run the same command again.\n")
+            try ports.run(restore) { try finish(restore, files, ports, isMove: isMove) }
+        }
+        printOut("The backup is restored. On its next start, rfmd catches up with the inputs.\n")
+        if restore.plan.pausesActions {
+            printOut("Actions and marketing destinations stay paused until 'rfmd resume'.\n")
+        }
+        NextStep("start the daemon", invocation.startCommand).show()
+    }
+
+    private static func adding<Result>(_ advice: String, _ body: () throws -> Result) throws -> Result {
+        do { return try body() } catch { throw TextFailure(text: "\(failureText(error))\n\(advice)") }
+    }
+
+    /// The file is read several times, through one descriptor, so that rotation cannot take it away. A pipe is first
+    /// copied to a file, which has no name and so cannot outlive a kill.
+    private static func opener(_ path: String) throws -> () throws -> BackupReader {
+        let name = path == "-" ? "standard input" : "'\(path)'"
+        var file = path == "-" ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC)
+        func failure(_ action: String) -> TextFailure {
+            TextFailure(text: "cannot \(action): \(String(cString: strerror(errno)))")
+        }
+        if file < 0 { throw failure("read \(name)") }
+        if isatty(file) == 1 { throw TextFailure(text: "\(name) is a terminal: name a backup, or pipe one in") }
+        if lseek(file, 0, SEEK_CUR) < 0 {
+            let copy = try withExtendedLifetime(ScratchFolder()) { open("\($0.path)/copy", O_RDWR | O_CREAT, 0o600) }
+            var block = [UInt8](repeating: 0, count: 1 << 20)
+            while case let count = read(file, &block, block.count), count != 0 {
+                if count < 0 || write(copy, block, count) != count {
+                    throw TextFailure(
+                        text: "cannot copy \(name) to a temporary file: set TMPDIR to a folder with enough space")
+                }
+            }
+            file = copy
+        }
+        return { [file] in
+            lseek(file, 0, SEEK_SET)
+            return try BackupReader(name: name) { buffer throws(TextFailure) in
+                let count = read(file, buffer.baseAddress, buffer.count)
+                if count < 0 { throw failure("read \(name)") }
+                return count
+            }
+        }
+    }
+
+    /// Supersedes the dead letters of the gap, and puts back the files of the cockpit and the sender.
+    private static func finish(
+        _ restore: Restore, _ files: ServiceFileRestore, _ ports: KafkaRestorePorts, isMove: Bool
+    ) throws {
+        let (outputs, version) = (ports.deletion.configuration.outputs, ports.deletion.configuration.version)
+        var reread = restore.plan.offsets
+        reread[outputs.requests] = restore.sameOffsets(outputs.requests)
+        if restore.sameOffsets(outputs.events) != nil {
+            reread[outputs.events] = restore.plan.backup.shards.map { $0.record.offsets[outputs.events] ?? 0 }
+        }
+        try ports.deletion.supersedeDeadLetters(
+            from: Dictionary(reread.flatMap { zip(try ports.partitions(of: $0), $1) }) { $1 })
+        let published = try (outputs.eventTopics(of: version) + [outputs.deadLetters, outputs.alerts]).flatMap(
+            ports.partitions)
+        let backup = restore.plan.backup
+        try files.apply(
+            isMove
+                ? .copied { restore.copiedOffsets[$0]?[$1] ?? 0 }
+                : .replaced {
+                    backup.clusterID != ports.id || backup.outputs[$0] != nil && restore.sameOffsets($0) == nil
+                },
+            ends: Dictionary(published.map { ($0, try ports.range(of: $0).end) }) { $1 }, erased: restore.erased,
+            now: ports.clock.now())
+    }
+
+    private static func text(of plan: RestorePlan, files: [String], _ ports: KafkaRestorePorts) -> String {
+        func section(_ title: String, _ lines: [String]) -> String {
+            lines.isEmpty ? "" : "\(title)\n\(lines.map { "  \($0)\n" }.joined())\n"
+        }
+        let (backup, client) = (plan.backup, ports.deletion.client)
+        let isElsewhere = backup.clusterID != ports.id
+        var steps = [
+            "\(plan.replacesState ? "REPLACE the" : "Create the") state of the group '\(client.group)' at \(client.bootstrap)"
+                + (isElsewhere ? ", which is another cluster." : "."),
+            "Put the customers into \(plan.partitions.counted("partition")), with snapshots in \(ports.folder).",
+        ]
+        if plan.pausesActions {
+            steps.append(
+                "PAUSE actions and marketing destinations until 'rfmd resume', because opt-outs or erasures may be missing."
+            )
+        }
+        var doubts = plan.doubts
+        if !plan.unreadable.isEmpty {
+            doubts += [
+                "What rfmd wrote since \(backup.timeText) cannot be read in \(plan.unreadable.joined(separator: ", ")).",
+                "Subscribers may get a change again under a new id, and no playbook starts for that time.",
+            ]
+            if isElsewhere && plan.originOffsets.isEmpty {
+                doubts.append("If the former cluster still runs, add --old-config.")
+            }
+        }
+        let missing =
+            section("These will be MISSING:", plan.losses + backup.omissions) + section("These may be missing:", doubts)
+        return
+            "The backup is intact. It is from \(backup.timeText), and holds \(backup.customers.counted("customer")) of the "
+            + "group '\(backup.group)' in \(backup.partitions.counted("partition")).\n\n"
+            + section("The restore will:", steps) + section("Reading resumes:", plan.resumptions)
+            + section("Files:", files)
+            + (missing.isEmpty ? "Nothing will be missing, and no event will be repeated under a new id.\n\n" : missing)
+    }
+}

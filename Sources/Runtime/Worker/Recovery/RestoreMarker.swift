@@ -1,0 +1,20 @@
+// The record in `rfm.versions` that keeps a daemon away from a half-restored group.
+import Model
+
+package enum RestoreMarker {
+    static let refusal =
+        "a restore of this group has not finished: wait for it, or run the same 'rfmd restore' again if it was interrupted"
+
+    package static func record(group: String, isSet: Bool) -> (key: [UInt8], value: [UInt8]) {
+        (Array("restore:\(group)".utf8), Array((isSet ? "1" : "0").utf8))
+    }
+
+    /// Returns the reason to refuse the group, if its marker is set.
+    package static func problem(
+        group: String, in topic: String, _ reader: any LogReader, progress: () throws(TransportFailure) -> Void = {}
+    ) throws(TransportFailure) -> String? {
+        var published = PublishedFits(group: group)
+        try published.read(topic, reader, progress: progress)
+        return published.isRestoring ? refusal : nil
+    }
+}

@@ -1,0 +1,97 @@
+// Unites the copies of `rfm.versions` and `rfm.erased` from a backup, its origin and the restored cluster. Any of them
+// may be the newest, so their values are compared.
+import Codec
+import Intake
+import Model
+import Worker
+
+struct LastingRecords {
+    private var versions: [[UInt8]: [UInt8]] = [:]
+    /// The keys of the fits, oldest first. Their order decides which one is in force.
+    private var fitKeys: [[UInt8]] = []
+    private(set) var erased = ErasedList()
+    private let group: String
+
+    init(group: String) { self.group = group }
+
+    init(group: String, _ cluster: any RestoreCluster, versions: String?, erased: String?, writer: String) throws {
+        self.group = group
+        if let versions { try cluster.scan(versions) { record, _ in add(record, of: .versions, writer: writer) } }
+        if let erased { try cluster.scan(erased) { record, _ in add(record, of: .erased, writer: writer) } }
+    }
+
+    /// Adds the next record of a topic. Only the keys of the group `writer` are kept, under the restored group's name.
+    mutating func add(_ record: BackupRecord, of topic: BackupTopic, writer: String) {
+        if topic == .erased { return record.withRaw { erased.load(key: $0.key, value: $0.value) } }
+        guard let key = record.key, let colon = key.lastIndex(of: UInt8(ascii: ":")) else { return }
+        switch Array(key[...colon]) {
+        case Array("\(Version.kind):".utf8): versions[key] = record.value
+        case ContactLedger.key(group: writer):
+            versions[ContactLedger.key(group: group) + key[(colon + 1)...]] = record.value
+        case Array(FitRecord.keyPrefix(group: writer).utf8):
+            let key = Array(FitRecord.keyPrefix(group: group).utf8) + key[(colon + 1)...]
+            versions[key] = record.value
+            fitKeys = fitKeys.filter { $0 != key } + [key]
+        default: return
+        }
+    }
+
+    mutating func unite(with other: LastingRecords) {
+        erased.unite(with: other.erased)
+        let isNewer = other.fits.records.first?.publishedAt ?? .min > fits.records.first?.publishedAt ?? .min
+        let (older, newer) = isNewer ? (fitKeys, other.fitKeys) : (other.fitKeys, fitKeys)
+        fitKeys = older.filter { !newer.contains($0) } + newer
+        for (key, value) in other.versions {
+            guard let own = versions.updateValue(value, forKey: key), own != value else { continue }
+            let histories = [own, value].compactMap { $0.withUnsafeBytes { ContactHistory(encoded: $0) } }
+            let numbers = [own, value].map { UInt64(String(decoding: $0, as: UTF8.self)) ?? 0 }
+            if !histories.isEmpty { versions[key] = histories.reduce(into: ContactHistory()) { $0.add($1) }.encoded }
+            if numbers[0] > numbers[1] || fitKeys.contains(key) && !isNewer { versions[key] = own }
+        }
+    }
+
+    private func forEach(_ keys: some Sequence<[UInt8]>, _ body: (RawRecord) -> Void) {
+        for key in keys { BackupRecord(key: key, value: versions[key]).withRaw(body) }
+    }
+
+    private var orderedKeys: [[UInt8]] {
+        versions.keys.filter { !fitKeys.contains($0) }.sorted { $0.lexicographicallyPrecedes($1) } + fitKeys
+    }
+
+    var fits: PublishedFits {
+        var fits = PublishedFits(group: group)
+        forEach(Array(versions.keys) + fitKeys) { fits.add($0) }
+        return fits
+    }
+
+    var ledger: ContactLedger {
+        let ledger = ContactLedger(group: group)
+        forEach(orderedKeys) { ledger.load(key: $0.key, value: $0.value) }
+        return ledger
+    }
+
+    /// Writes what the topics lack.
+    func write(over stored: LastingRecords, _ topics: OutputTopics, _ writer: RecordWriter) throws {
+        for key in orderedKeys where versions[key] != stored.versions[key] || fitKeys.contains(key) {
+            try writer.add((key, versions[key]), to: topics.versions)
+        }
+        for (key, value) in erased.records(missingFrom: stored.erased) {
+            try writer.add((key, value), to: topics.erased)
+        }
+    }
+}
+
+extension BackupRecord {
+    /// An empty key or value is passed as nil.
+    func withRaw<Result>(_ body: (RawRecord) -> Result) -> Result {
+        (key ?? []).withUnsafeBytes { key in
+            (value ?? []).withUnsafeBytes { value in
+                let (key, value) = (key.isEmpty ? nil : key, value.isEmpty ? nil : value)
+                return body(RawRecord(offset: offset, timestamp: nil, key: key, value: value, message: nil))
+            }
+        }
+    }
+
+    var intakeState: IntakeStateRecord? { withRaw { raw in raw.key.flatMap { .init(key: $0, value: raw.value) } } }
+    var control: ControlRecord? { withRaw { ControlRecord($0.value) } }
+}

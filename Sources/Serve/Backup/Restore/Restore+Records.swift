@@ -1,0 +1,204 @@
+// Writes the records of a restore: the intake's state, what was in flight at the backup, and those records of the gap
+// that no input will supply again.
+import Codec
+import Intake
+import Model
+import Worker
+
+extension Restore {
+    private func forEachSaved(_ topic: BackupTopic, _ body: (BackupRecord, Int32) throws -> Void) throws {
+        if backup.records[topic.rawValue] == nil { return }
+        let reader = try open()
+        while let section = try reader.next() {
+            guard case .records(topic, let partition) = section else { continue }
+            try reader.records { record throws(TextFailure) in
+                do { try body(record, partition) } catch { throw TextFailure(text: failureText(error)) }
+            }
+        }
+    }
+
+    /// Returns the origin's name for one of rfmd's topics, if that is another topic than `name` in the restored cluster.
+    private func former(_ key: String, _ name: String) -> String? {
+        guard !options.isRecount, origin.id == backup.clusterID, let old = backup.topics[key] else { return nil }
+        return old == name && origin.id == cluster.id ? nil : old
+    }
+
+    /// The backup's offsets in a topic of the restored cluster, if it is the one that the backup saw.
+    package func sameOffsets(_ name: String) -> [Int64]? { origin.id == cluster.id ? plan.originOffsets[name] : nil }
+
+    private func scanGap(_ key: String, _ name: String, _ body: (BackupRecord, Int32) throws -> Void) throws {
+        if let old = former(key, name) { try origin.scan(old, from: plan.originOffsets[old] ?? [], body) }
+        if !options.isRecount { try cluster.scan(name, from: sameOffsets(name) ?? [], body) }
+    }
+
+    /// Returns true if the record's customer was erased after it was written.
+    private func isErasedSince(_ record: BackupRecord) -> Bool {
+        record.key.flatMap { erased[$0] }.map { $0.cutoff >= record.timestamp ?? .min } ?? false
+    }
+
+    private func settle(_ topic: String, _ writer: RecordWriter) throws {
+        try writer.commit()
+        try cluster.awaitTransactions(in: [topic])
+    }
+
+    /// Returns the offsets at which the shards begin. The topic is trimmed instead of recreated, and only after the
+    /// imports of the gap have been appended again, so that no kill can lose them.
+    func restoreEvents(_ writer: RecordWriter, _ ports: any RestorePorts) throws -> [Int64] {
+        // The intake takes a topic that has never had a record for a deleted one.
+        try writer.add(([], ControlRecord(.filler).encoded), to: topics.events)
+        try settle(topics.events, writer)
+        let starts = try cluster.offsets(in: topics.events, at: .max)
+        var written: Set<Digest> = []
+        func isFromCommand(_ record: BackupRecord) -> Bool {
+            record.has(header: SourceRecord.importHeader) || record.has(header: SourceRecord.replayHeader)
+        }
+        func add(_ record: BackupRecord) throws {
+            try writer.add(record, to: topics.events, (record.key ?? []).withUnsafeBytes(plan.partitioning.shard))
+        }
+        try forEachSaved(.events) { record, _ in
+            let kind = record.control?.kind
+            if isFromCommand(record) || kind == .erase { written.insert(record.digest) }
+            // The erased list covers every spelling.
+            if kind == .filler || kind == .eraseSpellings { return }
+            if kind == .erase || record.key?.withUnsafeBytes(isErased) != true { try add(record) }
+        }
+        try scanGap("events", topics.events) { record, _ in
+            var record = record
+            // The router will skip these erasures, which a shard may never have announced.
+            if record.control?.kind == .erase, let id = record.key, erased[id]?.cutoff != erasedInBackup[id]?.cutoff {
+                // Its own time would fire the timers of the gap early.
+                record.timestamp = backup.shards.compactMap(\.record.clock).min().map { max($0, 1) }
+                record.value = record.control.map {
+                    var undated = $0
+                    undated.time = nil
+                    return undated.encoded
+                }
+            } else if !isFromCommand(record) || isErasedSince(record) {
+                return
+            }
+            if written.insert(record.digest).inserted { try add(record) }
+        }
+        try settle(topics.events, writer)
+        try ports.deleteRecords(before: Array(zip(cluster.partitions(of: topics.events), starts)))
+        return starts
+    }
+
+    /// Appends the unread requests that the topic lacks, and returns the offset at which the intake resumes.
+    func restoreRequests(_ writer: RecordWriter) throws -> [Int64] {
+        let (name, first) = (topics.requests, try cluster.offsets(in: topics.requests, at: .min))
+        let start = try sameOffsets(name).map { zip($0, first).map(max) } ?? cluster.offsets(in: name, at: backup.time)
+        var present: Set<Digest> = []
+        try cluster.scan(name, from: start) { record, _ in present.insert(record.digest) }
+        // A copy gets a new timestamp, with which a finished erasure would also erase the customer who has returned.
+        func add(_ record: BackupRecord, _: Int32) throws {
+            if !isErasedSince(record) && present.insert(record.digest).inserted { try writer.add(record, to: name) }
+        }
+        try forEachSaved(.requests, add)
+        if former("requests", name) != nil { try scanGap("requests", name, add) }
+        return start
+    }
+
+    /// Returns the owners that imports have registered in the gap, and keeps them for a run that finds their topic deleted.
+    func keepImportedOwners(_ ports: any RestorePorts) throws -> [BackupRecord] {
+        var (orders, owners) = (Set<Digest>(), [BackupRecord]())
+        let document = Document()
+        for (key, name) in options.ownTopics where key == "events" || key == "requests" {
+            try scanGap(key, name) { record, _ in
+                guard record.has(header: SourceRecord.importHeader) else { return }
+                let order = record.value?.withUnsafeBytes { document.read($0)?.member("order_id")?.asText }
+                if let order { orders.insert(Digest(of: Array(order.utf8))) }
+            }
+        }
+        if orders.isEmpty { return [] }
+        let buffer = ByteBuffer()
+        var coder = FieldCoder(output: buffer)
+        try scanGap("intake", topics.intake) { record, _ in
+            guard case .owner(_, let order, _, _)? = record.intakeState else { return }
+            if orders.contains(Digest(of: order)) { _ = coder.coded(record) }
+        }
+        try ports.keep(buffer.array).withUnsafeBytes {
+            coder = FieldCoder(input: ByteReader($0))
+            while coder.input.remaining > 0 && !coder.isCorrupt { owners.append(coder.coded()) }
+        }
+        return owners
+    }
+
+    func add(_ state: IntakeStateRecord, _ writer: RecordWriter) throws {
+        try writer.add((state.key, state.value), to: topics.intake)
+    }
+
+    func restoreIntake(_ offsets: [String: [Int64]], importedOwners: [BackupRecord], _ writer: RecordWriter) throws {
+        func restore(_ record: BackupRecord, _: Int32 = 0) throws {
+            var record = record
+            switch record.intakeState {
+            case nil, .group?, .placement?, .positions?, .readUntil?: return
+            case .owner(_, _, let id?, _)? where id.withUnsafeBytes(isErased): record.value = Array("-".utf8)
+            // The intake finds the orders from before an erasure by their timestamps, which the new topic replaces.
+            case .owner(_, _, let id?, _)? where erased[id]?.erasedAt ?? .min >= record.timestamp ?? 0:
+                record.value = Array("-".utf8)
+            case .alias(_, let alias?)? where alias.id.withUnsafeBytes(isErased): record.value = nil
+            case .addresses(_, let entry?)? where entry.id.withUnsafeBytes(isErased): record.value = nil
+            default: break
+            }
+            try writer.add(record, to: topics.intake)
+        }
+        try add(.format(1), writer)
+        for owner in importedOwners { try restore(owner) }
+        try forEachSaved(.intake, restore)
+        try add(.placement(plan.partitioning.partitioner), writer)
+        for source in options.sources { try add(.positions(source: source, offsets[source] ?? []), writer) }
+        try forEachSaved(.relay) { record, partition in
+            if !options.version.mergesCustomers || record.key?.withUnsafeBytes(isErased) == true { return }
+            try writer.add(record, to: topics.relay, partition % plan.partitions)
+        }
+    }
+
+    /// Brings the events of the gap into the restored topics, with their ids, and returns where they begin.
+    func gatherOutputs(_ writer: RecordWriter) throws -> [String: [Int64]] {
+        var starts: [String: [Int64]] = [:]
+        for (key, name) in topics.eventOutputs(ladders: options.version.ladders, using: options.version.optionalOutputs)
+        {
+            if let old = former(key, name), let gap = plan.originOffsets[old] {
+                for partition in try cluster.partitions(of: name) { try copy(old, from: gap, to: partition, writer) }
+            }
+            // The margin allows for the brokers' clocks. An event's id shows whether it is older than the backup.
+            starts[name] = try sameOffsets(name) ?? cluster.offsets(in: name, at: backup.time - 600_000)
+        }
+        return starts
+    }
+
+    /// Copies the events that `target` lacks and a reader may still need.
+    private func copy(_ old: String, from gap: [Int64], to target: TopicPartition, _ writer: RecordWriter) throws {
+        var present: [Digest: Int64] = [:]
+        func index() throws {
+            try settle(target.topic, writer)
+            _ = try cluster.first(in: target, from: present.values.max() ?? 0) {
+                present[$0.digest] = $0.offset
+                return false
+            }
+        }
+        try index()
+        // Each mark is an offset in the origin, and the first copied event that follows it.
+        var marks: [(source: TopicPartition, offset: Int64, next: Digest?)] = []
+        let sources = try zip(origin.partitions(of: old), gap).filter {
+            $0.0.partition % plan.partitions == target.partition
+        }
+        for (source, start) in sources {
+            let offsets = [start] + (readerOffsets[source] ?? [])
+            marks += offsets.map { (source, $0, nil) }
+            _ = try origin.first(in: source, from: offsets.min() ?? start) { record in
+                if isErasedSince(record) && target.topic != topics.identity { return false }
+                for (index, mark) in marks.enumerated() where mark.next == nil {
+                    if mark.source != source || mark.offset <= record.offset { marks[index].next = record.digest }
+                }
+                if present[record.digest] == nil { try writer.add(record, to: target.topic, target.partition) }
+                return false
+            }
+        }
+        try index()
+        let end = try cluster.range(of: target).end
+        for (source, offset, next) in marks {
+            copiedOffsets[source, default: [:]][offset] = next.flatMap { present[$0] } ?? end
+        }
+    }
+}

@@ -1,0 +1,241 @@
+// Replaces a group's state with a backup. Creating a `Restore` verifies the file and plans, and writes nothing.
+//
+// From its first write to its last, a marker keeps the daemon out. A killed restore is run again from the start, so no
+// step may destroy what a later run needs, or add anything twice.
+import Codec
+import Engine
+import Intake
+import Model
+import Rules
+import SnapshotStore
+import Worker
+
+package final class Restore {
+    package let plan: RestorePlan
+    package var erased: ErasedList { lasting.erased }
+    /// For each output partition of the origin, the offsets at which the cockpit and the sender would continue.
+    package var readerOffsets: [TopicPartition: Set<Int64>] = [:]
+    /// The offsets in the copied outputs that correspond to those.
+    package internal(set) var copiedOffsets: [TopicPartition: [Int64: Int64]] = [:]
+    let options: RestoreOptions
+    let cluster: any RestoreCluster
+    let origin: any RestoreCluster
+    let open: () throws -> BackupReader
+    let erasedInBackup: ErasedList
+    private var lasting: LastingRecords
+    var backup: BackupManifest { plan.backup }
+    var topics: OutputTopics { options.topics }
+
+    /// `open` is called for each pass over the file. `onFile` may read a file's section during the first.
+    package init(
+        _ options: RestoreOptions, _ cluster: any RestoreCluster, formerCluster: (any RestoreCluster)? = nil,
+        open: @escaping () throws -> BackupReader, onFile: (String, BackupReader) throws -> Void = { _, _ in }
+    ) throws {
+        (self.options, self.cluster, self.open, origin) = (options, cluster, open, formerCluster ?? cluster)
+        var (survey, saved) = (ShardSurvey(), LastingRecords(group: options.group))
+        var placement: KeyPartitioner?
+        let reader = try open()
+        let writer = reader.manifest.group
+        while let section = try reader.next() {
+            switch section {
+            case .file(let name): try onFile(name, reader)
+            case .shard(let shard):
+                survey.add(shard, try reader.engine(of: shard))
+                for bytes in shard.encoded.dropFirst() {
+                    let key = Array("\(Version.kind):\(Digest(of: bytes))".utf8)
+                    saved.add(BackupRecord(key: key, value: bytes), of: .versions, writer: writer)
+                }
+            case .records(let topic, _):
+                try reader.records {
+                    if topic == .versions || topic == .erased { saved.add($0, of: topic, writer: writer) }
+                    if topic == .intake, case .placement(let stored)? = $0.intakeState { placement = stored }
+                }
+            }
+        }
+        let backup = reader.manifest
+        try require(backup.partitions > 0, "the backup holds no shard")
+        try require(
+            formerCluster == nil || origin.id == backup.clusterID,
+            "--old-config leads to the cluster '\(origin.id)', but the backup is from '\(backup.clusterID)'")
+        plan = try RestorePlan(backup, survey, placement: placement, options, cluster, origin: origin)
+        (lasting, erasedInBackup) = (saved, saved.erased)
+        _ = try readLastingRecords()
+        try checkConfiguration()
+    }
+
+    /// Refuses now what the daemon would refuse afterwards.
+    private func checkConfiguration() throws {
+        let (version, fits) = (options.version, lasting.fits)
+        let next = (version, try version.ruleset())
+        func check(_ condition: Bool, _ problem: String) throws {
+            try require(condition, "the configuration does not fit the backup: \(problem)")
+        }
+        for shard in backup.shards where shard.record.clock != nil {
+            let problem =
+                VersionCompatibility.problem(of: next, after: (shard.version, try shard.version.ruleset()))
+                ?? fits.problem(of: next, after: shard.version.fit)
+            try check(problem == nil, problem ?? "")
+        }
+        let hasFixedHashKey = backup.shards.allSatisfy(\.record.genesis.hasFixedHashKey)
+        try check(hasFixedHashKey || !version.mergesCustomers, VersionCompatibility.identityNeedsRecount)
+        try check(backup.aliases == 0 || version.mergesCustomers, "customers have been merged, so add 'identity'")
+        try check(erased.isEmpty || version.erasesCustomers, "customers have been erased, so add 'erasure'")
+        try check(backup.records["intake"] == nil || !options.sources.isEmpty, "it has an intake, so set intake: true")
+        try check(
+            backup.records["requests"] == nil || options.sources.contains(topics.requests),
+            "it has unread requests, so add 'identity' or 'erasure'")
+    }
+
+    /// Adds the records of both clusters to `lasting`, and returns those that the restored topics hold.
+    private func readLastingRecords() throws -> LastingRecords {
+        let (group, names) = (options.group, backup.topics)
+        let stored = try LastingRecords(
+            group: group, cluster, versions: topics.versions, erased: topics.erased, writer: group)
+        var all = stored
+        if origin.id == backup.clusterID {
+            let erased = names["erased"] ?? topics.erased
+            all.unite(
+                with: try .init(group: group, origin, versions: names["versions"], erased: erased, writer: backup.group)
+            )
+        }
+        all.unite(with: lasting)
+        lasting = all
+        return stored
+    }
+
+    package func checkLosses() throws {
+        try require(
+            plan.losses.isEmpty || options.acceptsLoss,
+            "records would be lost: use a newer backup, or --accept-loss to continue without them")
+    }
+
+    /// Carries out the plan. `beforeFinish` runs just before the daemon is let in.
+    package func run(_ ports: any RestorePorts, beforeFinish: () throws -> Void = {}) throws {
+        try checkLosses()
+        try ports.deleteConsumerGroups()
+        // A frozen intake could commit without its group, so it is fenced.
+        if !options.sources.isEmpty { try ports.sink("intake").close() }
+        let sink = try ports.sink("restore")
+        defer { sink.close() }
+        let writer = RecordWriter(sink)
+        let kept = options.ownTopics.map(\.topic).filter { !options.recreatedTopics.contains($0) }
+        // This comes before the marker, because the daemon can end its own hanging transactions.
+        try cluster.awaitTransactions(in: kept)
+        if origin.id != cluster.id { try origin.awaitTransactions(in: backup.outputs.keys.sorted()) }
+        let stored = try readLastingRecords()
+        let owners = try keepImportedOwners(ports)
+
+        if try cluster.partitions(of: topics.versions).isEmpty { try recreateTopics(ports) }
+        try writer.add(RestoreMarker.record(group: options.group, isSet: true), to: topics.versions)
+        // A later run would find the lost topics in place, so the pause cannot wait.
+        var pause = lasting.fits.pause
+        let begun = pause.beginAfterRestore()
+        if plan.pausesActions { try writer.add((begun.key, begun.value), to: topics.versions) }
+        try writer.commit()
+        if plan.pausesActions {
+            lasting.add(BackupRecord(key: begun.key, value: begun.value), of: .versions, writer: options.group)
+        }
+        try recreateTopics(ports)
+        try lasting.write(over: stored, topics, writer)
+
+        var offsets = plan.offsets
+        if !options.sources.isEmpty {
+            offsets[topics.events] = try restoreEvents(writer, ports)
+            if options.sources.contains(topics.requests) { offsets[topics.requests] = try restoreRequests(writer) }
+            try restoreIntake(offsets, importedOwners: owners, writer)
+        }
+        let shards = try buildShards(offsets, published: options.isRecount ? nil : gatherOutputs(writer), ports)
+        try writer.commit()
+        try beforeFinish()
+
+        for shard in shards {
+            try writer.add(
+                BackupRecord(key: nil, value: shard.snapshot.journalRecord), to: topics.journal, shard.record.shard)
+        }
+        // An intake that finds no group looks for the marker.
+        if !options.sources.isEmpty { try add(.group(options.group), writer) }
+        try writer.add(RestoreMarker.record(group: options.group, isSet: false), to: topics.versions)
+        try writer.commit()
+    }
+
+    private func recreateTopics(_ ports: any RestorePorts) throws {
+        try ports.deleteTopics(options.recreatedTopics)
+        try ports.prepareTopics(partitions: plan.partitions)
+    }
+
+    /// Returns true if everything that the backup holds under this id belongs to an erased person.
+    func isErased(_ id: UnsafeRawBufferPointer) -> Bool {
+        guard let erasure = erased[id] else { return false }
+        return erasedInBackup[id].map { $0.returnedAt == nil || $0.cutoff < erasure.cutoff } ?? true
+    }
+
+    private func buildShards(
+        _ offsets: [String: [Int64]], published: [String: [Int64]]?, _ ports: any RestorePorts
+    ) throws -> [ShardBuilder.Built] {
+        let (storage, spool) = try ports.resetSnapshots()
+        let (clock, configured, now) = (cluster.clock, options.version, cluster.clock.now())
+        let builder = ShardBuilder(
+            group: options.group, time: now, partitioning: plan.movesCustomers ? plan.partitioning : nil,
+            storage: storage, spool: spool, pause: { clock.sleep(1) },
+            start: { shard, version in
+                let inputs = (version.mappings + configured.mappings).map(\.topic)
+                return (
+                    ports.randomID(),
+                    Dictionary(inputs.map { ($0, offsets[$0]?.dropFirst(Int(shard)).first ?? 0) }) { $1 }
+                )
+            })
+        let ledger = lasting.ledger
+        if !erased.isEmpty { builder.isErased = isErased }
+        if !ledger.isEmpty { builder.contacts = ledger }
+        if let published { builder.prepare = try catchUp(with: published, spool, now: now) }
+        let reader = try open()
+        while let section = try reader.next() {
+            if case .shard(let shard) = section { try builder.add(shard, reader.engine(of: shard)) }
+        }
+        return try builder.finish()
+    }
+
+    /// Sorts the events of the gap by their new shard, and returns what hands them to a shard's engine.
+    private func catchUp(with published: [String: [Int64]], _ spool: ChunkSpool, now: Int64) throws -> (Int32, Engine)
+        throws -> Void
+    {
+        let buffers = (0..<plan.partitions).map { _ in ByteBuffer() }
+        var chunks = buffers.map { _ in [ChunkSpool.Retrieval]() }
+        func store(_ shard: Int) throws(TransportFailure) {
+            do { chunks[shard].append(try spool.store(buffers[shard])) } catch {
+                throw .fatal(failureText(error))
+            }
+            buffers[shard].removeAll()
+        }
+        var isComplete = plan.unreadable.allSatisfy([backup.topics["versions"], backup.topics["erased"]].contains)
+        for partition in 0..<plan.partitions {
+            let starts = published.map {
+                (TopicPartition(topic: $0, partition: partition), $1.dropFirst(Int(partition)).first ?? 0)
+            }
+            for (output, _) in starts.sorted(by: { $0.0.topic < $1.0.topic }) { _ = try cluster.range(of: output) }
+            let events = try cluster.patiently(
+                PublishedEvents(
+                    starts: Dictionary(starts) { $1 }, backedUp: backup.shards.map(\.record), reader: cluster.reader))
+            isComplete = isComplete && events.incomplete.isEmpty
+            try events.read(cluster.reader, headers: cluster.headers, progress: {}) {
+                id, bytes throws(TransportFailure) in
+                let shard = Int(
+                    plan.movesCustomers || !options.sources.isEmpty ? plan.partitioning.shard(of: id) : partition)
+                buffers[shard].appendLengthPrefixed(id)
+                bytes.withUnsafeBytes(buffers[shard].appendLengthPrefixed)
+                if buffers[shard].count > 1 << 18 { try store(shard) }
+            }
+        }
+        return { shard, engine in
+            engine.beginCatchUp(restoredAt: now, isComplete: isComplete)
+            for chunk in chunks[Int(shard)] + [{ buffers[Int(shard)] }] {
+                try chunk().array.withUnsafeBytes {
+                    var reader = ByteReader($0)
+                    while let id = try? reader.readLengthPrefixed() {
+                        try engine.addAnnouncements(reader.readLengthPrefixed(), for: id)
+                    }
+                }
+            }
+        }
+    }
+}

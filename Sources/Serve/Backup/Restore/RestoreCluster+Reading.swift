@@ -1,0 +1,116 @@
+// Reads a cluster for a restore, and finds a backup's positions in its topics.
+import Model
+import Worker
+
+typealias Positions = [BackupManifest.Position]
+
+extension BackupRecord {
+    var digest: Digest { BackupManifest.Fingerprint(self).digest }
+    func has(header name: String) -> Bool { headers.contains { $0.name == name } }
+}
+
+extension RestoreCluster {
+    /// Repeats a request for a while, because a new partition may not have a leader yet.
+    package func patiently<Result>(_ request: @autoclosure () throws -> Result) throws -> Result {
+        let deadline = clock.elapsed() + 30_000
+        while clock.elapsed() < deadline {
+            do { return try request() } catch TransportFailure.retriable, TransportFailure.missing { clock.sleep(100) }
+        }
+        return try request()
+    }
+
+    package func partitions(of topic: String) throws -> [TopicPartition] {
+        (0..<(try patiently(topics())[topic] ?? 0)).map { TopicPartition(topic: topic, partition: $0) }
+    }
+
+    package func range(of partition: TopicPartition) throws -> (first: Int64, end: Int64) {
+        try patiently(reader.range(of: partition))
+    }
+
+    /// Returns the first record in `from..<end` that satisfies `matches`.
+    func first(
+        in partition: TopicPartition, from: Int64 = 0, end: Int64 = .max,
+        where matches: (BackupRecord) throws -> Bool = { _ in true }
+    ) throws -> BackupRecord? {
+        var outcome: Result<BackupRecord, any Error>?
+        func check(_ raw: RawRecord) throws(TransportFailure) {
+            let record = BackupRecord(raw, headers: headers(of: raw))
+            do { if try matches(record) { outcome = .success(record) } } catch { outcome = .failure(error) }
+            if outcome != nil { throw .abort("the search has ended") }
+        }
+        let end = min(end, try range(of: partition).end)
+        do { try reader.read(partition, from: from, end: end, progress: {}, body: check) } catch {
+            if outcome == nil { throw error }
+        }
+        return try outcome?.get()
+    }
+
+    /// Reads a topic, if it exists. A partition without an offset is read from its start.
+    func scan(_ topic: String, from offsets: [Int64] = [], _ body: (BackupRecord, Int32) throws -> Void) throws {
+        for partition in try partitions(of: topic) {
+            _ = try first(in: partition, from: offsets.dropFirst(Int(partition.partition)).first ?? 0) {
+                try body($0, partition.partition)
+                return false
+            }
+        }
+    }
+
+    func offsets(in topic: String, at time: Int64) throws -> [Int64] {
+        try partitions(of: topic).map {
+            let (first, end) = try range(of: $0)
+            return time <= 0 ? first : time == .max ? end : try patiently(offset(in: $0, at: time)) ?? end
+        }
+    }
+
+    /// Returns the backup's offsets in every partition, unless the topic is no longer the one that the backup saw.
+    func offsets(in topic: String, of backup: BackupManifest) throws -> [Int64]? {
+        let partitions = try partitions(of: topic)
+        guard id == backup.clusterID, let positions = backup.sources[topic] ?? backup.outputs[topic],
+            partitions.count >= positions.count
+        else { return nil }
+        for (partition, position) in zip(partitions, positions) {
+            if try range(of: partition).end < position.offset { return nil }
+            guard let known = position.previous else { continue }
+            let found = try first(in: partition, from: known.offset, end: position.offset)
+            if let found, BackupManifest.Fingerprint(found) != known { return nil }
+        }
+        return positions.map(\.offset) + partitions.dropFirst(positions.count).map { _ in 0 }
+    }
+
+    /// Returns the offsets after the last records that were read, if the topic is a mirror that has all of them.
+    func offsets(inMirror topic: String, of positions: Positions) throws -> [Int64]? {
+        let partitions = try partitions(of: topic)
+        guard partitions.count == positions.count, positions.contains(where: { $0.previous != nil }) else { return nil }
+        let offsets: [Int64] = try zip(partitions, positions).compactMap { partition, position in
+            guard let known = position.previous else {
+                return position.offset == 0 ? try range(of: partition).first : nil
+            }
+            guard let time = known.timestamp, let from = try patiently(offset(in: partition, at: time)) else {
+                return nil
+            }
+            return try first(in: partition, from: from) { $0.timestamp == time && $0.digest == known.digest }
+                .map { $0.offset + 1 }
+        }
+        return offsets.count == partitions.count ? offsets : nil
+    }
+
+    /// Returns the partitions that have deleted records at or after these offsets.
+    func expired(in topic: String, from offsets: [Int64]) throws -> [TopicPartition] {
+        try zip(partitions(of: topic), offsets).filter { try range(of: $0).first > $1 }.map(\.0)
+    }
+
+    /// Waits until everything that was committed can be read. The brokers abort a killed daemon's transactions once
+    /// they time out.
+    func awaitTransactions(in topics: [String]) throws {
+        let (all, deadline) = (try topics.flatMap(partitions), clock.elapsed() + 120_000)
+        while !all.isEmpty, let open = try patiently(reader.openTransactions(in: all)).first {
+            if clock.elapsed() > deadline {
+                throw TextFailure(
+                    text:
+                        "a transaction in \(open) does not end: stop its writer, or abort it with kafka-transactions.sh"
+                )
+            }
+            clock.sleep(50)
+        }
+    }
+}

@@ -1,0 +1,181 @@
+// Decides, without writing anything, whether a backup can be restored, where reading resumes and what will be missing.
+// The gap is the time since the backup. The origin is the cluster that holds what rfmd wrote in the gap.
+import Codec
+import Intake
+import Model
+import Rules
+import Worker
+
+package struct RestorePlan {
+    package let backup: BackupManifest
+    package let partitions: Int32
+    /// The offsets at which each input resumes.
+    package private(set) var offsets: [String: [Int64]] = [:]
+    /// The backup's offsets in those of its topics that the origin still has.
+    package private(set) var originOffsets: [String: [Int64]] = [:]
+    package private(set) var replacesState = false
+    /// A sentence for each input.
+    package private(set) var resumptions: [String] = []
+    /// Records that are known to be missing. The operator must accept these.
+    package private(set) var losses: [String] = []
+    /// Records that may be missing.
+    package private(set) var doubts: [String] = []
+    /// rfmd's own topics whose gap cannot be read.
+    package private(set) var unreadable: [String] = []
+    package var pausesActions: Bool { options.contactsCustomers && !(losses + doubts + unreadable).isEmpty }
+    private(set) var partitioning: Partitioning
+    private(set) var movesCustomers = false
+    private let options: RestoreOptions
+    private let cluster: any RestoreCluster
+
+    /// `placement` is the partitioner of the backup's intake.
+    init(
+        _ backup: BackupManifest, _ survey: ShardSurvey, placement: KeyPartitioner?, _ options: RestoreOptions,
+        _ cluster: any RestoreCluster, origin: any RestoreCluster
+    ) throws {
+        (self.backup, self.options, self.cluster) = (backup, options, cluster)
+        let counts = try cluster.topics()
+        partitions =
+            options.directInputs.first.flatMap { counts[$0] } ?? options.partitions ?? counts[options.topics.events]
+            ?? counts[options.topics.deadLetters] ?? Int32(backup.partitions)
+        partitioning = Partitioning(.murmur2, count: partitions)
+        try checkTopics(counts)
+        if !options.isRecount { try findGap(in: origin) }
+        for topic in options.directInputs + options.sources where topic != options.topics.requests {
+            try resume(topic, isOnOrigin: origin.id == cluster.id)
+        }
+        try findUnreadRecords(in: origin)
+        try choosePartitioner(placement.flatMap { backup.partitions > 1 ? [$0] : nil } ?? survey.partitioners, survey)
+    }
+
+    private mutating func checkTopics(_ counts: [String: Int32]) throws {
+        let topics = options.topics
+        let larger = options.ownTopics.map(\.topic).filter { counts[$0] ?? 0 > partitions }
+        try require(
+            larger.allSatisfy(options.recreatedTopics.contains),
+            "Kafka cannot reduce \(larger.joined(separator: ", ")) to \(partitions.counted("partition")): give them new names in "
+                + "outputs.topics, and delete the old topics only after the restore")
+        var owners: [String] = []
+        for partition in try cluster.partitions(of: topics.journal).prefix(1) {
+            let record = try cluster.first(in: partition)
+            replacesState = record != nil
+            if let found = record?.value?.withUnsafeBytes({ JournalRecord($0) }) { owners.append(found.genesis.group) }
+        }
+        for partition in try cluster.partitions(of: topics.intake) where !options.sources.isEmpty {
+            let record = try cluster.first(in: partition) { $0.key == IntakeStateRecord.group("").key }
+            if case .group(let group)? = record?.intakeState { owners.append(group) }
+        }
+        for owner in owners {
+            try require(
+                owner == options.group,
+                "the topics in outputs.topics hold the state of the group '\(owner)': choose other names, or set kafka.group to it"
+            )
+        }
+    }
+
+    private mutating func findGap(in origin: any RestoreCluster) throws {
+        for topic in Set(backup.sources.keys).union(backup.outputs.keys).sorted() {
+            originOffsets[topic] = try origin.offsets(in: topic, of: backup)
+        }
+        let ignored = ["events", "dead_letters", "journal", "intake", "relay", "requests"].map { backup.topics[$0] }
+        unreadable = try backup.outputs.keys.sorted().filter { topic in
+            try !ignored.contains(topic) && originOffsets[topic].map { try origin.expired(in: topic, from: $0) } != []
+        }
+        guard let requests = backup.topics["requests"], backup.sources[requests] != nil,
+            try originOffsets[requests].map({ try origin.expired(in: requests, from: $0) }) != []
+        else { return }
+        doubts.append("\(requests): repeat any 'rfmd merge', 'erase' or 'import --send' since \(backup.timeText)")
+    }
+
+    private mutating func resume(_ topic: String, isOnOrigin: Bool) throws {
+        // An unknown input takes the place of those that are no longer configured.
+        let kept = options.directInputs + options.sources + backup.topics.values
+        let replaced = backup.sources.filter { !kept.contains($0.key) }.sorted { $0.key < $1.key }
+        let positions = backup.sources[topic] ?? replaced.flatMap(\.value)
+        func lastRead(_ positions: Positions) -> Int64? { positions.compactMap { $0.previous?.timestamp }.min() }
+        func noteLoss(in expired: [TopicPartition], since: Int64) throws {
+            let oldest = try expired.map { try cluster.first(in: $0)?.timestamp ?? cluster.clock.now() }
+            guard let until = oldest.max() else { return }
+            losses.append(
+                "\(topic): records between \(CivilTime.text(since)) and \(CivilTime.text(until)) were deleted")
+        }
+        let from = options.isRecount ? .min : options.from
+        let same = isOnOrigin ? originOffsets[topic] : nil
+        if from == nil, let exact = try same ?? cluster.offsets(inMirror: topic, of: positions) {
+            let expired = try cluster.expired(in: topic, from: exact)
+            let affected = expired.compactMap { positions.dropFirst(Int($0.partition)).first }
+            try noteLoss(in: expired, since: lastRead(affected) ?? backup.time)
+            offsets[topic] = zip(exact, try cluster.offsets(in: topic, at: .min)).map(max)
+            return resumptions.append(
+                "\(topic): \(expired.isEmpty ? "exactly where the backup ends" : "at its oldest record")")
+        }
+        let (needed, time) = (lastRead(positions) ?? .min, from ?? lastRead(positions) ?? .min)
+        offsets[topic] = try cluster.offsets(in: topic, at: time)
+        let place = time == .min ? "its oldest record" : time == .max ? "its end" : CivilTime.text(time)
+        let overlap =
+            positions.isEmpty || time == .max ? "" : ". Orders read twice count once, but clicks may count twice"
+        resumptions.append("\(topic): at \(place)\(overlap)")
+        if options.isRecount || positions.isEmpty { return }
+        let since = lastRead(positions) ?? backup.time
+        if time > needed {
+            return doubts.append("\(topic): --from skips any record between \(CivilTime.text(since)) and \(place)")
+        }
+        // A partition that has deleted records must still reach back to that time.
+        let before = try same ?? cluster.offsets(in: topic, at: since).map { max(0, $0 - 1) }
+        try noteLoss(in: cluster.expired(in: topic, from: before), since: since)
+        if (backup.sources[topic] == nil ? replaced.map(\.key) : [topic]).contains(where: { originOffsets[$0] == nil })
+        {
+            doubts.append("\(topic): records since \(CivilTime.text(since)) that only the former topic received")
+        }
+    }
+
+    /// Checks that the inputs have the first and the last record of the gap in each partition of a former input.
+    private mutating func findUnreadRecords(in origin: any RestoreCluster) throws {
+        for topic in backup.sources.keys.sorted() where topic != backup.topics["requests"] {
+            guard let from = originOffsets[topic], origin.id != cluster.id || offsets[topic] == nil else { continue }
+            var ends: [Int32: [BackupRecord]] = [:]
+            try origin.scan(topic, from: from) { ends[$1] = [ends[$1]?.first ?? $0, $0] }
+            var missing = Set(ends.values.joined().map(\.digest))
+            for (input, from) in offsets.sorted(by: { $0.key < $1.key }) where !missing.isEmpty {
+                try cluster.scan(input, from: from) { record, _ in missing.remove(record.digest) }
+            }
+            if missing.isEmpty { continue }
+            let times = ends.values.joined().map { $0.timestamp ?? backup.time }.sorted().map(CivilTime.text)
+            losses.append(
+                "\(topic): only the former topic has all records between \(times[0]) and \(times[times.count - 1])")
+        }
+    }
+
+    /// `known` are the partitioners that explain the backup. The producers of a direct input have the last word.
+    private mutating func choosePartitioner(_ known: [KeyPartitioner], _ survey: ShardSurvey) throws {
+        let isResized = partitions != backup.partitions
+        var fitting = (known + KeyPartitioner.allCases).map { Partitioning($0, count: partitions) }
+        // Producers may use a partitioner that rfmd does not know, as long as nobody has to move.
+        if known.isEmpty && !isResized && options.sources.isEmpty { return }
+        for topic in options.directInputs
+        where isResized || cluster.id != backup.clusterID || originOffsets[topic] == nil {
+            // An intake judges the partitioner by the oldest records.
+            try cluster.scan(topic, from: options.sources.isEmpty ? offsets[topic] ?? [] : []) { record, partition in
+                record.key?.withUnsafeBytes { key in fitting.removeAll { $0.shard(of: key) != partition } }
+            }
+            try require(
+                !known.isEmpty && !fitting.isEmpty,
+                "'\(topic)' has records outside their customers' new partitions: set intake: true on that input")
+        }
+        partitioning = fitting[0]
+        movesCustomers = try survey.change(to: partitioning, limits: options.version.limits) != nil
+    }
+}
+
+func require(_ condition: Bool, _ problem: @autoclosure () -> String) throws {
+    if !condition { throw TextFailure(text: problem()) }
+}
+
+package func failureText(_ error: any Error) -> String {
+    (error as? TextFailure)?.text ?? (error as? TransportFailure)?.text ?? (error as? SnapshotFailure)?.text
+        ?? "\(error)"
+}
+
+extension BackupManifest {
+    package var timeText: String { CivilTime.text(time) }
+}

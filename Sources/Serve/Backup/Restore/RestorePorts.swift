@@ -1,0 +1,100 @@
+// What a restore is told, and how it reaches Kafka and the disk.
+import Codec
+import Model
+import SnapshotStore
+import Worker
+
+package struct RestoreOptions {
+    let group: String
+    let topics: OutputTopics
+    let version: Version
+    /// The topics that the intake reads, including the requests.
+    let sources: [String]
+    /// The configured partition count, which applies unless an input is read directly.
+    package var partitions: Int32?
+    /// The time from which the operator wants the inputs read. `.min` is their start, and `.max` their end.
+    package var from: Int64?
+    package var acceptsLoss = false
+    /// Whether there is anything for a pause to hold.
+    package var contactsCustomers: Bool
+    /// A recount restores a reduced backup, and then reads all inputs as backfill. It has no gap to catch up with.
+    package var isRecount = false
+
+    package init(group: String, topics: OutputTopics, version: Version, sources: [String]) {
+        (self.group, self.topics, self.version, self.sources) = (group, topics, version, sources)
+        contactsCustomers = version.keepsContacts
+    }
+
+    var directInputs: [String] { version.mappings.map(\.topic).filter { sources.isEmpty || $0 != topics.events } }
+    var ownTopics: [(key: String, topic: String)] {
+        topics.allOutputs(ladders: version.ladders, using: version.optionalOutputs, hasIntake: !sources.isEmpty)
+    }
+    package var recreatedTopics: [String] {
+        ownTopics.filter { ["journal", "intake", "relay"].contains($0.key) }.map(\.topic)
+    }
+}
+
+/// A cluster that a restore reads.
+package protocol RestoreCluster {
+    var id: String { get }
+    /// Its ranges should end at the last stable offset.
+    var reader: any LogReader { get }
+    var clock: TrustedClock { get }
+    func topics() throws(TransportFailure) -> [String: Int32]
+    func headers(of record: RawRecord) -> [RecordHeader]
+    /// Returns the offset of the first record with this timestamp or a later one, if there is any.
+    func offset(in partition: TopicPartition, at time: Int64) throws(TransportFailure) -> Int64?
+}
+
+/// The changes that a restore makes. Each can be repeated.
+package protocol RestorePorts {
+    func randomID() -> Digest
+    /// Returns an initialised producer with the group's transactional id of this name.
+    func sink(_ name: String) throws -> any TransactionSink
+    /// Fails while a daemon runs.
+    func deleteConsumerGroups() throws
+    func deleteTopics(_ names: [String]) throws
+    /// Creates rfmd's missing topics, and adds partitions to the others.
+    func prepareTopics(partitions: Int32) throws
+    func deleteRecords(before offsets: [(TopicPartition, Int64)]) throws
+    /// Deletes the group's snapshots, and returns the places for the new ones and their parts.
+    func resetSnapshots() throws -> (any SnapshotStorage, ChunkSpool)
+    /// Durably adds bytes to those that interrupted runs have kept, and returns them all.
+    func keep(_ bytes: [UInt8]) throws -> [UInt8]
+}
+
+/// Writes any number of records, in transactions of a bounded size.
+final class RecordWriter {
+    private let sink: any TransactionSink
+    private var pending: [(topic: String, partition: Int32, record: BackupRecord)] = []
+    private var bytes = 0
+
+    init(_ sink: any TransactionSink) { self.sink = sink }
+
+    func add(_ record: BackupRecord, to topic: String, _ partition: Int32 = 0) throws {
+        pending.append((topic, partition, record))
+        bytes += 200 + (record.value?.count ?? 0)
+        if bytes > 8 << 20 { try commit() }
+    }
+
+    func add(_ record: (key: [UInt8], value: [UInt8]?), to topic: String) throws {
+        try add(BackupRecord(key: record.key, value: record.value), to: topic)
+    }
+
+    func commit() throws {
+        while !pending.isEmpty {
+            let writer = MessageWriter(sink)
+            for (topic, partition, record) in pending {
+                try writer.add(
+                    topic: writer.topicIndex(topic), partition: partition, key: record.key, value: record.value,
+                    headers: writer.addHeaders(record.headers), timestamp: record.timestamp)
+            }
+            switch try writer.commit(.none) {
+            case .committed: (pending, bytes) = ([], 0)
+            case .refused(let indexes):
+                throw TextFailure(text: "raise max.message.bytes of '\(pending[indexes.first ?? 0].topic)'")
+            case .retry: continue
+            }
+        }
+    }
+}

@@ -1,0 +1,54 @@
+// Tests that uniting the copies of the erased list and the contact ledger loses nothing, whichever is newer.
+import Intake
+import Model
+import Testing
+import Worker
+
+@testable import Backup
+
+@Suite struct LastingRecordsTests {
+    private func list(salt: String, _ erasures: [String: String]) -> ErasedList {
+        var list = ErasedList()
+        load((Array("salt".utf8), Array(salt.utf8)), into: &list)
+        for (id, times) in erasures {
+            let key = Array(id.utf8).withUnsafeBytes(list.digest).description
+            load((Array(key.utf8), Array(times.utf8)), into: &list)
+        }
+        return list
+    }
+
+    private func load(_ record: ErasedList.Record, into list: inout ErasedList) {
+        BackupRecord(key: record.key, value: record.value).withRaw { list.load(key: $0.key, value: $0.value) }
+    }
+
+    @Test(arguments: ["same", "other"]) func theNewerErasureWinsUnderAnySalt(salt: String) {
+        var stored = list(salt: "same", ["a": "5 5", "again": "1 1 2", "back": "3 3 4"])
+        var united = stored
+        united.unite(with: list(salt: salt, ["b": "6 6", "again": "7 7", "back": "3 3"]))
+        for record in united.records(missingFrom: stored) { load(record, into: &stored) }
+        let found = ["a", "b", "again", "back", "nobody"].map { stored[Array($0.utf8)] }
+        #expect(found.map { $0?.cutoff } == [5, 6, 7, 3, nil])
+        #expect(found.map { $0?.returnedAt } == [nil, nil, nil, 4, nil])
+        #expect(united.records(missingFrom: stored).isEmpty)
+    }
+
+    @Test(arguments: [false, true]) func refusalsAndPausesMoveToAnotherGroup(isReversed: Bool) throws {
+        let id = Array("a".utf8)
+        var copies = try [("mail", "1"), ("sms", "2")].map { consent, pauses in
+            let history = ContactHistory(statements: [.init(consent, at: 1, isRefusal: true)])
+            let refusal = id.withUnsafeBytes { ContactLedger(group: "old").add(history, for: $0, writer: "0") }
+            let counters = [("paused", pauses), ("resumed", "1")].map {
+                (ContactLedger.key(group: "old", $0), Array($1.utf8))
+            }
+            var copy = LastingRecords(group: "new")
+            for (key, value) in try [#require(refusal)] + counters {
+                copy.add(BackupRecord(key: key, value: value), of: .versions, writer: "old")
+            }
+            return copy
+        }
+        if isReversed { copies.reverse() }
+        copies[0].unite(with: copies[1])
+        #expect(copies[0].ledger[id]?.statements.map(\.consent).sorted() == ["mail", "sms"])
+        #expect(copies[0].fits.pause.isPaused)
+    }
+}

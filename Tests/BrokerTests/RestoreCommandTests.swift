@@ -1,0 +1,172 @@
+// Tests `rfmd restore`: its refusals, and that neither the gap nor an interruption loses or repeats anything.
+import Foundation
+import KafkaTransport
+import TestSupport
+import Testing
+import Worker
+
+private final class Shop {
+    let fixture: DaemonFixture
+    let files: TemporaryFolder
+    var features: String
+    var hasIntake: Bool
+    var backup: String { files.url("night.rfmbackup").path }
+    private let producer: TestProducer
+    private var orders = 0
+
+    init(_ label: String, _ features: String = "") throws {
+        (fixture, files) = (try DaemonFixture(label), try TemporaryFolder())
+        (self.features, hasIntake, producer) = (features, !features.isEmpty, try fixture.producer())
+        fixture.hasIdentity = features.contains("identity")
+        fixture.hasErasure = features.contains("erasure")
+    }
+
+    var yaml: String {
+        fixture.yaml {
+            $0.clock = "wall"
+            if hasIntake { $0.inputYAML = "  - { topic: \(fixture.inputs[0]), intake: true }" }
+            $0.extraYAML = """
+                cockpit: { folder: "\(files.url("cockpit").path)", socket: "\(files.url("socket").path)" }
+                deliver: { folder: "\(files.url("queues").path)" }
+                \(features)
+                """
+        }
+    }
+
+    /// Runs a command, and returns all that it printed.
+    @discardableResult func rfmd(_ arguments: String..., status: Int32 = 0) throws -> String {
+        let run = try Command.run(Repository.binary(), arguments + ["--config", files.write(yaml, to: "rfmd.yaml")])
+        try #require(run.status == status, "\(arguments): \(run.outputText)\(run.errorText)")
+        return run.outputText + run.errorText
+    }
+
+    func start() throws -> DaemonProcess { try DaemonProcess(yaml).awaitReady() }
+
+    func order(_ customers: String...) throws {
+        for id in customers {
+            orders += 1
+            let json = """
+                {"type":"purchase","customer_id":"\(id)","order_id":"\(orders)","amount":"10.00",\
+                "occurred_at":"\(ISO8601DateFormatter().string(from: Date()))"}
+                """
+            try producer.send([NewRecord(id, json)], to: fixture.inputs[0])
+        }
+    }
+
+    /// Waits until a new backup has these order counts, which also means that any catch-up has ended.
+    func awaitOrders(_ expected: String, savingTo path: String? = nil) throws {
+        let (file, config) = (path ?? files.url("probe.rfmbackup").path, try files.write(yaml, to: "rfmd.yaml"))
+        var found = ""
+        try wait(for: expected, context: found) {
+            let saved = try Command.run(Repository.binary(), ["backup", file, "--config", config])
+            found = saved.errorText
+            if saved.status != 0 { return false }
+            let query = ["query", "--state", file, "--json"]
+            let rows = try Command.run(Repository.binary(), query).outputText.split(whereSeparator: \.isNewline)
+            found = rows.compactMap { $0.firstMatch(of: /"customer_id":"(\w+)".*"orders_total":(\d+)/) }.map {
+                "\($0.1),\($0.2)"
+            }.sorted().joined(separator: " ")
+            return found == expected
+        }
+    }
+
+    /// The customer of each published event.
+    func announced(partitions: Int32 = 2) throws -> [String] {
+        try fixture.eventTopics.flatMap { try fixture.read($0, partitions: partitions) }
+            .map { String(decoding: $0.key ?? [], as: UTF8.self) }.sorted()
+    }
+}
+
+extension BrokerTests {
+    @Suite struct RestoreCommand {
+        @Test func aDirectInputIsRestoredOnlyAfterEveryCheck() throws {
+            let shop = try Shop("restored")
+            var daemon = try shop.start()
+            try shop.order("a", "b")
+            try shop.awaitOrders("a,1 b,1", savingTo: shop.backup)
+            try shop.order("a", "c", "d", "e")
+            try shop.awaitOrders("a,2 b,1 c,1 d,1 e,1")
+            try daemon.stop()
+            let announced = try shop.announced()
+            let journal = try shop.fixture.read(shop.fixture.outputs.journal).map(\.value)
+
+            let truncated = shop.files.url("truncated")
+            try Data(contentsOf: URL(fileURLWithPath: shop.backup)).dropLast().write(to: truncated)
+            #expect(try shop.rfmd("restore", truncated.path, "--yes", status: 1).contains("is damaged"))
+            #expect(try shop.rfmd("restore", shop.backup, status: 2).contains("add --yes"))
+            #expect(try shop.rfmd("restore", shop.backup, "--dry-run").contains("Nothing will be missing"))
+            shop.features = "money: { currency: JPY }"
+            #expect(try shop.rfmd("restore", shop.backup, "--yes", status: 1).contains("money.currency cannot change"))
+            shop.features = ""
+            #expect(try shop.fixture.read(shop.fixture.outputs.journal).map(\.value) == journal)
+
+            try shop.rfmd("restore", shop.backup, "--yes")
+            daemon = try shop.start()
+            try shop.awaitOrders("a,2 b,1 c,1 d,1 e,1")
+            try daemon.stop()
+            #expect(try shop.announced() == announced)
+
+            let input = shop.fixture.inputs[0]
+            let admin = try KafkaAdmin(shop.fixture.cluster.options)
+            try admin.grow(input, to: 3)
+            #expect(try shop.rfmd("restore", shop.backup, "--yes", status: 1).contains("set intake: true"))
+            let ends = try shop.fixture.read(input).map { ($0.partition, $0.offset + 1) }
+            try admin.deleteRecords(before: Array(Dictionary(ends, uniquingKeysWith: max)))
+            let refusal = try shop.rfmd("restore", shop.backup, "--yes", status: 1)
+            #expect(
+                refusal.contains(/records between 20\S+Z and 20\S+Z were deleted/) && refusal.contains("--accept-loss"))
+            try shop.rfmd("restore", shop.backup, "--yes", "--accept-loss")
+            daemon = try shop.start()
+            try shop.awaitOrders("a,1 b,1")
+            try daemon.stop()
+        }
+
+        @Test func anInterruptedRestoreKeepsTheDaemonOutAndLosesNoImport() throws {
+            let shop = try Shop("interrupted", "partitions: 2")
+            var daemon = try shop.start()
+            try shop.order("a", "b")
+            try shop.awaitOrders("a,1 b,1", savingTo: shop.backup)
+            let export = "customer_id,order_id,date,amount\nb,901,2024-01-20,5.00\nold,902,2024-01-21,6.00\n"
+            try shop.rfmd("import", shop.files.write(export, to: "orders.csv"), "--send")
+            try shop.awaitOrders("a,1 b,2 old,1")
+            try daemon.stop()
+
+            // A snapshot that cannot be deleted stops the restore after it has replaced the topics.
+            let names = try FileManager.default.contentsOfDirectory(atPath: shop.fixture.folder.url.path)
+            let obstacle = shop.fixture.folder.url(try #require(names.first { $0.hasSuffix(".snapshot") }))
+            try FileManager.default.removeItem(at: obstacle)
+            try FileManager.default.createDirectory(at: obstacle, withIntermediateDirectories: false)
+            #expect(try shop.rfmd("restore", shop.backup, "--yes", status: 1).contains("has not finished"))
+            try FileManager.default.removeItem(at: obstacle)
+            daemon = try DaemonProcess(shop.yaml, arguments: ["--rebuild"])
+            #expect(try daemon.waitForExit() == 1 && daemon.log.contains("a restore of this group has not finished"))
+
+            try shop.rfmd("restore", shop.backup, "--yes")
+            daemon = try shop.start()
+            try shop.awaitOrders("a,1 b,2 old,1")
+            try daemon.stop()
+        }
+
+        @Test func mergesAndErasuresOfTheGapSurviveARepartitioning() throws {
+            let shop = try Shop("regrown", "partitions: 2\nidentity: {}\nerasure: {}")
+            var daemon = try shop.start()
+            try shop.order("a", "b", "gone")
+            try shop.awaitOrders("a,1 b,1 gone,1", savingTo: shop.backup)
+            try shop.rfmd("merge", "a", "b", "--yes")
+            try shop.rfmd("erase", "gone", "--yes")
+            try shop.order("c")
+            try shop.awaitOrders("b,2 c,1")
+            try daemon.stop()
+            let announced = try shop.announced()
+
+            shop.features.replace("partitions: 2", with: "partitions: 1")
+            #expect(try shop.rfmd("restore", shop.backup, "--yes", status: 1).contains("Kafka cannot reduce"))
+            shop.features.replace("partitions: 1", with: "partitions: 3")
+            #expect(try shop.rfmd("restore", shop.backup, "--yes").contains("Nothing will be missing"))
+            daemon = try shop.start()
+            try shop.awaitOrders("b,2 c,1")
+            try daemon.stop()
+            #expect(try shop.announced(partitions: 3) == announced)
+        }
+    }
+}
