@@ -47,7 +47,7 @@ import Testing
             (all.clockJumps, "clock jumps"), (all.versions, "rules versions"), (all.deadLetters, "dead letters"),
             (all.events, "events"), (all.fits, "fits"), (all.downgradeEvents, "events about pending downgrades"),
             (all.tagEvents, "events about tags"), (all.actionEvents, "events about actions"), (all.intakes, "intakes"),
-            (all.intakeWaits, "times the intake was blocked"),
+            (all.intakeWaits, "times the intake was blocked"), (all.restores, "restores"),
             (all.followerQueries, "follower queries"), (all.droppedShards, "shards dropped by followers"),
         ] { #expect(count > 5, "expected more than 5 \(counterName), got \(count)") }
         for situation in IdentitySituation.allCases { #expect(all[situation] > 0, "\(situation) never occurred") }
@@ -77,17 +77,17 @@ import Testing
             + "rfmd-simulate"
     }
 
-    private static let mutationsWithoutIdentity = Mutation.allCases.filter { !$0.needsIdentity }
+    private static let generalMutations = Mutation.allCases.filter { !$0.needsIdentity && !$0.needsRestore }
 
-    @Test(arguments: mutationsWithoutIdentity) func everyMutationIsDetected(mutation: Mutation) {
+    @Test(arguments: generalMutations) func everyMutationIsDetected(mutation: Mutation) {
         let seeds = 1...UInt64(mutation.seedBudget)
         #expect(
             seeds.contains { !Simulation.run($0, mutation: mutation).passed },
             "\(mutation.rawValue) was not detected in \(mutation.seedBudget) seeds")
     }
 
-    /// Maps each merge or erasure mutation to a substring of the violation message that it should trigger.
-    private static let identityViolations: [Mutation: String] = [
+    /// Maps each merge, erasure or restore mutation to a substring of the violation message that it should trigger.
+    private static let violations: [Mutation: String] = [
         .everyJoinLast: "instead of the join",
         .stateAfterErasure: "the erased id",
         .stateRelayedAgain: "was relayed again",
@@ -101,11 +101,20 @@ import Testing
         .removalNotPreserved: "customers are missing",
         .aliasNotErased: "instead of the erase",
         .erasedListNotStored: "the list of erased ids",
+        .tornCut: "ends with the orders",
+        .gapEventsUnread: "a broken chain",
+        .gapActionsUnread: "a second entry",
+        .newerErasuresUnread: "is a customer again",
+        .newerRefusalsUnread: "is forgotten",
+        .pauseIgnored: "actions were not paused",
+        .halfRestoredStarted: "half-restored",
+        .timersAheadOfGap: "ahead of the inputs",
+        .holdoutByShardCount: "the holdout has changed",
     ]
 
-    @Test(arguments: Mutation.allCases.filter { $0.needsIdentity })
-    func everyMutationOfMergesAndErasuresIsDetected(mutation: Mutation) throws {
-        let violation = try #require(Self.identityViolations[mutation])
+    @Test(arguments: Mutation.allCases.filter { $0.needsIdentity || $0.needsRestore })
+    func everyMutationOfMergesErasuresAndRestoresIsDetected(mutation: Mutation) throws {
+        let violation = try #require(Self.violations[mutation])
         let isDetected = (1...UInt64(mutation.seedBudget)).contains { seed in
             Simulation.run(seed, mutation: mutation).violations.contains { $0.contains(violation) }
         }

@@ -43,6 +43,7 @@ public enum Simulation {
         options.hasFits = mutation?.needsFits ?? FitPublisher.isEnabled(seed)
         options.hasPortraits = mutation == nil && SimulatedPortraits.isEnabled(seed)
         options.hasVisitors = mutation == nil && !options.hasIdentity && SeededRandom(seed, 61).one(in: 4)
+        if mutation?.needsRestore ?? RestoreDrill.isEnabled(seed) { RestoreDrill.adapt(&options) }
         mutation?.bias(&options)
         let world = World(options, mutation: mutation, printTraceLine: printTraceLine)
         world.trace.record(world.scheduler.now, "seed \(seed): \(world.options)")
@@ -64,6 +65,9 @@ public enum Simulation {
         let workload: Workload
         let faults: FaultInjector
         private let cockpit: SimulatedCockpit?
+        private lazy var drill = RestoreDrill(world, faults) { [unowned self] in
+            runScheduler(until: scheduler.now + $0, $1)
+        }
         private let startedAt: Int64
         private static let idleMilliseconds: Int64 = 6_000
 
@@ -88,6 +92,7 @@ public enum Simulation {
         }
 
         func execute() {
+            do { if world.options.hasRestores { try drill.execute(cockpit) } } catch { return report(error.text) }
             _ = runScheduler(until: startedAt + world.options.chaosMilliseconds) { false }
             faults.heal()
             cockpit?.heal()
@@ -176,6 +181,10 @@ public enum Simulation {
             for process in faults.processes where !process.isDead { process.kill() }
             cockpit?.end()
             while scheduler.now < until && scheduler.step() {}
+            if world.options.hasRestores {
+                do { try drill.audit(isComplete: !refused) } catch { report(error.text) }
+                return
+            }
             Auditor(
                 world, isComplete: !refused, inputs: faults.inputs, idleEndedAt: idleEndedAt,
                 observations: cockpit?.observations ?? []

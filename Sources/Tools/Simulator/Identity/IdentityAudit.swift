@@ -151,13 +151,6 @@ struct IdentityAudit {
         guard !limitsBytes, expected.deadLetters.isEmpty, shards.allSatisfy(\.suspensions.hasAllRecords),
             world.relayPartitions.allSatisfy({ world.lostSourceRecords[$0] == nil })
         else { return nil }
-        let (actual, modelled) = (customers(shards), model.orders)
-        for id in Set(actual.keys).union(modelled.keys).sorted() {
-            world.statistics[.comparedCustomer] += 1
-            let found = (actual[id] ?? []).sorted { $0.lexicographicallyPrecedes($1) }
-            let wanted = (modelled[id] ?? []).sorted { $0.lexicographicallyPrecedes($1) }
-            if found != wanted { return "\(id) ends with the orders \(found) instead of \(wanted)" }
-        }
-        return nil
+        return model.difference(from: customers(shards))
     }
 }

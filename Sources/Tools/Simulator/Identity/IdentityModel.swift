@@ -33,6 +33,7 @@ final class IdentityModel {
         var purchases: [String: CustomerAction.Order] = [:]
         /// The event ids of the refunds of each order.
         var refunds: [String: Set<String>] = [:]
+        var refuses = false
     }
 
     private let world: World
@@ -56,9 +57,10 @@ final class IdentityModel {
     /// The number that the intake assigned to each merge, keyed by alias and then by record timestamp.
     private var mergeNumbers: [String: [Int64: Int64]] = [:]
 
-    init(_ world: World) {
+    /// `records` are in the order in which they are processed, which by default is that of the intake.
+    init(_ world: World, reading records: [LogEntry]? = nil) {
         self.world = world
-        for log in world.eventLogs {
+        for log in records == nil ? world.eventLogs : [] {
             for (_, entry) in log.committed() {
                 guard let record = ControlRecord(entry.value), record.kind == .leave, record.time != nil else {
                     continue
@@ -66,7 +68,7 @@ final class IdentityModel {
                 mergeNumbers[entry.keyText, default: [:]][entry.sourceTimestamp] = record.merge
             }
         }
-        for entry in ReadOrder.records(world) {
+        for entry in records ?? ReadOrder.records(world) {
             if let state = ControlRecord(entry.value) {
                 receive(state, of: entry.keyText)
             } else if let action = world.customerActions[entry.timestamp] {
@@ -77,7 +79,7 @@ final class IdentityModel {
     }
 
     /// The time and net amount of each order, grouped by survivor.
-    var orders: [String: [[Int64]]] {
+    private var orders: [String: [[Int64]]] {
         var orders: [String: [[Int64]]] = [:]
         for (id, person) in persons {
             for order in person.purchases.values {
@@ -89,6 +91,20 @@ final class IdentityModel {
             orders[survivor(owner), default: []].append([order.placedAt, order.units * order.minorUnitsPerUnit])
         }
         return orders
+    }
+
+    func refuses(_ id: String) -> Bool { persons[id]?.refuses == true }
+
+    /// Describes the first customer whose orders differ from the model's.
+    func difference(from actual: [String: [[Int64]]]) -> String? {
+        let modelled = orders
+        for id in Set(actual.keys).union(modelled.keys).sorted() {
+            count(.comparedCustomer)
+            let found = (actual[id] ?? []).sorted { $0.lexicographicallyPrecedes($1) }
+            let wanted = (modelled[id] ?? []).sorted { $0.lexicographicallyPrecedes($1) }
+            if found != wanted { return "\(id) ends with the orders \(found) instead of \(wanted)" }
+        }
+        return nil
     }
 
     private func count(_ situation: IdentitySituation) { world.statistics[situation] += 1 }
@@ -145,6 +161,7 @@ final class IdentityModel {
             }
         }
         if hasOpenMerge(person) { count(action.kind == .refund ? .refundDuringMerge : .eventDuringMerge) }
+        if action.refuses { persons[person, default: Person()].refuses = true }
         if let order = action.order {
             switch action.kind {
             case .purchase: persons[person, default: Person()].purchases[order.id] = order
@@ -197,6 +214,7 @@ final class IdentityModel {
             var person = persons[new] ?? Person()
             person.purchases.merge(moved.purchases) { own, _ in own }
             person.refunds.merge(moved.refunds) { $0.union($1) }
+            person.refuses = person.refuses || moved.refuses
             persons[new] = person
         }
         steps.append(Step(kind: .leave, customer: old, timestamp: timestamp))

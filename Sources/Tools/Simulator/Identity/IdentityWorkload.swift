@@ -32,6 +32,9 @@ struct CustomerAction {
     var isWholePerson = false
     /// True for an order update without `updated_at`.
     var isUndated = false
+    var region: String?
+    /// True if the record, which must have a region, refuses marketing.
+    var refuses = false
 
     static let alsoFields = ["also_1", "also_2"]
 
@@ -48,7 +51,8 @@ struct CustomerAction {
         if isWholePerson { fields.append(("person", "true")) }
         for (name, id) in zip(CustomerAction.alsoFields, also) { fields.append((name, id)) }
         fields.append(("occurred_at", CivilTime.text(occurredAt)))
-        return "{" + fields.map { "\"\($0.0)\":\"\($0.1)\"" }.joined(separator: ",") + "}"
+        let attributes = region.map { #""attributes":{"region":"\#($0)"\#(refuses ? #","marketing":false"# : "")},"# }
+        return "{\(attributes ?? "")" + fields.map { "\"\($0.0)\":\"\($0.1)\"" }.joined(separator: ",") + "}"
     }
 
     var occurredAt: Int64 { kind == .order ? order?.placedAt ?? time : time }

@@ -48,6 +48,7 @@ final class MutantSource: RecordSource, @unchecked Sendable {
     func endOffset(of partition: TopicPartition) -> EndOffsetSample? {
         guard var sample = real.endOffset(of: partition) else { return nil }
         if mutation == .endOffsetStampedLate { sample.requestedAt = process.clock.now() }
+        if mutation == .timersAheadOfGap && world.statistics.restores > 0 { sample.offset = 0 }
         if mutation == .watermarkIgnored { sample.sourceWatermark = nil }
         // The intake (the mapping and repartition stage) publishes a watermark, the time up to which it has read its
         // sources. The injected bug reads the watermark late, so it may cover events that were written after the end

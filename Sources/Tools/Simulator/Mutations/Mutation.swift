@@ -116,6 +116,28 @@ public enum Mutation: String, CaseIterable, Sendable {
     case aliasNotErased
     /// The list of erased ids is not stored.
     case erasedListNotStored
+    /// A backup ends at the last stable offsets, even if they split a transaction of the intake.
+    case tornCut
+    /// A restore overlooks the rungs and warnings, or the playbook entries, that were published after the backup.
+    case gapEventsUnread, gapActionsUnread
+    /// A restore overlooks the erasures, or the refusals, that are newer than the backup.
+    case newerErasuresUnread, newerRefusalsUnread
+    /// A daemon overlooks that a restore has paused actions, or that it has not finished.
+    case pauseIgnored, halfRestoredStarted
+    /// A restored shard takes its inputs for read, so that timers fire ahead of them.
+    case timersAheadOfGap
+    /// After a restore, the holdout depends on the partition count.
+    case holdoutByShardCount
+
+    /// Whether runs with this mutation restore a backup.
+    var needsRestore: Bool {
+        switch self {
+        case .tornCut, .gapEventsUnread, .gapActionsUnread, .newerErasuresUnread, .newerRefusalsUnread, .pauseIgnored,
+            .halfRestoredStarted, .timersAheadOfGap, .holdoutByShardCount:
+            true
+        default: false
+        }
+    }
 
     /// Whether runs with this mutation configure `identity` (merges) and `erasure`.
     var needsIdentity: Bool {
@@ -165,6 +187,9 @@ public enum Mutation: String, CaseIterable, Sendable {
         case .everyJoinLast, .eventsHeldBack, .eventsDropped, .joinDropped, .aliasNotErased, .erasedListNotStored: 15
         case .stateAfterErasure, .sendersRateIndex, .suspendDropped, .suspensionTimedOut: 30
         case .stateRelayedAgain, .stateLostInRebuild, .removalNotPreserved: 40
+        case .tornCut, .gapEventsUnread, .gapActionsUnread, .newerErasuresUnread, .newerRefusalsUnread, .pauseIgnored,
+            .halfRestoredStarted, .timersAheadOfGap, .holdoutByShardCount:
+            40
         case .digestNotCompared: 100
         case .unstableOffsets, .trimmedByFormerOwner: 200
         }
@@ -221,6 +246,10 @@ public enum Mutation: String, CaseIterable, Sendable {
             faults = []
             (options.records, options.snapshotEvery, options.snapshotsKept) = (160, 100, 100)
         case .suspendDropped: faults = [.newVersion]
+        case _ where needsRestore:
+            faults = self == .tornCut ? [.slowMarkers] : self == .newerRefusalsUnread ? [.retention] : []
+            (options.hasPortraits, options.isEventClock, options.rules) = (true, self != .timersAheadOfGap, [0])
+            options.disasters = [self == .pauseIgnored ? .cluster : .disks]
         case _ where needsIdentity:
             faults = []
             options.records = 80
@@ -232,7 +261,7 @@ public enum Mutation: String, CaseIterable, Sendable {
     func source(_ source: SimulatedSource, _ world: World, _ process: SimulatedProcess) -> any RecordSource {
         switch self {
         case .endOffsetStampedLate, .recordLost, .recordTwice, .recordCutShort, .unstableOffsets, .watermarkIgnored,
-            .watermarkReadLate, .hiddenEventsSkipped:
+            .watermarkReadLate, .hiddenEventsSkipped, .timersAheadOfGap:
             MutantSource(source, self, world, process)
         default: source
         }
@@ -269,6 +298,20 @@ public enum Mutation: String, CaseIterable, Sendable {
         switch self {
         case .journalReadTooShort, .hangingTransactionIgnored, .newestFitOverlooked: MutantReader(reader, self, world)
         default: reader
+        }
+    }
+
+    /// Returns true if the process's log reader skips this record.
+    func hides(_ entry: LogEntry, in topic: String, from process: SimulatedProcess) -> Bool {
+        let topics = World.outputs
+        return switch (self, process.instance == "restore") {
+        case (.gapEventsUnread, true): topic.hasSuffix("-changes") || topic == topics.warnings
+        case (.gapActionsUnread, true): topic == topics.trials || topic == topics.actions
+        case (.newerErasuresUnread, true): topic == topics.erased
+        case (.newerRefusalsUnread, true): entry.keyText.hasPrefix("contacts:")
+        case (.pauseIgnored, false): entry.keyText.hasSuffix(":paused")
+        case (.halfRestoredStarted, false): entry.keyText.hasPrefix("restor")
+        default: false
         }
     }
 

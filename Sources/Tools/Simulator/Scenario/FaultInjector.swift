@@ -96,6 +96,7 @@ final class FaultInjector {
                 if !duplicatedInstances.contains(process.instance) && !mayBeLateRequest {
                     world.report("\(process.name) was fenced although no other process took its name: \(text)")
                 }
+            case .refused(let text) where options.hasRestores && text.contains("a restore of this group has not"): break
             case .refused(let text):
                 world.statistics.refusals += 1
                 let isRecreatedInput = mustRefuseToStart && text.contains("was deleted and recreated")
@@ -112,6 +113,28 @@ final class FaultInjector {
     }
 
     private var alive: [SimulatedProcess] { processes.filter { !$0.isDead } }
+
+    /// Creates the process of a command, which suffers the same faults as a daemon.
+    func startCommand(_ name: String) -> SimulatedProcess {
+        startCount += 1
+        let process = SimulatedProcess(
+            world, name: "\(name)#\(startCount)", instance: name, version: options.rules[rulesIndex], rebuilds: false,
+            skew: random.int64(-50...50))
+        if !isHealed && random.one(in: 2) { process.crashPointsLeft = random.int(0...random.pick([200, 600])) }
+        processes.append(process)
+        return process
+    }
+
+    /// Kills the daemons, and starts none until `startDaemons`. No earlier loss excuses a refusal after a restore.
+    func stopForRestore() {
+        (areStartsBlocked, hasRefusedToStart, mayRefuseToStart) = (true, false, world.disk.failsReads)
+        for process in alive where !process.workers.isEmpty { process.kill() }
+    }
+
+    func startDaemons() {
+        areStartsBlocked = false
+        for name in desiredInstances { startLater(name) }
+    }
 
     func stopAll() {
         desiredInstances = []
@@ -199,7 +222,7 @@ final class FaultInjector {
             victim.pause()
             let milliseconds = random.one(in: 2) ? random.delay(1_000) : options.sessionMilliseconds * 2
             afterUnlessHealed(milliseconds) { if !victim.isDead { victim.resume() } }
-            if fault == .takeOver {
+            if fault == .takeOver && !victim.workers.isEmpty {
                 afterUnlessHealed(random.int64(0...milliseconds)) { [self] in
                     if areStartsBlocked { return }
                     traceFault("start a second process with the name \(victim.instance)")

@@ -16,7 +16,7 @@ final class SimulatedPortraits {
 
     /// Adds the declarations to a rule set. Rule set 1 reorders the declarations of rule set 0, changes one attribute's
     /// type and removes some declarations. Rule set 2 has none.
-    static func add(to version: inout Version, number: Int, isEventClock: Bool) {
+    static func add(to version: inout Version, number: Int, _ options: Options) {
         if number == 2 { return }
         var schema = PortraitSchema(
             attributes: [
@@ -26,11 +26,13 @@ final class SimulatedPortraits {
         var tags = [
             TagSource(name: "east", rule: "customer.region == \"east\" && customer.marketing"),
             TagSource(
-                name: "left_cart", rule: "since(\"cart\") > \(isEventClock ? "3d" : "1s") && clicks(7d, \"cart\") > 0"),
+                name: "left_cart",
+                rule: "since(\"cart\") > \(options.isEventClock ? "3d" : "1s") && clicks(7d, \"cart\") > 0"),
             TagSource(name: "likes_tea", rule: "top(category, 30d) == \"tea\" || orders(30d, hour >= 23) > 1"),
             TagSource(name: "adult", rule: "years(customer.born) >= 18"),
             TagSource(name: "birthday", rule: "anniversary(customer.born, 0d, 9d) && !ordered_since(\"cart\")"),
         ]
+        if options.hasRestores { tags[3] = TagSource(name: "west", rule: "customer.region == \"west\"") }
         if number == 1 {
             schema.attributes[2].type = .text
             (schema.attributes, schema.dimensions) = (schema.attributes.reversed(), ["store", "category"])

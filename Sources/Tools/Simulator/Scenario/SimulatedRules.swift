@@ -17,7 +17,7 @@ enum SimulatedRules {
         if options.hasIdentity { money.rates["EUR"] = .init(rate: Decimal(coefficient: 8, scale: 0), exponent: 2) }
         let day = CivilTime.millisecondsPerDay
         var mappings = options.topics(number).map { Mapping.native(topic: $0) }
-        for index in mappings.indices where index % 2 == 1 {
+        for index in mappings.indices where index % 2 == 1 && !options.hasRestores {
             mappings[index].addsToOrder = true
             mappings[index].clickDeduplicationMilliseconds = 5 * second
         }
@@ -33,7 +33,7 @@ enum SimulatedRules {
             for index in mappings.indices { version.mappings[index].anonymous = .pointers(["/anonymous"]) }
         }
         if options.hasPortraits {
-            SimulatedPortraits.add(to: &version, number: number, isEventClock: options.isEventClock)
+            SimulatedPortraits.add(to: &version, number: number, options)
             SimulatedPlaybooks.add(to: &version, number: number)
         }
         return version

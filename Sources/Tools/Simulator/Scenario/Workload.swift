@@ -26,7 +26,8 @@ final class Workload {
         self.random = random
         orderRandom = SeededRandom(world.options.seed, 14)
         portraits = world.options.hasPortraits ? SimulatedPortraits(seed: world.options.seed) : nil
-        identity = world.options.hasIdentity ? IdentityWorkload(seed: world.options.seed) : nil
+        identity =
+            world.options.hasIdentity || world.options.hasRestores ? IdentityWorkload(seed: world.options.seed) : nil
         eventTime = world.scheduler.now - 400 * CivilTime.millisecondsPerDay
         scheduleNextBurst(after: random.int64(0...3_000))
     }
@@ -41,7 +42,8 @@ final class Workload {
         world.scheduler.after(milliseconds) { [unowned self] in
             if isStopped || sentCount >= world.options.records { return }
             sendBurst()
-            let pace = world.options.chaosMilliseconds / Int64(max(1, world.options.records / 4))
+            let duration = world.options.chaosMilliseconds * (world.options.hasRestores ? 3 : 1)
+            let pace = duration / Int64(max(1, world.options.records / 4))
             // Occasionally stay idle for a long time, so that timers fire without any input.
             scheduleNextBurst(after: random.one(in: 20) ? random.int64(2_000...8_000) : random.int64(0...2 * pace))
         }
@@ -96,7 +98,7 @@ final class Workload {
         if !log.previousLogs.isEmpty { return log }
         var timestamp = world.scheduler.now
         if world.options.hasCreateTime { timestamp += random.int64(-3_000...300) }
-        if isSource { while !usedTimestamps.insert(timestamp).inserted { timestamp += 1 } }
+        if isSource || record.action != nil { while !usedTimestamps.insert(timestamp).inserted { timestamp += 1 } }
         if let action = record.action { world.customerActions[timestamp] = action }
         let arena = world.cluster.arena
         let usesAvro = isSource && world.sourceOptions.hasRegistry && random.one(in: 3)
@@ -112,7 +114,7 @@ final class Workload {
 
     private func partition(of key: String) -> Int32 {
         // Producers of other inputs must partition customers as the intake does, with Kafka's default partitioner.
-        if world.options.hasIntake { return world.shard(of: key) }
+        if world.options.hasIntake || world.options.hasRestores { return world.shard(of: key) }
         // FNV-1a gives the same hash in every process.
         var hash: UInt32 = 2_166_136_261
         for byte in key.utf8 { hash = (hash ^ UInt32(byte)) &* 16_777_619 }
@@ -127,6 +129,7 @@ final class Workload {
         if world.options.isEventClock { eventTime += random.int64(0...random.pick([3_600_000, 80 * 3_600_000])) }
         let now = world.options.isEventClock ? eventTime : world.scheduler.now - random.int64(0...20)
         let actions = identity.next(at: now)
+        if world.options.hasRestores { return actions.compactMap(recordForRestores) }
         return actions.map { action in
             var record = Record(topic: World.outputs.events, key: nil, value: action.json, action: action)
             // Use a fixed partition for order updates and for actions that are sent together, so that they stay in
@@ -136,6 +139,30 @@ final class Workload {
             if random.one(in: 12) { record.headers = [RecordHeader(name: "rfm-backfill", value: nil)] }
             return record
         }
+    }
+
+    /// A restore reads records again, and may interleave partitions differently. The records of a run with merges thus
+    /// share one partition, and other runs have only records whose order does not matter.
+    private func recordForRestores(_ action: CustomerAction) -> Record? {
+        let options = world.options
+        var action = action
+        let usesRequests = options.seed % 3 == 0 && !options.disasters.contains { $0 == .cluster || $0 == .move }
+        if !options.hasIdentity { action.also = [] }
+        if action.kind == .order && usesRequests { return nil }
+        if !options.hasIdentity && [.order, .merge, .erase].contains(action.kind) { return nil }
+        // The audit recognises a record by its id, so even a duplicate gets a new one.
+        generatedCount += 1
+        action.eventID += "-\(generatedCount)"
+        if action.kind == .purchase {
+            (action.region, action.refuses) = (random.pick(["east", "west"]), random.one(in: 8))
+        }
+        world.trace.record(world.scheduler.now, "workload: \(action.json)")
+        var record = Record(
+            topic: random.pick(options.topics), key: action.customer, value: action.json, action: action)
+        if options.hasIdentity {
+            record.source = .init(topic: usesRequests ? World.outputs.requests : "src.0", partition: 0)
+        }
+        return record
     }
 
     private func makeRecord() -> Record {

@@ -1,5 +1,6 @@
 // A worker's simulated dependencies, apart from its consumer: the network, the transactional producer, the log reader,
 // the clean-up of old snapshots, and the background executors.
+import Backup
 import Codec
 import Model
 import SnapshotStore
@@ -261,39 +262,52 @@ final class SimulatedSink: TransactionSink, @unchecked Sendable {
     func close() {}
 }
 
-final class SimulatedReader: LogReader, @unchecked Sendable {
+final class SimulatedReader: BackupLogReader, @unchecked Sendable {
     private let world: World
     private let process: SimulatedProcess
+    private let cluster: SimulatedCluster
+    private var lastHeaders: [RecordHeader] = []
 
-    init(_ world: World, _ process: SimulatedProcess) {
-        self.world = world
-        self.process = process
+    init(_ world: World, _ process: SimulatedProcess, cluster: SimulatedCluster? = nil) {
+        (self.world, self.process, self.cluster) = (world, process, cluster ?? world.cluster)
     }
 
     func range(of partition: TopicPartition) throws(TransportFailure) -> (first: Int64, end: Int64) {
-        process.crashPoint("range")
-        let log = world.cluster.log(partition)
-        let response = process.link.call(5_000) { (first: log.start, end: log.end) }
-        if process.isDead { throw .fatal("killed") }
-        guard let response else { throw .retriable("offsets of \(partition): no response") }
-        return response
+        let log = cluster.log(partition)
+        return try process.request("offsets of \(partition)") { (log.start, log.end) }
     }
 
     func openTransactions(in partitions: [TopicPartition]) throws(TransportFailure) -> [TopicPartition] {
-        process.crashPoint("open")
-        let cluster = world.cluster
-        let response = process.link.call(5_000) { partitions.filter { cluster.log($0).hasOpenTransactions } }
-        if process.isDead { throw .fatal("killed") }
-        guard let response else { throw .retriable("open transactions: no response") }
-        return response
+        try process.request("open transactions") { partitions.filter { self.cluster.log($0).hasOpenTransactions } }
     }
+
+    func lastStableOffsets(of partitions: [TopicPartition]) throws(TransportFailure) -> [TopicPartition: Int64] {
+        try offsets(\.lastStableOffset, of: partitions)
+    }
+
+    func highWatermarks(of partitions: [TopicPartition]) throws(TransportFailure) -> [TopicPartition: Int64] {
+        try offsets(world.mutation == .tornCut ? \.lastStableOffset : \.end, of: partitions)
+    }
+
+    /// Asks two brokers, which respond at different moments.
+    private func offsets(_ field: KeyPath<PartitionLog, Int64>, of partitions: [TopicPartition])
+        throws(TransportFailure) -> [TopicPartition: Int64]
+    {
+        var offsets: [TopicPartition: Int64] = [:]
+        for logs in [partitions.prefix(1), partitions.dropFirst()].map({ $0.map(cluster.log) }) {
+            try process.request("end offsets") { for log in logs { offsets[log.partition] = log[keyPath: field] } }
+        }
+        return offsets
+    }
+
+    func headers(of record: RawRecord) -> [RecordHeader] { lastHeaders }
 
     func read(
         _ partition: TopicPartition, from: Int64, end: Int64, progress: () throws(TransportFailure) -> Void,
         body: (RawRecord) throws(TransportFailure) -> Void
     ) throws(TransportFailure) {
         var position = max(from, try range(of: partition).first)
-        let log = world.cluster.log(partition)
+        let log = cluster.log(partition)
         let until = world.scheduler.now + 180_000
         while position < end {
             try progress()
@@ -310,7 +324,8 @@ final class SimulatedReader: LogReader, @unchecked Sendable {
                 // instead of skipping ahead.
                 if position < log.start { throw .fatal("\(partition): the records at \(position) are gone") }
                 let entry = log.entries[Int(position)]
-                if entry.isVisible {
+                if entry.isVisible && world.mutation?.hides(entry, in: partition.topic, from: process) != true {
+                    lastHeaders = entry.headers
                     try body(
                         RawRecord(
                             offset: position, timestamp: entry.timestamp, key: entry.key, value: entry.value,

@@ -13,6 +13,11 @@ final class SimulatedCluster {
     let intakeGroup: SimulatedGroup
     var groups: [SimulatedGroup] { [group, intakeGroup] }
     private(set) var logs: [TopicPartition: PartitionLog] = [:]
+    /// The partition count of each existing topic. A deleted topic has empty logs, which await its recreation.
+    var topics: [String: Int32] = [:]
+    private(set) var deletedLogs: [PartitionLog] = []
+    /// Changes when the shop moves to another cluster.
+    var number = 0
     private var transactions: [String: TransactionState] = [:]
     private var lastProducerID = 0
 
@@ -39,7 +44,38 @@ final class SimulatedCluster {
         for index in 0..<partitions { create(TopicPartition(topic: topic, partition: index)) }
     }
 
-    func create(_ partition: TopicPartition) { logs[partition] = PartitionLog(partition) }
+    func create(_ partition: TopicPartition) {
+        logs[partition] = PartitionLog(partition)
+        topics[partition.topic] = partition.partition + 1
+    }
+
+    func delete(_ topic: String) {
+        for old in logs(of: topic) {
+            deletedLogs.append(old)
+            create(old.partition)
+            log(old.partition).onStableOffsetAdvanced = old.onStableOffsetAdvanced
+        }
+        topics[topic] = nil
+    }
+
+    /// Returns a cluster that keeps today's topics when this one deletes them.
+    func copy() -> SimulatedCluster {
+        let copy = SimulatedCluster(scheduler, random: random)
+        (copy.logs, copy.topics, copy.number) = (logs, topics, number)
+        return copy
+    }
+
+    func logs(of topic: String) -> [PartitionLog] {
+        logs.values.filter { $0.partition.topic == topic }.sorted { $0.partition.partition < $1.partition.partition }
+    }
+
+    func logsEver(of topics: [String]) -> [PartitionLog] {
+        deletedLogs.filter { topics.contains($0.partition.topic) } + topics.flatMap(logs)
+    }
+
+    func committed(in topic: String) -> [(offset: Int64, entry: LogEntry)] {
+        logs(of: topic).flatMap { $0.committed() }
+    }
 
     func log(_ partition: TopicPartition) -> PartitionLog {
         guard let log = logs[partition] else { preconditionFailure("there is no partition \(partition)") }

@@ -27,6 +27,7 @@ final class SimulatedCockpit: @unchecked Sendable {
     private var startCount = 0
     private var isHealed = false
     private var hasEnded = false
+    var isStopped = false { didSet { kill() } }
     private(set) var observations: [ShardObservation] = []
     /// The rule sets that a what-if query may evaluate on all customers.
     private let rules: [Ruleset]
@@ -48,7 +49,7 @@ final class SimulatedCockpit: @unchecked Sendable {
     private func scheduleNextAction(after milliseconds: Int64) {
         world.scheduler.after(milliseconds) { [unowned self] in
             if hasEnded { return }
-            performAction()
+            if !isStopped { performAction() }
             scheduleNextAction(after: random.int64(20...(isHealed ? 200 : 800)))
         }
     }
@@ -193,13 +194,8 @@ extension SimulatedProcess {
             return Follower(
                 options,
                 FollowerPorts(
-                    source: { () throws(TransportFailure) in
-                        process.crashPoint("client")
-                        if process.isDead { throw .fatal("killed") }
-                        let source = SimulatedSource(world, process, nil, instance: process.name, topics: [])
-                        world.add(source)
-                        return source
-                    }, reader: { () throws(TransportFailure) in SimulatedReader(world, process) }, executors: executors,
+                    source: { () throws(TransportFailure) in try process.makeSourceWithoutGroup() },
+                    reader: { () throws(TransportFailure) in SimulatedReader(world, process) }, executors: executors,
                     storage: storage, clock: clock, observe: observe))
         }
         for follower in followers {

@@ -13,13 +13,14 @@ enum SimulatedIntake {
     static func makeStage(_ process: SimulatedProcess, _ world: World, _ observer: any WorkerObserver) -> IntakeStage {
         let version = world.versions[process.version]
         var options = IntakeOptions(
-            sources: world.sourceOptions.topics.map { mapping($0.name, version.money, world.options) },
+            sources: world.sourceOptions.topics.map { mapping($0.name, version, world.options) },
             group: World.group, directInputs: version.mappings.map(\.topic).filter { $0 != World.outputs.events },
             maxFuture: version.maxFuture, topics: World.outputs, partitions: world.options.shards,
             allowsRebuild: process.rebuilds)
         if world.options.hasIdentity {
             (options.identity, options.erasure) = (world.options.identityPolicy, world.options.erasurePolicy)
         }
+        if world.options.hasRestores { options.rules = version }
         options.usesWallClock = version.clockMode == .wall
         options.commitMilliseconds = world.options.bounds.commitMilliseconds
         return IntakeStage(
@@ -42,22 +43,15 @@ enum SimulatedIntake {
                 },
                 reader: { () throws(TransportFailure) in SimulatedReader(world, process) },
                 partitionCounts: { () throws(TransportFailure) in
-                    process.crashPoint("counts")
-                    let response = process.link.call(5_000) { () -> [String: Int32] in
+                    try process.request("partition counts") {
                         let partitions = world.mutation?.sourcePartitions(world) ?? world.sourcePartitions
                         return Dictionary(partitions.map { ($0.topic, 1) }, uniquingKeysWith: +)
                     }
-                    if process.isDead { throw .fatal("killed") }
-                    guard let response else { throw .retriable("partition counts: no response") }
-                    return response
                 },
                 committedWorkerOffsets: { partitions throws(TransportFailure) in
-                    process.crashPoint("direct offsets")
-                    let group = world.cluster.group
-                    let response = process.link.call(5_000) { group.committed.filter { partitions.contains($0.key) } }
-                    if process.isDead { throw .fatal("killed") }
-                    guard let response else { throw .retriable("committed offsets of the shards: no response") }
-                    return response
+                    try process.request("committed offsets of the shards") {
+                        world.cluster.group.committed.filter { partitions.contains($0.key) }
+                    }
                 }, schemas: { SimulatedRegistry(world, process) },
                 executors: SimulatedExecutorFactory(world: world, process: process), clock: process.clock,
                 observer: observer))
@@ -65,7 +59,7 @@ enum SimulatedIntake {
 
     /// Returns the mapping of a source. Sources hold the same records as other inputs, but without keys and on any
     /// partition. Some records are wrapped as a string in an Avro record.
-    private static func mapping(_ topic: String, _ money: MoneyRules, _ options: Options) -> SourceMapping {
+    private static func mapping(_ topic: String, _ version: Version, _ options: Options) -> SourceMapping {
         let fields = Field.allCases.map { ($0, [SourceMapping.Source.at(paths($0.name), .init())]) }
         let requests: [SourceMapping.Kind] = options.hasIdentity ? [.erase, .merge] : []
         let events = ([SourceMapping.Kind.purchase, .refund, .order, .click] + requests).map { kind in
@@ -73,7 +67,11 @@ enum SimulatedIntake {
                 kind: kind, when: [[.init(paths: paths("type"), patterns: [TextPattern(kind.rawValue)])]],
                 fields: Dictionary(uniqueKeysWithValues: fields))
         }
-        var mapping = SourceMapping(topic: topic, events: events, money: money)
+        var mapping = SourceMapping(topic: topic, events: events, money: version.money)
+        for index in events.indices.prefix(4) where options.hasRestores {
+            mapping.schema = version.schema
+            mapping.events[index].portrait = [.init(.anyAttribute, .at(paths("attributes"), .init()))]
+        }
         guard options.hasIdentity else { return mapping }
         (mapping.identity, mapping.erases) = (options.identityPolicy, true)
         mapping.movesOrders = topic != World.outputs.requests

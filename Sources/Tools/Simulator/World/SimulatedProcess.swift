@@ -95,15 +95,37 @@ final class SimulatedProcess: @unchecked Sendable {
 
     // MARK: Lifecycle
 
-    func start() {
-        let storage: FileSnapshotStorage
+    /// Sends one request to the brokers.
+    func request<Value>(_ operation: @autoclosure () -> String, _ body: @escaping () -> Value)
+        throws(TransportFailure) -> Value
+    {
+        crashPoint(operation())
+        let response = link.call(5_000, body)
+        if isDead { throw .fatal("killed") }
+        guard let response else { throw .retriable("\(operation()): no response") }
+        return response
+    }
+
+    func makeSourceWithoutGroup() throws(TransportFailure) -> any RecordSource {
+        crashPoint("client")
+        if isDead { throw .fatal("killed") }
+        let source = SimulatedSource(world, self, nil, instance: name, topics: [])
+        world.add(source)
+        return source
+    }
+
+    func makeStorage() -> FileSnapshotStorage {
         let disk: SimulatedDisk = world.disk
         let calls = world.mutation?.calls(disk.calls(self), disk) ?? disk.calls(self)
         do throws(SnapshotFailure) {
-            storage = try FileSnapshotStorage(
+            return try FileSnapshotStorage(
                 folder: SimulatedDisk.folder, instance: instance, writer: name, calls: calls,
                 executors: SimulatedExecutorFactory(world: world, process: self))
         } catch { preconditionFailure("the simulated folder cannot be used: \(error.text)") }
+    }
+
+    func start() {
+        let storage = makeStorage()
         var mutated: any SnapshotStorage = world.mutation?.storage(storage, world) ?? storage
         mutated = SlowSnapshotStorage(mutated, world, self)
         let housekeeper = SimulatedHousekeeper(world, self, storage: storage)
@@ -155,6 +177,11 @@ final class SimulatedProcess: @unchecked Sendable {
             version: world.versions[version], emitFrom: options.emitFrom, snapshotInterval: options.snapshotEvery,
             snapshotsKept: options.snapshotsKept, allowsRebuild: rebuilds)
         workerOptions.bounds = options.bounds
+        if world.mutation == .holdoutByShardCount && world.statistics.restores > 0 {
+            for index in workerOptions.version.playbooks.indices {
+                workerOptions.version.playbooks[index].salt += String(options.shards)
+            }
+        }
         return workerOptions
     }
 

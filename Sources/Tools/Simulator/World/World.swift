@@ -20,7 +20,7 @@ final class World: @unchecked Sendable {
     /// The true time at the start of a run. It is 20 s before midnight, so that most runs cross a day boundary.
     private static let startTime: Int64 = 1_772_409_580_000
 
-    let options: Options
+    private(set) var options: Options
     let sourceOptions: SourceOptions
     let versions: [Version]
     let trace: Trace
@@ -95,6 +95,37 @@ final class World: @unchecked Sendable {
         if options.hasIntake { createSources() }
         scheduleSessionExpiry()
         fitPublisher = FitPublisher(self)
+    }
+
+    /// The topics that rfmd creates, with their partition counts.
+    var ownTopics: [(name: String, count: Int32)] {
+        let topics = World.outputs
+        var (sharded, single) = (World.eventTopics + [topics.deadLetters, topics.journal], [topics.versions])
+        if options.hasIntake { (sharded, single) = (sharded + [topics.events], single + [topics.intake]) }
+        if options.hasIdentity {
+            (sharded, single) = (sharded + [topics.relay], single + [topics.erased, topics.requests])
+        }
+        return sharded.map { ($0, options.shards) } + single.map { ($0, 1) }
+    }
+
+    /// The partitions that the workload writes.
+    var producedLogs: [PartitionLog] {
+        (options.topics.filter { $0 != World.outputs.events } + sourceOptions.topics.map(\.name)).flatMap(cluster.logs)
+    }
+
+    /// Configures another partition count. The topics report their old counts until a restore prepares them.
+    func resize(to shards: Int32) {
+        let counts = cluster.topics
+        (options.shards, cluster.group.partitions[World.outputs.events]) = (shards, shards)
+        for (name, count) in ownTopics {
+            for partition in (0..<count).map({ TopicPartition(topic: name, partition: $0) })
+            where cluster.logs[partition] == nil {
+                cluster.create(partition)
+                inputs.append(partition)
+                watch(partition)
+            }
+        }
+        cluster.topics = counts
     }
 
     private func watch(_ partition: TopicPartition) {
@@ -228,7 +259,7 @@ final class World: @unchecked Sendable {
         consumers = []
         onEnd = { _, _ in }
         onDeath = { _ in }
-        for log in cluster.logs.values { log.onStableOffsetAdvanced = {} }
+        for log in cluster.logs.values + cluster.deletedLogs { log.onStableOffsetAdvanced = {} }
     }
 }
 
@@ -251,6 +282,7 @@ public struct Statistics: Sendable {
     public var unusableSnapshots = 0
     public var rebuilds = 0
     public var refusals = 0
+    public var restores = 0
     public var clockJumps = 0
     public var versions = 0
     /// The number of fits (sets of estimated rule parameters) that workers had to adopt.
@@ -305,7 +337,7 @@ public struct Statistics: Sendable {
         let counters: [WritableKeyPath<Statistics, Int>] = [
             \.seeds, \.steps, \.records, \.events, \.deadLetters, \.batches, \.kills, \.resets, \.fromSnapshot,
             \.fromGenesis, \.fromMemory, \.replayedBatches, \.snapshots, \.unusableSnapshots, \.rebuilds, \.refusals,
-            \.clockJumps,
+            \.clockJumps, \.restores,
             \.versions, \.fits, \.downgradeEvents, \.tagEvents, \.actionEvents, \.intakes, \.intakeWaits, \.sourcesLost,
             \.followerQueries,
             \.droppedShards,
@@ -338,6 +370,6 @@ public struct Statistics: Sendable {
             + "the intake started \(intakes) times, waited \(intakeWaits) times and skipped lost records \(sourcesLost) times; "
             + "\(merges) merges, \(erasures) erasures; "
             + "followers were queried \(followerQueries) times and dropped \(droppedShards) shards; \(versions) rules versions, \(fits) fits, "
-            + "\(downgradeEvents) events about pending downgrades, \(tagEvents) about tags, \(actionEvents) about actions, \(clockJumps) clock jumps, \(refusals) refusals, \(rebuilds) rebuilds"
+            + "\(downgradeEvents) events about pending downgrades, \(tagEvents) about tags, \(actionEvents) about actions, \(clockJumps) clock jumps, \(refusals) refusals, \(restores) restores, \(rebuilds) rebuilds"
     }
 }

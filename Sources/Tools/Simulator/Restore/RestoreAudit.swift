@@ -1,0 +1,111 @@
+// Checks the final state of a run with restores against the inputs and against what subscribers have seen. It knows only
+// what a restore promises. A promise is waived only if a restore said that it could not keep it.
+import Codec
+import Engine
+import Intake
+import Model
+import Rules
+import Worker
+
+/// A restore that began to write, whether or not it finished.
+struct RestoreAttempt {
+    var beganAt: Int64
+    /// True if it said that it could not read what was published, erased or refused since the backup.
+    var isBlind: Bool
+    /// True if it said that input records are lost.
+    var isLossy: Bool
+    /// The end of the period in which nobody may enter a playbook.
+    var pausedUntil = Int64.min
+    /// The ids of the input events that were readable when it began.
+    let settledEvents: Set<String>
+
+    init(_ world: World, isBlind: Bool, isLossy: Bool) {
+        (beganAt, self.isBlind, self.isLossy) = (world.scheduler.now, isBlind, isLossy)
+        let records = world.producedLogs.flatMap { $0.committed(below: $0.lastStableOffset) }
+        settledEvents = Set(records.compactMap { world.customerActions[$1.timestamp]?.eventID })
+    }
+}
+
+struct RestoreAudit {
+    private let world: World
+    private let subscriber: Subscriber
+    /// The result of an uninterrupted run, or nil if records were lost.
+    private let model: IdentityModel?
+    private let ledger = ContactLedger(group: World.group)
+    private var erased = ErasedList()
+
+    init(_ world: World, _ restores: [RestoreAttempt]) throws(Violation) {
+        self.world = world
+        for log in world.cluster.logsEver(of: [World.outputs.journal]) {
+            for (_, entry) in log.committed() where entry.timestamp > restores.first?.beganAt ?? .max {
+                if entry.value.flatMap({ JournalRecord($0) })?.batch != 0 { continue }
+                throw Violation("a daemon began with an empty state in a half-restored group")
+            }
+        }
+        subscriber = try Subscriber(world, restores)
+        let records = world.producedLogs.flatMap { $0.committed().map(\.entry) }
+        model = restores.contains(where: \.isLossy) ? nil : IdentityModel(world, reading: records)
+        for (_, entry) in world.cluster.committed(in: World.outputs.versions) {
+            ledger.load(key: entry.key, value: entry.value)
+        }
+        for (_, entry) in world.cluster.committed(in: World.outputs.erased) {
+            erased.load(key: entry.key, value: entry.value)
+        }
+    }
+
+    func check(_ engines: [Engine]) throws(Violation) {
+        var orders: [String: [[Int64]]] = [:]
+        for (shard, engine) in engines.enumerated() {
+            if engine.suspendedCount > 0 { throw Violation("shard \(shard) ends with a suspended customer") }
+            let reader = CustomerReader(engine)
+            for ordinal in 0..<reader.customerCount {
+                let id = reader.withID(ordinal) { String(decoding: $0, as: UTF8.self) }
+                if world.shard(of: id) != shard { throw Violation("\(id) is in the wrong shard") }
+                orders[id] = reader.orders(of: ordinal).filter { !$0.isRefunded }.map { [$0.at, $0.netAmount] }
+                try checkWishes(of: id, reader, ordinal)
+                try checkView(of: id, reader, ordinal)
+            }
+        }
+        guard let model else { return }
+        if let violation = model.difference(from: orders) { throw Violation(violation) }
+        for id in model.erasures.keys.sorted() {
+            let count = subscriber.erasures[id] ?? 0
+            let expected = model.steps.count { $0.kind == .erase && $0.customer == id }
+            if count == 0 || count > expected && subscriber.isComplete {
+                throw Violation("the erasure of \(id) was announced \(count) times instead of \(expected)")
+            }
+        }
+        let gone = subscriber.views.filter { orders[$0.key] == nil && !$0.value.values.allSatisfy(\.isEmpty) }
+        if let id = gone.keys.min() { throw Violation("subscribers never learn that \(id) is gone") }
+    }
+
+    private func checkWishes(of id: String, _ reader: CustomerReader, _ ordinal: Int) throws(Violation) {
+        let returns = [erased[Array(id.utf8)].map(\.returnedAt), model?.erasures[id].map(\.returnedAt)]
+        if returns.contains(.some(nil)) { throw Violation("the erased id \(id) is a customer again") }
+        let refuses = model?.refuses(id) == true || ledger[Array(id.utf8)]?.refusals.isEmpty == false
+        for field in reader.query.rules.consentFields where refuses && reader.portrait(of: ordinal).flag(field) != false
+        {
+            throw Violation("the refusal of \(id) is forgotten")
+        }
+    }
+
+    private func checkView(of id: String, _ reader: CustomerReader, _ ordinal: Int) throws(Violation) {
+        func compare(_ subject: String, _ actual: String?) throws(Violation) {
+            let known = subscriber.views[id]?[subject]
+            if known ?? "" == actual ?? "" || known == nil && !subscriber.isComplete { return }
+            throw Violation(
+                "subscribers end with '\(known ?? "")' instead of '\(actual ?? "")' for \(subject) of \(id)")
+        }
+        let rules = reader.query.rules
+        for (index, ladder) in rules.ladders.enumerated() {
+            try compare("ladder \(ladder.source.name)", reader.rung(of: ordinal, on: index))
+        }
+        for (warning, time) in zip(rules.warnings.map(\.source.name), reader.raiseTimes(of: ordinal)) {
+            let isMuted = reader.mutedWarnings(of: ordinal).contains(warning)
+            try compare("warning \(warning)", isMuted ? nil : time.map { CivilTime.text($0) })
+        }
+        for (index, tag) in rules.tags.enumerated() {
+            try compare("tag \(tag.source.name)", reader.portrait(of: ordinal).tags >> index & 1 == 1 ? "set" : nil)
+        }
+    }
+}

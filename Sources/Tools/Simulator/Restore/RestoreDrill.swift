@@ -1,0 +1,161 @@
+// Plays an operator's bad day while faults are injected: backups, a disaster, and a restore that is run until it finishes.
+import Backup
+import Model
+import Worker
+
+final class RestoreDrill {
+    /// What is lost besides the snapshots. After a `move`, the former cluster can still be read.
+    enum Disaster: CaseIterable { case disks, stateTopics, outputs, cluster, move }
+
+    private let world: World
+    private let faults: FaultInjector
+    private let random: SeededRandom
+    /// Runs the scheduler for at most the given time in ms, and returns whether the condition became true.
+    private let run: (Int64, () -> Bool) -> Bool
+    private var backup: [UInt8]?
+    private var former: SimulatedCluster?
+    private var hasLostOutputs = false
+    private(set) var restores: [RestoreAttempt] = []
+
+    /// Returns true for one seed in six. The random stream was chosen so that no regression seed is among them.
+    static func isEnabled(_ seed: UInt64) -> Bool { SeededRandom(seed, 1111).one(in: 6) }
+
+    /// Removes whatever mutes events or rejects records, so that the inputs alone determine the right result.
+    static func adapt(_ options: inout Options) {
+        let random = SeededRandom(options.seed, 71)
+        (options.rebuilds, options.variesInputs, options.emitFrom) = (false, false, .min)
+        (options.hasVisitors, options.hasPortraits) = (false, random.chance(60))
+        (options.isEventClock, options.hasIdentity) = (random.chance(50), random.chance(50))
+        if options.hasIdentity || random.one(in: 3) { options.topics = [World.outputs.events] }
+        options.limits = options.limits.map { _ in StateLimits() }
+        if options.hasPortraits { options.rules = options.rules.map { $0 % 2 } }
+        let losses: [Fault] = random.one(in: 4) ? [] : [.retention, .unreadDeleted]
+        options.faults.removeAll(where: (losses + [.inputRecreated, .journalRecreated, .skippedMarkers]).contains)
+        options.records = 200
+        options.disasters = (0..<random.pick([1, 1, 2])).map { _ in random.pick(Disaster.allCases) }
+    }
+
+    init(_ world: World, _ faults: FaultInjector, run: @escaping (Int64, () -> Bool) -> Bool) {
+        (self.world, self.faults, self.run) = (world, faults, run)
+        random = SeededRandom(world.options.seed, 72)
+    }
+
+    private func wait(_ range: ClosedRange<Int64>) { _ = run(random.int64(range)) { false } }
+    private func trace(_ text: String) { world.trace.record(world.scheduler.now, text) }
+
+    func execute(_ cockpit: SimulatedCockpit?) throws(Violation) {
+        wait(2_000...8_000)
+        for disaster in world.options.disasters {
+            // A second disaster is sometimes repaired with the first backup.
+            if backup == nil || random.one(in: 2) { try backUp() }
+            guard let backup else { return }
+            let trials = world.cluster.committed(in: World.outputs.trials).count
+            wait(0...8_000)
+            let losesTrials = disaster == .outputs && world.cluster.committed(in: World.outputs.trials).count > trials
+            cockpit?.isStopped = true
+            strike(disaster)
+            wait(0...8_000)
+            try restore(backup)
+            cockpit?.isStopped = false
+            wait(1_000...10_000)
+            try resume(mustBePaused: world.options.hasPortraits && (disaster == .cluster || losesTrials))
+        }
+    }
+
+    func audit(isComplete: Bool) throws(Violation) {
+        let audit = try RestoreAudit(world, restores)
+        guard isComplete else { return }
+        let count = world.options.shards
+        let engines = try repeatCommand("audit", mayFail: faults.mayRefuseToStart) { command in
+            try (0..<count).map { try command.shards.load($0).engine }
+        }
+        if let engines { try audit.check(engines) }
+    }
+
+    /// Runs a command in a new process until it succeeds. The faults end if they keep preventing that.
+    private func repeatCommand<Value>(
+        _ name: String, mayFail: @autoclosure () -> Bool = false, _ body: @escaping (SimulatedCommand) throws -> Value
+    ) throws(Violation) -> Value? {
+        var problem = ""
+        for attempt in 1...16 where world.violations.isEmpty {
+            if attempt == 8 { faults.heal() }
+            let process = faults.startCommand(name)
+            var value: Value?
+            world.scheduler.start(name, process) {
+                do { value = try body(SimulatedCommand(process)) } catch { problem = "\(error)" }
+                process.kill()
+            }
+            _ = run(60_000) { process.isDead }
+            process.kill()
+            trace("\(process.name): \(value == nil ? problem : "done")")
+            if value != nil || attempt >= 4 && mayFail() { return value }
+            wait(500...3_000)
+        }
+        throw Violation("the \(name) keeps failing: \(problem)")
+    }
+
+    private func backUp() throws(Violation) {
+        guard let file = try repeatCommand("backup", mayFail: faults.mayRefuseToStart, { try $0.backUp() }) else {
+            return
+        }
+        (backup, former, hasLostOutputs) = (file, nil, false)
+    }
+
+    private func strike(_ disaster: Disaster) {
+        let (cluster, topics) = (world.cluster, World.outputs)
+        faults.stopForRestore()
+        // Requests that are in flight still arrive.
+        wait(200...200)
+        world.disk.wipe()
+        switch disaster {
+        case .disks: break
+        case .stateTopics: [topics.journal, topics.intake, topics.events, topics.relay].forEach(cluster.delete)
+        case .outputs: for log in World.eventTopics.flatMap(cluster.logs) { log.delete(before: log.end) }
+        case .cluster, .move:
+            // Only the cluster on which the backup was taken can serve as the former one.
+            former = disaster == .move && former == nil && !hasLostOutputs ? cluster.copy() : nil
+            hasLostOutputs = former == nil
+            cluster.number += 1
+            world.ownTopics.map(\.name).forEach(cluster.delete)
+        }
+        if disaster == .outputs { hasLostOutputs = true }
+        if world.options.topics == [topics.events] && random.one(in: 2) {
+            let least = cluster.topics[topics.warnings] ?? 1
+            world.resize(to: least + Int32(random.int(0...2)))
+        }
+        trace("disaster: \(disaster); the restore will have \(world.options.shards) partitions")
+    }
+
+    private func restore(_ file: [UInt8]) throws(Violation) {
+        try repeatCommand("restore") { [self] command in
+            faults.stopForRestore()
+            let restore = try command.plan(file, former: former)
+            let plan = restore.plan
+            trace("the plan: \(plan.resumptions + plan.losses + plan.doubts), unreadable: \(plan.unreadable)")
+            let attempt = RestoreAttempt(world, isBlind: !plan.unreadable.isEmpty, isLossy: !plan.losses.isEmpty)
+            if attempt.isBlind && !hasLostOutputs || attempt.isLossy && world.producedLogs.allSatisfy({ $0.start == 0 })
+            {
+                world.report("the restore reports a loss that did not happen: \(plan.losses + plan.unreadable)")
+            }
+            restores.append(attempt)
+            var ports = command
+            if random.one(in: 2) { ports.onDeletion = { [self] in faults.startDaemons() } }
+            try restore.run(ports)
+        }
+        faults.startDaemons()
+        world.statistics.restores += 1
+    }
+
+    /// Acts as `rfmd resume`.
+    private func resume(mustBePaused: Bool) throws(Violation) {
+        var pause = ActionPause(group: World.group)
+        for (offset, entry) in world.cluster.committed(in: World.outputs.versions) {
+            pause.add(RawRecord(offset: offset, timestamp: nil, key: entry.key, value: entry.value, message: nil))
+        }
+        if mustBePaused { restores[restores.count - 1].pausedUntil = world.scheduler.now }
+        guard pause.isPaused else { return }
+        let (record, arena) = (pause.confirmation, world.cluster.arena)
+        world.cluster.logs(of: World.outputs.versions)[0].append(
+            LogEntry(timestamp: world.scheduler.now, key: arena.store(record.key), value: arena.store(record.value)))
+    }
+}

@@ -1,0 +1,102 @@
+// Connects `rfmd backup` and `rfmd restore` to the simulated cluster and disk. The backup file is kept in memory.
+import Backup
+import Model
+import SnapshotStore
+import Worker
+
+struct SimulatedCommand: RestoreCluster, RestorePorts {
+    let process: SimulatedProcess
+    private let logReader: SimulatedReader
+    /// The cluster that is read. Only the world's own cluster is written.
+    private let cluster: SimulatedCluster
+    /// Called when the restore has begun to delete the state.
+    var onDeletion: () -> Void = {}
+
+    init(_ process: SimulatedProcess, reading cluster: SimulatedCluster? = nil) {
+        (self.process, self.cluster) = (process, cluster ?? process.world.cluster)
+        logReader = SimulatedReader(process.world, process, cluster: self.cluster)
+    }
+
+    private var world: World { process.world }
+    var id: String { "cluster-\(cluster.number)" }
+    var reader: any LogReader { logReader }
+    var clock: TrustedClock { process.clock }
+
+    var shards: CommittedShards {
+        CommittedShards(
+            group: World.group, topics: World.outputs, storage: process.makeStorage(), reader: reader,
+            makeSource: process.makeSourceWithoutGroup,
+            executors: SimulatedExecutorFactory(world: world, process: process), clock: clock, progress: {})
+    }
+
+    func backUp() throws -> [UInt8] {
+        let file = ByteBuffer()
+        let writer = try BackupWriter(time: clock.now(), group: World.group) { file.append(contentsOf: $0) }
+        writer.manifest.clusterID = id
+        var options = BackupCut.Options(
+            topics: World.outputs, version: world.versions[process.version], partitions: try topics())
+        options.snapshotInterval = world.options.snapshotEvery
+        try BackupCut(options, logReader, clock, writer).run(shards)
+        try writer.finish()
+        return file.array
+    }
+
+    func plan(_ file: [UInt8], former: SimulatedCluster?) throws -> Restore {
+        var options = RestoreOptions(
+            group: World.group, topics: World.outputs, version: world.versions[process.version],
+            sources: world.sourceOptions.topics.map(\.name))
+        (options.partitions, options.acceptsLoss) = (world.options.shards, true)
+        return try Restore(options, self, formerCluster: former.map { SimulatedCommand(process, reading: $0) }) {
+            var rest = file[...]
+            return try BackupReader(name: "backup") { buffer in
+                let part = rest.prefix(buffer.count)
+                buffer.copyBytes(from: part)
+                rest = rest.dropFirst(part.count)
+                return part.count
+            }
+        }
+    }
+
+    func topics() throws(TransportFailure) -> [String: Int32] { try process.request("topics") { cluster.topics } }
+    func headers(of record: RawRecord) -> [RecordHeader] { logReader.headers(of: record) }
+    func randomID() -> Digest { Digest(high: world.random.next(), low: world.random.next()) }
+    /// Simulated runs have no imports, so there is nothing to keep.
+    func keep(_ bytes: [UInt8]) -> [UInt8] { bytes }
+
+    func offset(in partition: TopicPartition, at time: Int64) throws(TransportFailure) -> Int64? {
+        let log = cluster.log(partition)
+        return try process.request("offset") { log.committed(from: log.start).first { $1.timestamp >= time }?.offset }
+    }
+
+    func sink(_ name: String) throws -> any TransactionSink {
+        let sink = SimulatedSink(world, process, id: "\(World.group)/\(name)")
+        try sink.initialize { false }
+        return sink
+    }
+
+    func deleteConsumerGroups() throws {
+        while try process.request("members", { cluster.groups.contains { $0.anyMembership != nil } }) {
+            clock.sleep(500)
+        }
+        try process.request("delete groups") { for group in cluster.groups { group.removeOffsets() } }
+    }
+
+    func deleteTopics(_ names: [String]) throws {
+        for name in names { try process.request("delete a topic") { cluster.delete(name) } }
+        // A daemon rightly starts on a cluster that has no trace of rfmd.
+        if cluster.topics[World.outputs.versions] != nil { onDeletion() }
+    }
+
+    func prepareTopics(partitions: Int32) throws {
+        for (name, count) in world.ownTopics { try process.request("create a topic") { cluster.topics[name] = count } }
+    }
+
+    func deleteRecords(before offsets: [(TopicPartition, Int64)]) throws {
+        for (partition, end) in offsets { try process.request("trim") { cluster.log(partition).delete(before: end) } }
+    }
+
+    func resetSnapshots() throws -> (any SnapshotStorage, ChunkSpool) {
+        if !process.isDead { world.disk.wipe() }
+        return (process.makeStorage(), .memory)
+    }
+}

@@ -1,0 +1,112 @@
+// Folds every published event, as a subscriber does, and checks that restores cause no repeat and no broken chain.
+import Codec
+import Model
+import Rules
+import Worker
+
+struct Subscriber {
+    /// The first string field of each name, at any depth.
+    private typealias Event = [String: String]
+
+    private static let tracedFields =
+        "id time type subject warning tag playbook ladder from to into kind event_id triggered_at"
+        .split(separator: " ")
+    private let world: World
+    /// Each customer's rungs, episodes and tags, by subjects such as "ladder tier". An empty value means none.
+    private(set) var views: [String: [String: String]] = [:]
+    /// How often each id was announced as erased.
+    private(set) var erasures: [String: Int] = [:]
+    /// False after a restore that could not read what was published. Only later events are then in `views`.
+    private(set) var isComplete = true
+    /// What must be published only once for each customer.
+    private var facts: [String: Set<[String?]>] = [:]
+    private var lastEntries: [String: [String: Int64]] = [:]
+
+    init(_ world: World, _ restores: [RestoreAttempt]) throws(Violation) {
+        self.world = world
+        var epochs = [[(order: [Int], event: Event)]](repeating: [], count: restores.count + 1)
+        var ids: Set<String?> = []
+        for log in world.cluster.logsEver(of: World.eventTopics) {
+            for (_, entry) in log.committed() {
+                let event = Subscriber.parse(entry)
+                // A move copies events with their ids.
+                guard ids.insert(event["id"]).inserted else { continue }
+                let isPaused = restores.contains { $0.beganAt < entry.timestamp && entry.timestamp < $0.pausedUntil }
+                if isPaused && event["type"] == "rfm.trial.entered.v1" { throw Violation("actions were not paused") }
+                let order = event["id", default: ""].split(separator: "-").dropFirst().compactMap { Int($0) }
+                epochs[restores.count { $0.beganAt < entry.timestamp }].append((order, event))
+            }
+        }
+        for (restore, events) in zip([nil] + restores, epochs) {
+            if restore?.isBlind == true { (views, facts, isComplete) = ([:], [:], false) }
+            world.statistics.events += events.count
+            for (_, event) in events.sorted(by: { $0.order.lexicographicallyPrecedes($1.order) }) {
+                let text = Subscriber.tracedFields.compactMap { event[String($0)] }.joined(separator: " ")
+                world.trace.record(world.scheduler.now, "subscriber: \(text)")
+                if let problem = fold(event, after: restore) { throw Violation("\(problem): \(text)") }
+            }
+        }
+    }
+
+    private static func parse(_ entry: LogEntry) -> Event {
+        let parts = entry.value?.split(separator: UInt8(ascii: "\"")) ?? []
+        var event = Event()
+        for index in parts.indices.reversed() where parts[index].count == 1 && parts[index].first == UInt8(ascii: ":") {
+            event[String(decoding: parts[index - 1], as: UTF8.self)] = String(decoding: parts[index + 1], as: UTF8.self)
+        }
+        return event
+    }
+
+    /// Returns what is wrong with the event, if anything.
+    private mutating func fold(_ event: Event, after restore: RestoreAttempt?) -> String? {
+        let id = event["subject", default: ""]
+        func change(_ kind: String, _ field: String, from old: String?, to new: String?) -> String? {
+            let subject = "\(kind) \(event[field, default: ""])"
+            let known = views[id, default: [:]].updateValue(new ?? "", forKey: subject) ?? (isComplete ? "" : nil)
+            // Rules that remove a ladder do not announce it.
+            let mayBeForgotten = field == "ladder" && old == nil && world.options.rules.count > 1
+            return known == nil || known == old ?? "" || mayBeForgotten
+                ? nil : "a broken chain, as \(subject) was '\(known ?? "")' and not '\(old ?? "")'"
+        }
+        func once(_ fields: String...) -> String? {
+            facts[id, default: []].insert((["type"] + fields).map { event[$0] }).inserted ? nil : "a repeat"
+        }
+        switch event["type", default: ""].dropFirst("rfm.".count).dropLast(".v1".count) {
+        case "churn.warning.raised": return change("warning", "warning", from: nil, to: event["raised_at"])
+        case "churn.warning.resolved": return change("warning", "warning", from: event["raised_at"], to: nil)
+        case "downgrade.pending": return change("downgrade", "ladder", from: nil, to: event["effective_at"])
+        case "downgrade.withdrawn": return change("downgrade", "ladder", from: event["effective_at"], to: nil)
+        case "tag.entered": return change("tag", "tag", from: nil, to: "set")
+        case "tag.left": return change("tag", "tag", from: "set", to: nil)
+        case "action.due", "action.withdrawn": return once("trial")
+        case "trial.entered": return enter(id, event)
+        case "trial.skipped": return nil
+        case "customer.merged":
+            views[id] = views[id]?.filter { !$0.key.hasPrefix("ladder") }
+            return once("into")
+        case "customer.erased":
+            (views[id], facts[id], lastEntries[id]) = (nil, nil, nil)
+            erasures[id, default: 0] += 1
+            return nil
+        default:
+            views[id]?["downgrade \(event["ladder", default: ""])"] = ""
+            // Only the first change after a restore may be caused by a record that was there before it.
+            let isFirst = facts[id, default: []].insert([event["ladder"], "\(restore?.beganAt ?? 0)"]).inserted
+            if !isFirst, let cause = event["event_id"], restore?.settledEvents.contains(cause) == true {
+                return "a rung was published ahead of the inputs, before \(cause) was applied"
+            }
+            return change("ladder", "ladder", from: event["from"], to: event["to"])
+        }
+    }
+
+    private mutating func enter(_ id: String, _ event: Event) -> String? {
+        guard let playbook = world.versions[0].playbooks.first(where: { $0.name == event["playbook"] }),
+            let time = event["time"].flatMap({ CivilTime.parse($0) })
+        else { return "an unknown playbook" }
+        let isHeldOut = Array(id.utf8).withUnsafeBytes { playbook.arm(of: $0) == nil }
+        if isHeldOut != (event["arm"] == "holdout") { return "the holdout has changed" }
+        let last = lastEntries[id, default: [:]].updateValue(time, forKey: playbook.name)
+        let isNew = facts[id, default: []].insert([playbook.name, event["triggered_at"]]).inserted
+        return !isNew || last.map { time - $0 < playbook.again } == true ? "a second entry into \(playbook.name)" : nil
+    }
+}
