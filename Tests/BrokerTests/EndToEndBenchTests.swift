@@ -42,6 +42,13 @@ extension BrokerTests {
             }
         }
 
+        @Test func backupAndRestoreAreComparedWithARestart() throws {
+            let measurements = try bench(["backup", "--customers", "1000"])
+            for name in ["backup_time", "backup_restore_time", "backup_split_time"] {
+                #expect((measurements[name]?["ratio"] as? Double ?? 0) > 0, "\(name): \(measurements)")
+            }
+        }
+
         private func bench(_ arguments: [String]) throws -> [String: [String: Any]] {
             let bootstrap = try Kafka.shared.get().bootstrap
             let result = try Command.run(

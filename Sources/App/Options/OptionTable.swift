@@ -452,8 +452,9 @@ package enum OptionTable {
                 latency: the time from a record to its event, compared with a plain copy (needs a local broker).
                 asked: the same as latency, while a cockpit is queried once a second.
                 visitors: the memory of the daemon and the cockpit while every event is a new visitor.
+                backup: the time and memory of a backup and of two restores, compared with a restart.
 
-                The last four use the broker at --bootstrap, or start one from KAFKA_HOME.
+                The last five use the broker at --bootstrap, or start one from KAFKA_HOME.
                 """,
             options: [
                 Option("customers", "N", defaultText: "1000000", help: "the number of customers"),
@@ -469,7 +470,7 @@ package enum OptionTable {
             operands: "[BENCHMARK...]", operandCount: 0...10_000,
             operandChoices: [
                 "engine", "decode", "workers", "snapshot", "restore", "deadlines", "questions", "exports", "fit",
-                "deliver", "intake", "end-to-end", "latency", "asked", "visitors",
+                "deliver", "intake", "end-to-end", "latency", "asked", "visitors", "backup",
             ]),
         CommandSpec("version", "print the version", group: .other),
         CommandSpec(

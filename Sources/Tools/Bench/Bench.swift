@@ -8,10 +8,10 @@ package struct Bench {
         case endToEnd = "end-to-end"
         /// `asked` runs the latency benchmark while querying a cockpit (rfmd's web UI and query API).
         case latency, asked
-        case visitors
+        case visitors, backup
 
         /// Whether the benchmark needs a Kafka broker.
-        package var needsBroker: Bool { [.endToEnd, .latency, .asked, .visitors].contains(self) }
+        package var needsBroker: Bool { [.endToEnd, .latency, .asked, .visitors, .backup].contains(self) }
     }
 
     private let customers: Int
@@ -62,6 +62,7 @@ package struct Bench {
         case .intake: return IntakeBench(count: customers).measure()
         case .visitors:
             return try VisitorsBench(visitors: events, broker: try BenchBroker(bootstrap: bootstrap)).measure()
+        case .backup: return try BackupBench(customers: customers, broker: BenchBroker(bootstrap: bootstrap)).measure()
         case .endToEnd:
             return try EndToEndBench(customers: customers, events: events, try BenchBroker(bootstrap: bootstrap))
                 .measure(adaptive: adaptive)

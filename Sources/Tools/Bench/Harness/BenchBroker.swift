@@ -72,14 +72,17 @@ final class BenchBroker {
     }
 
     /// Returns the last line of a program's log file.
-    static func lastLine(of log: String) -> String {
-        guard let file = fopen(log, "re") else { return "no output" }
+    static func lastLine(of log: String) -> String { lines(of: log).last ?? "no output" }
+
+    static func lines(of log: String) -> [String] {
+        guard let file = fopen(log, "re") else { return [] }
         defer { fclose(file) }
-        var (last, line) = ("no output", [CChar](repeating: 0, count: 2_048))
+        var (lines, line) = ([String](), [CChar](repeating: 0, count: 2_048))
         while fgets(&line, Int32(line.count), file) != nil {
-            last = String(decoding: line.prefix { $0 != 0 && $0 != 10 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
+            lines.append(
+                String(decoding: line.prefix { $0 != 0 && $0 != 10 }.map(UInt8.init(bitPattern:)), as: UTF8.self))
         }
-        return last
+        return lines
     }
 
     static func write(_ text: String, to path: String) throws(TextFailure) {

@@ -21,15 +21,19 @@ final class BenchDaemon {
     /// the output topic prefix. It defaults to `topic`. If `fit` supplies fitted rule parameters, the daemon uses the
     /// `adaptive` preset. Otherwise it uses `four-tier`. `extraYAML` is appended to the configuration.
     init(
-        _ topic: String, as name: String? = nil, fit: WorkloadFit? = nil, extraYAML: String = "", _ broker: BenchBroker
+        _ topic: String, as name: String? = nil, fit: WorkloadFit? = nil, extraYAML: String = "",
+        emitFrom: String = "earliest", properties: String = "", _ broker: BenchBroker
     ) throws(TextFailure) {
         let name = name ?? topic
         configuration = "\(broker.folder.path)/\(name).yaml"
         socket = "\(broker.folder.path)/\(name).socket"
         try fit?.publish(to: "\(name).versions", group: name, broker)
-        let preset = "preset: \(fit == nil ? "four-tier" : "adaptive")\n"
-        try BenchBroker.write(BenchDaemon.yaml(topic, name, broker, socket) + preset + extraYAML, to: configuration)
+        let preset = "preset: \(fit == nil ? "four-tier" : "adaptive")\nemit_from: \(emitFrom)\n"
+        let kafka = "kafka: { bootstrap: \"\(broker.bootstrap)\", group: \(name), properties: { \(properties) } }\n"
+        try BenchBroker.write(
+            BenchDaemon.yaml(topic, name, broker, socket) + kafka + preset + extraYAML, to: configuration)
         log = "\(broker.folder.path)/\(name).log"
+        unlink(log)
         process = try ChildProcess("/proc/self/exe", ["run", "--config", configuration], log: log)
         func watch(_ topic: String, _ group: String) throws(TextFailure) -> GroupOffsets {
             try GroupOffsets(broker.bootstrap, group: group, topic: topic, partitions: BenchDaemon.partitions)
@@ -50,6 +54,11 @@ final class BenchDaemon {
     func committedCount() throws(TextFailure) -> Int {
         try requireRunning()
         return offsets.sum()
+    }
+
+    func isReady() throws(TextFailure) -> Bool {
+        try requireRunning()
+        return BenchBroker.lines(of: log).contains { $0.contains("ready: processing records") }
     }
 
     func requireRunning() throws(TextFailure) {
@@ -109,12 +118,10 @@ final class BenchDaemon {
         .map { "\($0): \(name).\($0)" }.joined(separator: ", ")
         return """
             instance: bench
-            kafka: { bootstrap: "\(broker.bootstrap)", group: \(name) }
             inputs: [ { topic: \(topic) } ]
             time: { clock: event }
             outputs: { topics: { \(outputs) } }
             snapshots: { folder: \(broker.folder.path)/\(name) }
-            emit_from: earliest
             cockpit: { listen: "127.0.0.1:0", socket: "\(socket)" }
 
             """

@@ -4,6 +4,7 @@ import CRDKafka
 import Glibc
 import KafkaTransport
 import Model
+import Worker
 
 extension ClientOptions {
     init(bench bootstrap: String, group: String = "rfmd-bench") {
@@ -57,7 +58,7 @@ final class WorkloadProducer {
     }
 
     /// Enqueues a record, with the machine's current time as its timestamp.
-    func write(_ number: Int) throws(TextFailure) {
+    func write(_ number: Int, by partitioner: KeyPartitioner? = nil) throws(TextFailure) {
         let event = workload.event(number)
         writer.write(event, number: number, to: record)
         if workload.isFromCookie(event, number: number) {
@@ -68,11 +69,12 @@ final class WorkloadProducer {
             (record + length - 1).copyMemory(from: fields, byteCount: fields.count)
             length += fields.count - 1
         }
+        let key = UnsafeRawBufferPointer(start: record + RecordWriter.idRange.lowerBound, count: Workload.idBytes)
+        let partition = partitioner?.partition(of: key, among: Int32(partitions)) ?? Int32(event.customer % partitions)
         while true {
             let error = rfmd_produce_to(
-                client.pointer, topic, Int32(event.customer % partitions), RD_KAFKA_MSG_F_COPY,
-                record + RecordWriter.idRange.lowerBound, Workload.idBytes, record, length, nil, 0,
-                AppendTimes.opaquePointer(number))
+                client.pointer, topic, partition, RD_KAFKA_MSG_F_COPY, key.baseAddress, key.count, record, length, nil,
+                0, AppendTimes.opaquePointer(number))
             if error == RD_KAFKA_RESP_ERR_NO_ERROR { return }
             guard error == RD_KAFKA_RESP_ERR__QUEUE_FULL else {
                 throw TextFailure(text: "writing \(name): \(String(cString: rd_kafka_err2str(error)))")
