@@ -1,4 +1,5 @@
 // Tests a folder that holds many snapshots: pruning, cleanup after a crash, and sharing between processes.
+import Codec
 import Dispatch
 import Glibc
 import Model
@@ -92,6 +93,20 @@ import Worker
         for batch: UInt64 in [300, 400] { try storage.publish(identity(batch: batch, chain: 2), [[1]]) }
         #expect(prune(keep: 2, isCurrent: isCurrent) == 300)
         #expect(storage.batches() == [400, 300])
+    }
+
+    @Test func pruningRemovesOnlyAnEarlierGenesis() throws {
+        for (batch, time): (UInt64, Int64) in [(900, 1), (5, 2), (7, 3)] {
+            let genesis = Genesis(id: .zero, group: "rfmd", createdAt: time, emitFrom: 0, startOffsets: [:])
+            var record = JournalRecord(
+                genesis: genesis, shard: 3, batch: batch, slices: [], offsets: [:], version: .zero, clock: nil,
+                effects: .zero)
+            var snapshot = identity(batch: batch)
+            snapshot.journalRecord = record.seal(after: .zero)
+            try storage.publish(snapshot, [[1]])
+        }
+        #expect(prune(keep: 1) { $0.batch == 5 } == 5)
+        #expect(storage.batches() == [7, 5])
     }
 
     // MARK: After a crash

@@ -1,7 +1,9 @@
 // `rfmd recount` deletes all state, so that the daemon recomputes it from the inputs on its next start. The records
 // that it reads again count as backfill, so they cause no events.
+import Backup
 import Codec
 import Config
+import Glibc
 import KafkaTransport
 import Model
 import Offline
@@ -18,7 +20,10 @@ struct RecountCommand {
 
     static func run(_ invocation: Invocation) throws {
         let configuration = try invocation.configuration()
-        try RecountCommand(configuration, acceptsLoss: invocation.flags.contains("accept-loss")).run(invocation)
+        let command = RecountCommand(configuration, acceptsLoss: invocation.flags.contains("accept-loss"))
+        do { try command.run(invocation) } catch {
+            throw (error as? TransportFailure).map(command.client.failure) ?? TextFailure(text: failureText(error))
+        }
         NextStep("start the daemon", invocation.startCommand).show()
     }
 
@@ -28,7 +33,7 @@ struct RecountCommand {
         outputs = configuration.outputs
     }
 
-    private func run(_ invocation: Invocation) throws(TextFailure) {
+    private func run(_ invocation: Invocation) throws {
         if configuration.emitFrom != nil {
             throw TextFailure(
                 text:
@@ -37,28 +42,88 @@ struct RecountCommand {
         }
         let losses = try RecountLosses(configuration)
         try losses.check(acceptsLoss: acceptsLoss)
-        try checkInputs()
+        let keepsOrders = invocation.flags.contains("keep-orders")
+        let keepsMerges = invocation.flags.contains("keep-merges") && !losses.merges.isEmpty
+        if keepsMerges && configuration.identity == nil { throw TextFailure(text: "--keep-merges needs 'identity'") }
+        try checkInputs(acceptsLoss: acceptsLoss || keepsOrders)
+        let versions = try VersionsTopic(configuration)
+        let isRestoring = try versions?.read().isRestoring == true
+        let isResumed = isRestoring && access(keptPath, F_OK) == 0
+        if isResumed && !keepsOrders {
+            throw TextFailure(text: "an interrupted recount has kept orders: add --keep-orders, or delete \(keptPath)")
+        }
         // Delete the groups first: Kafka refuses to delete a group that has members, which protects a running
         // daemon. If a later step fails, the command can safely be run again.
         let deletion = StateDeletion(configuration: configuration, client: client)
         try client.ask(deletion.deleteConsumerGroups())
+        if !isResumed { try save(keepsOrders: keepsOrders) }
+        let restoreOrders = keepsOrders ? try planRestore() : nil
+        if keepsOrders { try versions?.write([RestoreMarker.record(group: client.group, isSet: true)]) }
         if !losses.aliases.isEmpty || configuration.version.keepsContacts {
-            try VersionsTopic(configuration)?.prepareRecount(configuration, aliases: losses.aliases)
+            try versions?.prepareRecount(configuration, aliases: losses.aliases)
         }
         printOut(losses.commands(invocation))
-        try client.ask(deletion.deleteTopics(stateTopics(includingRequests: losses.ownsTopics)))
+        if keepsMerges { try losses.requestMergesAgain(client, in: outputs.requests) }
+        let topics = stateTopics(includingRequests: losses.ownsTopics)
+        try deletion.deleteTopics(topics.filter { !keepsMerges || $0 != outputs.requests })
         try deletion.deleteSnapshots()
         // This step comes last, because the daemon may resume from the old state if the recount is interrupted.
         try client.ask(deletion.supersedeDeadLetters())
+        try restoreOrders?()
+        if isRestoring { try versions?.write([RestoreMarker.record(group: client.group, isSet: false)]) }
+        unlink(keptPath)
         printOut(
             "On its next start, rfmd rebuilds the state from the inputs without emitting events for past records.\n"
                 + (configuration.version.playbooks.isEmpty
                     ? ""
                     : "Playbooks lose their waits and open actions. Refusals, caps and 'again' still apply, or else actions pause until 'rfmd resume' (docs/consent.md).\n")
-                + (configuration.sources.isEmpty
+                + (configuration.sources.isEmpty || keepsOrders
                     ? ""
                     : "Orders sent by 'rfmd import --send' were deleted too: send them again once rfmd has started. Refunds of those orders become dead letters; the import says how to replay them (rfmd dlq).\n")
         )
+    }
+
+    /// The file with the orders to keep. It is valid only while the `RestoreMarker` keeps the daemon out.
+    private var keptPath: String {
+        "\(configuration.settings.snapshots.folder.value)/recount-\(Digest(of: Array(client.group.utf8)).short)"
+    }
+
+    /// Saves what can be read of the state, and writes the orders to keep.
+    private func save(keepsOrders: Bool) throws {
+        unlink(keptPath)
+        var saved: (path: String, manifest: BackupManifest)?
+        var warnings = ["nothing is saved first, because backup.folder is not set"]
+        if configuration.settings.backup.folder != nil {
+            do { saved = try BackupCommand.save(configuration, isLenient: true) } catch {
+                // A state of which nothing is left is a reason for a recount, but a full disk is none.
+                guard ["there is no state", "shard 0 cannot be read"].contains(where: error.text.hasPrefix) else {
+                    throw TextFailure(
+                        text: "the state cannot be saved: \(error.text). Fix that, or unset backup.folder")
+                }
+                warnings = ["nothing is saved first: \(error.text)"]
+            }
+        }
+        if let saved { printOut("saved: \(saved.path)\n") }
+        for warning in saved?.manifest.omissions ?? warnings { printError("rfmd recount: warning: \(warning)\n") }
+        guard keepsOrders else { return }
+        let scratch = keptPath + ".all"
+        defer { unlink(scratch) }
+        let (path, manifest) = try saved ?? (scratch, BackupCommand.write(scratch, configuration, isLenient: true))
+        try KeptOrders(configuration, manifest).reduce(path, to: keptPath, acceptsLoss: acceptsLoss)
+    }
+
+    /// Checks that the kept orders can be restored, and returns the step that does it.
+    private func planRestore() throws -> () throws -> Void {
+        let ports = try KafkaRestorePorts(configuration)
+        var options = ports.options
+        options.isRecount = true
+        let plan = { try Restore(options, $0 as KafkaRestorePorts, open: { try BackupReader(path: keptPath) }) }
+        try ports.checkTopics(partitions: plan(ports).plan.partitions)
+        return {
+            // These clients have never seen the deleted topics.
+            let ports = try KafkaRestorePorts(configuration)
+            try ports.run(plan(ports))
+        }
     }
 
     /// The topic of erased ids is never deleted, because erased customers would reappear when the inputs are read again.
@@ -69,7 +134,7 @@ struct RecountCommand {
             + (includingRequests ? [outputs.requests, outputs.relay] : [])
     }
 
-    private func checkInputs() throws(TextFailure) {
+    private func checkInputs(acceptsLoss: Bool) throws(TextFailure) {
         let live = try LiveTopics(configuration)
         defer { live.close() }
         var lost: [String] = []
@@ -90,7 +155,7 @@ struct RecountCommand {
         if !acceptsLoss {
             throw TextFailure(
                 text: "\(lost.joined(separator: "; ")): the customer state from the deleted records would be lost. "
-                    + "Use --accept-loss to continue anyway")
+                    + "Use --accept-loss to continue anyway, or --keep-orders to keep their orders")
         }
         for line in lost { printOut("\(line)\n") }
     }

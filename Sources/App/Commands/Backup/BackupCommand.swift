@@ -69,7 +69,7 @@ enum BackupCommand {
         return path == "-" || (stat(path, &status) == 0 && status.st_mode & S_IFMT != S_IFREG)
     }
 
-    private static func write(_ path: String, _ configuration: Configuration, isLenient: Bool) throws(TextFailure)
+    static func write(_ path: String, _ configuration: Configuration, isLenient: Bool) throws(TextFailure)
         -> BackupManifest
     {
         var status = stat()

@@ -2,16 +2,19 @@
 // requests topic and the aliases (the ids that were merged into another customer).
 import Codec
 import Config
+import Delivery
 import Intake
+import KafkaTransport
 import Model
 import Offline
 import Options
+import TextIO
 import Worker
 
 struct RecountLosses {
     /// The erase requests that have not been carried out, according to the topic of erased ids.
     private var erasures: [(id: String, offset: Int64)] = []
-    private var merges: [[String]] = []
+    private(set) var merges: [[String]] = []
     /// True if an erase request was rejected because its id is an alias. A recount may lose the merge that created the
     /// alias, and would then accept the request on reading it again.
     private var mayEraseAlias = false
@@ -49,7 +52,10 @@ struct RecountLosses {
             }
         }
         erasures = pending
-        merges = pairs.map { pair in pair.map { String(decoding: $0, as: UTF8.self) } }
+        var seen: Set<[[UInt8]]> = []
+        merges = pairs.filter { seen.insert($0).inserted }.map { pair in
+            pair.map { String(decoding: $0, as: UTF8.self) }
+        }
         if !merges.isEmpty { mayEraseAlias = try topics.hasDeadLetter(.erasesAlias) }
     }
 
@@ -71,8 +77,22 @@ struct RecountLosses {
         )
     }
 
+    /// Requests the merges again, and then deletes the earlier requests, so that a kill loses none.
+    func requestMergesAgain(_ client: any Brokers, in topic: String) throws(TransportFailure) {
+        let partition = TopicPartition(topic: topic, partition: 0)
+        let end = try client.reader().range(of: partition).end
+        let requests = merges.map { ids in
+            let members = "\"customer_id\":\(ids[0].quotedJSON),\"into\":\(ids[1].quotedJSON)"
+            return (Array(ids[0].utf8), Array("{\"type\":\"merge\",\"event_id\":\"rfmd-recount\",\(members)}".utf8))
+        }
+        try client.write(requests, to: topic, header: ("rfm-backfill", "true"))
+        try client.admin().deleteRecords(before: [(partition, end)])
+        printOut("kept: \(merges.count.counted("merge"))\n")
+    }
+
     /// Returns the commands that restore what is lost.
     func commands(_ invocation: Invocation) -> String {
+        let merges = invocation.flags.contains("keep-merges") ? [] : merges
         var lines: [String] = []
         if !erasures.isEmpty { lines.append("These erasures are lost. Repeat them after the next start:") }
         lines += erasures.map { "  " + invocation.suggestedCommand(["erase", "--yes"], operands: [$0.id]) }

@@ -24,6 +24,13 @@ extension LogReader {
     }
 }
 
+extension ErasedList {
+    /// Returns true if the id is erased, and the engine does not know it as someone who has ordered since.
+    package func covers(_ id: UnsafeRawBufferPointer, in engine: Engine) -> Bool {
+        self[id]?.covers(engine.traces(of: id)?.lastEvent ?? .min) == true
+    }
+}
+
 extension RecoveryContext {
     /// Carries out the erasures and merges whose control records the shard will never read. The others are left to
     /// their records, so that they still hand over states and emit events.
@@ -55,7 +62,7 @@ extension RecoveryContext {
             if departing.contains(Array(id)) { return false }
             // The intake repeats a `leave` that got no reply.
             if let alias = aliases[Array(id)] { return alias.openMerge == nil || wasAllRead }
-            return erased.list[id]?.covers(engine.traces(of: id)?.lastEvent ?? .min) == true
+            return erased.list.covers(id, in: engine)
         }
         _ = engine.removeErased(from: 0, isGone)
 

@@ -3,7 +3,7 @@ import Model
 
 package enum RestoreMarker {
     static let refusal =
-        "a restore of this group has not finished: wait for it, or run the same 'rfmd restore' again if it was interrupted"
+        "a restore of this group has not finished: wait for it, or run the same 'rfmd restore' or 'rfmd recount' again if it was interrupted"
 
     package static func record(group: String, isSet: Bool) -> (key: [UInt8], value: [UInt8]) {
         (Array("restore:\(group)".utf8), Array((isSet ? "1" : "0").utf8))

@@ -65,6 +65,11 @@ extension ShardRecovery {
         {
             throw .failure(.misconfigured("shard \(empty.index): \(problem)"))
         }
+        // Such a state cannot know which of its corrections have been emitted since.
+        if engine.isCatchingUp {
+            throw .failure(
+                .refused("shard \(empty.index) has no state from after its restore: run 'rfmd restore FILE' again"))
+        }
         let offsets = source.offsets.merging(empty.offsets, uniquingKeysWith: max)
         var genesis = empty.genesis
         genesis.startOffsets = offsets

@@ -92,6 +92,8 @@ extension BackupRecord {
         }
     }
 
-    var intakeState: IntakeStateRecord? { withRaw { raw in raw.key.flatMap { .init(key: $0, value: raw.value) } } }
-    var control: ControlRecord? { withRaw { ControlRecord($0.value) } }
+    package var intakeState: IntakeStateRecord? {
+        withRaw { raw in raw.key.flatMap { .init(key: $0, value: raw.value) } }
+    }
+    package var control: ControlRecord? { withRaw { ControlRecord($0.value) } }
 }

@@ -86,6 +86,7 @@ extension Restore {
     /// Appends the unread requests that the topic lacks, and returns the offset at which the intake resumes.
     func restoreRequests(_ writer: RecordWriter) throws -> [Int64] {
         let (name, first) = (topics.requests, try cluster.offsets(in: topics.requests, at: .min))
+        if options.isRecount { return first }
         let start = try sameOffsets(name).map { zip($0, first).map(max) } ?? cluster.offsets(in: name, at: backup.time)
         var present: Set<Digest> = []
         try cluster.scan(name, from: start) { record, _ in present.insert(record.digest) }

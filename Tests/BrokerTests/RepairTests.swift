@@ -1,0 +1,163 @@
+// Tests what `rfmd run --rebuild` and `rfmd recount` keep of a state whose records Kafka no longer holds.
+import Foundation
+import Intake
+import KafkaTransport
+import TestSupport
+import Testing
+import Worker
+
+extension BrokerTests {
+    @Suite final class Repairs {
+        private let fixture: DaemonFixture
+        private let files: TemporaryFolder
+        /// The wrong mapping reads the tax as the amount, and counts test orders.
+        private var isCorrected = false
+        private var daemon: DaemonProcess?
+        private var hasBackupFolder = true
+        private let time = ISO8601DateFormatter().string(from: Date().addingTimeInterval(-86_400))
+
+        init() throws {
+            (fixture, files) = (try DaemonFixture("repair", partitions: 1), try TemporaryFolder())
+            fixture.hasIdentity = true
+        }
+
+        private func configure(_ options: inout DaemonFixture.Options) {
+            (options.clock, options.emitFrom, options.snapshotEvery) = ("wall", "first-start", "1h")
+            options.inputYAML = """
+                  - topic: \(fixture.inputs[0])
+                    format: mapped
+                    events:
+                      - type: purchase
+                        when: { /kind: [sale\(isCorrected ? "" : ", test")] }
+                        fields: { customer_id: /who, also: /also, order_id: /no, amount: /\(isCorrected ? "total" : "tax"), occurred_at: /at, attributes: { marketing: /mail } }
+                      - { type: refund, when: { /kind: refund }, fields: { order_id: /no, event_id: /no, amount: /tax, occurred_at: /at } }
+                """
+            options.extraYAML = """
+                partitions: 1
+                identity: {}
+                erasure: { within: 30d }
+                attributes: { marketing: consent }
+                cockpit: { socket: "\(files.url("socket").path)", folder: "\(files.url("cockpit").path)" }
+                deliver: { folder: "\(files.url("queues").path)" }
+                \(hasBackupFolder ? "backup: { folder: \"\(files.url("backups").path)\" }" : "")
+                """
+        }
+
+        @discardableResult private func rfmd(_ arguments: String..., status: Int32 = 0) throws -> String {
+            let path = try files.write(fixture.yaml(configure), to: "rfmd.yaml")
+            let result = try Command.run(try Repository.binary(), arguments + ["--config", path])
+            try #require(result.status == status, "\(result.errorText)")
+            return result.outputText + result.errorText
+        }
+
+        private func send(_ number: Int, _ customer: String, _ kind: String = "sale", _ more: String = "") throws {
+            let json =
+                #"{"kind":"\#(kind)","who":"\#(customer)","no":\#(number),"tax":"1","total":"10","at":"\#(time)"\#(more)}"#
+            try fixture.producer().send([NewRecord("order", json)], to: fixture.inputs[0])
+        }
+
+        /// Runs the daemon until it has applied everything, and returns its log.
+        @discardableResult private func run(_ arguments: String..., kills: Bool = false, _ body: () throws -> Void = {})
+            throws -> String
+        {
+            let daemon = try fixture.startDaemon(configure, arguments: arguments).awaitReady()
+            try fixture.awaitDrained(daemon, group: "\(fixture.group)-intake")
+            self.daemon = daemon
+            try body()
+            try fixture.awaitDrained(daemon, group: "\(fixture.group)-intake")
+            try wait(for: "the merges to end") {
+                try IntakeStateSearch.aliases(in: fixture.outputs.intake, fixture.cluster.reader()).allSatisfy {
+                    $0.openMerge == nil
+                }
+            }
+            try fixture.awaitDrained(daemon, inputs: [fixture.outputs.events])
+            if kills { try daemon.kill9() } else { try daemon.stop() }
+            return daemon.log
+        }
+
+        private func expire(_ topic: String) throws {
+            let admin = try KafkaAdmin(fixture.cluster.options)
+            defer { admin.close() }
+            try admin.deleteRecords(before: [(TopicPartition(topic: topic, partition: 0), -1)])
+        }
+
+        private func customers(_ columns: String) throws -> [String] {
+            let path = files.url("now").path
+            try rfmd("backup", path)
+            let fields = try Regex(#""(?:customer_id|\#(columns))":"?([\w.]+)"#, as: (Substring, Substring).self)
+            return try rfmd("query", "--state", path, "--json").split(separator: "\n").filter { $0.hasPrefix("{") }
+                .map { $0.matches(of: fields).map(\.1).filter { $0 != "null" }.joined(separator: ",") }.sorted()
+        }
+
+        @Test(arguments: [false, true]) func aRebuildContinuesFromTheNewestState(isBackup: Bool) throws {
+            try run { for (number, id) in ["erased", "old", "new", "refuses"].enumerated() { try send(number, id) } }
+            if isBackup { try rfmd("backup") }
+            try run(kills: true) {
+                try send(10, "refuses", "sale", #","mail":false"#)
+                try rfmd("erase", "erased", "--yes")
+                try rfmd("merge", "old", "new", "--yes")
+                try fixture.awaitDrained(try #require(daemon), inputs: [fixture.outputs.events])
+                try expire(fixture.outputs.events)
+                try send(11, "later")
+            }
+            for name in try FileManager.default.contentsOfDirectory(atPath: fixture.folder.url.path)
+            where isBackup && name.hasSuffix(".snapshot") {
+                try FileManager.default.removeItem(at: fixture.folder.url(name))
+            }
+            let events = try fixture.events().count
+            let refused = try fixture.startDaemon(configure)
+            #expect(try refused.waitForExit() == 1)
+            #expect(refused.log.contains(/Z are missing, and opt-outs and erasures.*rfmd restore/), "\(refused.log)")
+            let log = try run("--rebuild", kills: true)
+            #expect(log.contains(/the 2 customers of its newest state. The records from about \S+Z to \S+Z/), "\(log)")
+            try run()
+            #expect(try customers("orders_total|marketing") == ["later,1", "new,2", "refuses,1,false"])
+            #expect(try fixture.events().count == events)
+        }
+
+        @Test func aRepeatedRecountKeepsManualMerges() throws {
+            hasBackupFolder = false
+            try send(1, "old")
+            try send(2, "new")
+            try run { try rfmd("merge", "old", "new", "--yes") }
+            let events = try fixture.events().count
+            try expire(fixture.outputs.requests)
+            isCorrected = true
+            #expect(try rfmd("recount", "--keep-merges").contains("backup.folder"))
+            #expect(try rfmd("recount", "--keep-merges").contains("kept: 1 merge\n"))
+            try run()
+            #expect(try customers("spend_total") == ["new,20.00"])
+            #expect(try fixture.events().count == events)
+        }
+
+        @Test func aKilledRecountKeepsTheOrdersThatTheInputsHaveLost() throws {
+            try send(1, "ann", "sale", #","also":"cookie""#)
+            try send(2, "ann")
+            try send(3, "old")
+            try run {
+                let rows = try files.write(
+                    "order_id,customer_id,date,total\n90,imported,2020-01-01,5.00\n", to: "old.csv")
+                try rfmd("import", rows, "--zone", "UTC", "--currency", "USD", "--send")
+                try expire(fixture.inputs[0])
+                try send(2, "ann")
+                try send(4, "tester", "test")
+                try send(5, "cookie")
+                try send(6, "new")
+                try rfmd("merge", "old", "new", "--yes")
+            }
+            let events = try fixture.events().count
+            isCorrected = true
+            let killed = try DaemonProcess(
+                fixture.yaml(configure), subcommand: "recount", arguments: ["--keep-orders", "--keep-merges"])
+            try killed.awaitLog("deleted: the topic")
+            try killed.kill9()
+            #expect(killed.log.contains(/saved: .*rfmbackup/) && killed.log.contains("kept: 3 orders"), "\(killed.log)")
+            #expect(try rfmd("recount", "--accept-loss", status: 1).contains("--keep-orders"))
+            try rfmd("recount", "--keep-orders", "--keep-merges")
+            try run()
+            #expect(try fixture.events().count == events)
+            try run { try send(90, "", "refund") }
+            #expect(try customers("orders_total|spend_total") == ["ann,3,21.00", "imported,1,4.00", "new,2,11.00"])
+        }
+    }
+}
