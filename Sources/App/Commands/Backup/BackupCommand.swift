@@ -109,9 +109,6 @@ enum BackupCommand {
     ) throws(TransportFailure) {
         let (topics, snapshots, admin) = (configuration.outputs, configuration.settings.snapshots, try client.admin())
         let partitions = try admin.topics()
-        for topic in [topics.journal, topics.versions] where partitions[topic] == nil {
-            throw .denied("there is no state to save: the topic '\(topic)' does not exist, or may not be read")
-        }
         writer.manifest.release = programVersion
         writer.manifest.clusterID = (try? admin.clusterID()) ?? ""
         var options = BackupCut.Options(topics: topics, version: configuration.version, partitions: partitions)
@@ -121,6 +118,14 @@ enum BackupCommand {
         do { storage = try .init(following: snapshots.folder.value, diagnosticsFolder: "") } catch {
             throw .denied(error.text)
         }
+        if isLenient && options.shards == 0 {
+            while !storage.list(group: client.group, shard: options.shards).usable.isEmpty { options.shards += 1 }
+        }
+        if options.shards == 0 || partitions[topics.versions] == nil {
+            throw .denied(
+                "there is no state to save: '\(topics.journal)' or '\(topics.versions)' does not exist, or may not be read"
+            )
+        }
         let (reader, clock, line) = (try client.reader(), TrustedClock(), ProgressLine())
         defer { line.end() }
         let shards = CommittedShards(
@@ -129,7 +134,7 @@ enum BackupCommand {
                 try client.consumer(name: "backup", prefetch: PrefetchLimits(followedPartitions: 2), clock: clock)
             }, executors: ThreadExecutorFactory(), clock: clock,
             progress: {
-                line.show("reading shard \(writer.manifest.partitions + 1) of \(partitions[topics.journal] ?? 0)")
+                line.show("reading shard \(writer.manifest.partitions + 1) of \(options.shards)")
             })
         try BackupCut(options, reader, clock, writer) { line.show("reading \($0)") }.run(shards)
     }

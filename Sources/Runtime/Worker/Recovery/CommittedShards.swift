@@ -18,27 +18,37 @@ package struct CommittedShards {
         clock: TrustedClock, progress: @escaping () -> Void
     ) {
         self.makeSource = makeSource
+        var failingSince: Int64?
         context = RecoveryContext(
             group: group, topics: topics, bounds: BatchBounds(), inputs: [], clock: clock, storage: storage,
             executors: executors, observe: { _ in }, reader: reader, versions: VersionCache(source: ""),
-            progress: progress, pause: { () throws(TransportFailure) in throw .retriable("an input cannot be read") },
-            feedWatchdog: progress, replaysOlderEngines: true)
+            progress: {
+                failingSince = nil
+                progress()
+            },
+            pause: { () throws(TransportFailure) in
+                let since = failingSince ?? clock.elapsed()
+                failingSince = since
+                if clock.elapsed() - since > 30_000 { throw .retriable("an input cannot be read") }
+                clock.sleep(100)
+            }, feedWatchdog: progress, replaysOlderEngines: true)
     }
 
-    /// Throws `.denied` if the shard is lost, and `.abort` if the running daemon has deleted what was being read.
-    package func load(_ index: Int32) throws(TransportFailure) -> State {
+    /// Throws `.denied` if the shard is lost, and `.abort` if the running daemon keeps deleting what is being read.
+    package func load(_ index: Int32, attempts: Int = 3) throws(TransportFailure) -> State {
         // List the snapshots first, so that the journal has all of their batches.
         let listing = context.storage.list(group: context.group, shard: index)
         do {
             var restore = ShardRestore(context, shard: index, try context.readJournal(of: index), listing)
             return try replay(&restore)
         } catch {
-            let isOvertaken = context.storage.list(group: context.group, shard: index).usable != listing.usable
             let failure = CommittedShards.failure(error)
-            guard case .denied(let reason) = failure else { throw isOvertaken ? .abort(failure.text) : failure }
-            let text = (["shard \(index) cannot be read: \(reason)"] + listing.damaged.map(\.text)).joined(
-                separator: "; ")
-            throw isOvertaken ? .abort(text) : .denied(text)
+            if context.storage.list(group: context.group, shard: index).usable != listing.usable {
+                guard attempts > 1 else { throw .abort(failure.text) }
+                return try load(index, attempts: attempts - 1)
+            }
+            guard case .denied(let reason) = failure else { throw failure }
+            throw .denied("shard \(index) cannot be read: \(reason)" + listing.damaged.map { "; \($0.text)" }.joined())
         }
     }
 

@@ -2,7 +2,7 @@
 import Model
 
 package enum RestoreMarker {
-    static let refusal =
+    package static let refusal =
         "a restore of this group has not finished: wait for it, or run the same 'rfmd restore' or 'rfmd recount' again if it was interrupted"
 
     package static func record(group: String, isSet: Bool) -> (key: [UInt8], value: [UInt8]) {

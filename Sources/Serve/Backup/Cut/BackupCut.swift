@@ -12,6 +12,7 @@ package final class BackupCut {
         let topics: OutputTopics
         let version: Version
         let partitions: [String: Int32]
+        package var shards: Int32
         /// How often the daemon writes snapshots, in ms. It may delete applied events after that time.
         package var snapshotInterval: Int64 = 0
         /// How long to wait for open transactions to end, in ms.
@@ -22,6 +23,7 @@ package final class BackupCut {
         /// `version` holds the configured rules, and `partitions` the partition count of every existing topic.
         package init(topics: OutputTopics, version: Version, partitions: [String: Int32]) {
             (self.topics, self.version, self.partitions) = (topics, version, partitions)
+            shards = partitions[topics.journal] ?? 0
         }
     }
 
@@ -55,8 +57,7 @@ package final class BackupCut {
         for kind in [BackupTopic.versions, .erased, .intake] { copier.follow(kind, partitions(kind).first, from: 0) }
         try copier.copy(to: reader.lastStableOffsets(of: copier.partitions))
         var copiedAt = clock.elapsed()
-        let count = options.partitions[topics.journal] ?? 0
-        for index in 0..<count {
+        for index in 0..<options.shards {
             guard try write(index, of: shards) else { break }
             if clock.elapsed() - copiedAt < options.snapshotInterval / 4 { continue }
             try copier.copy(to: reader.lastStableOffsets(of: copier.partitions))
@@ -78,8 +79,17 @@ package final class BackupCut {
     /// Returns false if there is no trace of the shard.
     private func write(_ index: Int32, of shards: CommittedShards) throws(TransportFailure) -> Bool {
         let state: CommittedShards.State
-        do { state = try shards.load(index) } catch {
-            guard options.isLenient else { throw error }
+        do throws(TransportFailure) {
+            if options.partitions[options.topics.journal] == nil {
+                throw .denied("shard \(index) cannot be read: the journal was deleted")
+            }
+            state = try shards.load(index)
+        } catch {
+            // A failure that may pass is no reason to give up a shard.
+            guard case .denied = error else { throw error }
+            guard options.isLenient else {
+                throw .denied("\(error.text). A backup needs the snapshots of all instances in snapshots.folder")
+            }
             guard let rest = shards.salvage(index) else {
                 if index == 0 { throw error }
                 try copier.omit("\(error.text). It and all later shards are missing")
@@ -132,16 +142,16 @@ package final class BackupCut {
     /// Returns end offsets that split no transaction. If last stable offsets equal high watermarks that were read after
     /// them, no transaction was open between the two requests. Even a busy intake leaves such a gap after each commit.
     private func boundary(of partitions: [TopicPartition]) throws(TransportFailure) -> [TopicPartition: Int64] {
-        let deadline = clock.elapsed() + options.patience
+        let began = clock.elapsed()
         while !partitions.isEmpty {
             let ends = try reader.lastStableOffsets(of: partitions)
             if try ends == reader.highWatermarks(of: partitions) { return ends }
-            if clock.elapsed() > deadline {
+            if clock.elapsed() - began > options.patience {
                 try copier.omit("a transaction of the intake does not end: restart rfmd, which aborts it")
                 return ends
             }
             progress("the intake, once its transaction ends")
-            clock.sleep(2)
+            clock.sleep(2 + (clock.elapsed() - began) / 200)
         }
         return [:]
     }

@@ -21,6 +21,7 @@ final class RecordCopier {
     private(set) var offsets: [TopicPartition: Int64] = [:]
     /// The intake's next offsets, by source.
     private(set) var positions: [String: [Int64]] = [:]
+    private var fits: PublishedFits
     private var erased = ErasedList()
     /// The intake's records that are written only if nothing supersedes them: its progress, and any with an erased id.
     private var held: [[UInt8]: BackupRecord] = [:]
@@ -28,9 +29,9 @@ final class RecordCopier {
     private var aliases: Set<UInt64> = []
     private var openMerges: Set<UInt64> = []
     private var refusals: Set<UInt64> = []
-    private var fits: Set<UInt64> = []
 
     init(_ reader: any BackupLogReader, _ writer: BackupWriter, isLenient: Bool, progress: @escaping (String) -> Void) {
+        fits = PublishedFits(group: writer.manifest.group)
         (self.reader, self.writer, self.isLenient, self.progress) = (reader, writer, isLenient, progress)
     }
 
@@ -64,6 +65,7 @@ final class RecordCopier {
                     do throws(TextFailure) { try writer.append(record) } catch { throw .fatal(error.text) }
                 })
             offsets[partition] = end
+            if fits.isRestoring { try omit(RestoreMarker.refusal) }
             if [.events, .relay, .requests].contains(kind), try reader.range(of: partition).first > from {
                 try omit("records of \(partition) were deleted before they could be saved", or: TransportFailure.abort)
             }
@@ -72,17 +74,16 @@ final class RecordCopier {
 
     /// Counts a record of `rfm.versions`, and returns false if it belongs to another group.
     private func takeVersions(_ raw: RawRecord) -> Bool {
+        fits.add(raw)
         guard let key = raw.key, let colon = key.lastIndex(of: UInt8(ascii: ":")) else { return false }
         if key[...colon].elementsEqual(ContactLedger.key(group: writer.manifest.group)) {
             let refuses = raw.value.flatMap { ContactHistory(encoded: $0) }?.refusals.isEmpty == false
             // The key ends with the person's digest.
             refusals.set(Digest(of: Array(key.suffix(32))), refuses)
-        } else if key[...colon].elementsEqual(FitRecord.keyPrefix(group: writer.manifest.group).utf8) {
-            fits.set(Digest(of: key), raw.value != nil)
-        } else {
-            return key.starts(with: "\(Version.kind):".utf8)
+            return true
         }
-        return true
+        return key[...colon].elementsEqual(FitRecord.keyPrefix(group: writer.manifest.group).utf8)
+            || key.starts(with: "\(Version.kind):".utf8)
     }
 
     /// Counts a record of `rfm.intake`, and returns true if it is to be written now.
@@ -116,7 +117,7 @@ final class RecordCopier {
             }
         } catch { throw .fatal(error.text) }
         (writer.manifest.aliases, writer.manifest.openMerges) = (aliases.count, openMerges.count)
-        (writer.manifest.refusals, writer.manifest.fits) = (refusals.count, fits.count)
+        (writer.manifest.refusals, writer.manifest.fits) = (refusals.count, fits.records.count)
         writer.manifest.erased = erased.count
     }
 }
