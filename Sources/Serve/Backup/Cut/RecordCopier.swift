@@ -107,9 +107,7 @@ final class RecordCopier {
         do throws(TextFailure) {
             if !held.isEmpty { try writer.beginRecords(.intake) }
             for var record in held.values.sorted(by: { $0.offset < $1.offset }) {
-                let entry = record.key?.withUnsafeBytes { key in
-                    record.value?.withUnsafeBytes { IntakeStateRecord(key: key, value: $0) }
-                }
+                let entry = record.withBytes { key, value in key.flatMap { IntakeStateRecord(key: $0, value: value) } }
                 if entry?.hasErasedOwner(erased, writtenAt: record.timestamp ?? .max) == true {
                     record.value = OrderOwnerIndex.nobody
                 }
