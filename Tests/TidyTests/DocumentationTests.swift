@@ -83,7 +83,7 @@ import Testing
             ("playbooks[].", minimal + "playbooks: [ { zzz: 1 } ]\n"),
             ("contact.", minimal + "contact: { zzz: 1 }\n"), ("campaigns.", minimal + "campaigns: { zzz: 1 }\n"),
             ("identity.", minimal + "identity: { zzz: 1 }\n"), ("erasure.", minimal + "erasure: { zzz: 1 }\n"),
-            ("visitors.", minimal + "visitors: { zzz: 1 }\n"),
+            ("visitors.", minimal + "visitors: { zzz: 1 }\n"), ("backup.", minimal + "backup: { zzz: 1 }\n"),
         ]
         var documented = 0
         for (section, text) in sections {
