@@ -54,33 +54,40 @@ extension BrokerTests {
             }
         }
 
-        @Test func killsLoseNoOrderAndRepeatNoMerge() throws {
-            var random = TestRandom("killsLoseNoOrderAndRepeatNoMerge")
-            let (fixture, folder) = (try DaemonFixture("merges", ladders: ["reach"]), try TemporaryFolder())
-            (fixture.hasIdentity, fixture.hasErasure) = (true, true)
+        private func lines(_ name: String, _ folder: TemporaryFolder) throws -> [String] {
+            try String(contentsOf: folder.url(name), encoding: .utf8).split(separator: "\n").map(String.init)
+        }
+
+        /// Returns a random workload and its settings, and leaves the oracle's results in `folder`.
+        private func workload(_ seed: UInt64, _ folder: TemporaryFolder) throws -> ([NewRecord], [String]) {
             // The script checks the state file from `rfmd replay` against the oracle, and fails if they differ.
             let script = try Command.run(
                 "python3",
                 [
                     Repository.root.appendingPathComponent("Tests/Oracle/compare_identity.py").path, "--binary",
                     try Repository.binary(), "--seed",
-                    "\(TestMode.choose(short: 1 + random.seed % 16, long: random.seed))", "--for-daemon", "2000",
+                    "\(TestMode.choose(short: 1 + seed % 16, long: seed))", "--for-daemon", "2000",
                     "--keep",
                     folder.url.path,
                 ])
             try #require(script.status == 0, "\(script.errorText)")
-            func lines(_ name: String) throws -> [String] {
-                try String(contentsOf: folder.url(name), encoding: .utf8).split(separator: "\n").map(String.init)
-            }
-            let records = try zip(lines("events.ndjson"), lines("timestamps.txt")).map {
+            let records = try zip(lines("events.ndjson", folder), lines("timestamps.txt", folder)).map {
                 NewRecord(key: nil, value: Array($0.utf8), timestamp: Int64($1))
             }
-            let given = try object(lines("rfmd.yaml").joined())
+            let given = try object(lines("rfmd.yaml", folder).joined())
             let settings = try ["money", "attributes", "dimensions", "actions", "ladders", "identity", "erasure"].map {
                 key in
                 let json = try JSONSerialization.data(withJSONObject: given[key] ?? [String]())
                 return "\(key): \(String(decoding: json, as: UTF8.self))"
             }
+            return (records, settings)
+        }
+
+        @Test func killsLoseNoOrderAndRepeatNoMerge() throws {
+            var random = TestRandom("killsLoseNoOrderAndRepeatNoMerge")
+            let (fixture, folder) = (try DaemonFixture("merges", ladders: ["reach"]), try TemporaryFolder())
+            (fixture.hasIdentity, fixture.hasErasure) = (true, true)
+            let (records, settings) = try workload(random.seed, folder)
             func start(_ index: Int) throws -> DaemonProcess {
                 try DaemonProcess(yaml(fixture, ["one", "two"][index], settings)).awaitReady()
             }
@@ -105,7 +112,7 @@ extension BrokerTests {
             auditor.ignoresDeadLettersOf = fixture.inputs
             let audit = try auditor.run(collector)
             #expect(audit.engines.values.allSatisfy { $0.suspendedCount == 0 })
-            let expected = try lines("state.ndjson").map { line in
+            let expected = try lines("state.ndjson", folder).map { line in
                 let state = try object(line)
                 let rungs = ["tier", "lifecycle", "reach"].map { state[$0] as? String ?? "" }
                 let spend = Int((state["spend_total"] as? String ?? "").filter { $0 != "." }) ?? -1
@@ -122,8 +129,111 @@ extension BrokerTests {
                     separator: " ")
             }
             #expect(departures.count > 100)
-            let differences = Array(try departures.sorted().difference(from: lines("departures.txt").sorted()))
+            let differences = Array(try departures.sorted().difference(from: lines("departures.txt", folder).sorted()))
             #expect(differences.isEmpty, "seed \(random.seed): \(differences)")
+        }
+
+        /// A third of the records is in the backup, a third is published after it, and a third arrives in the outage.
+        @Test func killsDuringTheCatchUpAfterARestoreRepeatNothing() throws {
+            let seed = TestRandom("killsDuringTheCatchUpAfterARestoreRepeatNothing").seed
+            let (fixture, folder) = (try DaemonFixture("catch-up", ladders: ["reach"]), try TemporaryFolder())
+            (fixture.hasIdentity, fixture.hasErasure) = (true, true)
+            let (records, settings) = try workload(seed, folder)
+            let addresses = try TestCluster.freePorts(2).map { "127.0.0.1:\($0)" }
+            let services = """
+                http: { listen: "\(addresses[0])" }
+                cockpit: { listen: "\(addresses[1])", socket: "\(folder.url("socket").path)", folder: "\(folder.url("cockpit").path)" }
+                """
+            let (yaml, file) = (yaml(fixture, "one", settings + [services]), folder.url("backup").path)
+            @discardableResult func rfmd(_ arguments: String...) throws -> String {
+                let run = try Command.run(
+                    try Repository.binary(), arguments + ["-c", try folder.write(yaml, to: "c.yaml")])
+                try #require(run.status == 0, "\(run.errorText)")
+                return run.outputText
+            }
+            func send(third: Int) throws {
+                let part = records[(third * records.count / 3)..<((third + 1) * records.count / 3)]
+                try fixture.producer().send(Array(part), to: fixture.inputs[0], partition: 0)
+            }
+            func awaitReadiness(_ text: String, _ daemon: DaemonProcess) throws {
+                try wait(for: "both /readyz to say '\(text)'", context: daemon.log) {
+                    addresses.allSatisfy {
+                        (try? WebResponse.fetch("http://\($0)/readyz?verbose"))?.body.contains(text) == true
+                    }
+                }
+            }
+
+            var daemon = try DaemonProcess(yaml).awaitReady()
+            for third in 0...1 {
+                if third == 1 { try rfmd("backup", file) }
+                try send(third: third)
+                try awaitSettled(fixture, daemon)
+            }
+            try daemon.stop()
+            try send(third: 2)
+            try rfmd("restore", file, "--yes")
+            let kill = PlannedFault(action: .kill, point: "after rd_kafka_commit_transaction", every: 2)
+            #expect(try DaemonProcess(yaml, fault: kill).waitForExit() == -SIGKILL)
+            // A daemon whose clock has not reached the time of the restore cannot end the catch-up.
+            daemon = try DaemonProcess(yaml, fault: .init(action: .shiftClock, point: "clock", milliseconds: -240_000))
+            let cockpit = try DaemonProcess(yaml, subcommand: "cockpit")
+            try daemon.awaitStatus("(2 catching up)")
+            try awaitSettled(fixture, daemon)
+            try awaitReadiness("restore", daemon)
+            try daemon.kill9()
+            daemon = try DaemonProcess(yaml)
+            try daemon.awaitLog("caught up after the restore")
+            try daemon.kill9()
+            daemon = try DaemonProcess(yaml)
+            try awaitReadiness("check passed", daemon)
+            for process in [cockpit, daemon] { try process.stop() }
+
+            try rfmd("backup", file)
+            func summaries(_ states: [[String: Any]], _ keys: [String]) -> Set<String> {
+                Set(
+                    states.map { state in (["customer_id"] + keys).map { "\(state[$0] ?? "-")" }.joined(separator: " ")
+                    })
+            }
+            let ladders = ["tier", "lifecycle", "reach"]
+            let (expected, keys) = (
+                try lines("state.ndjson", folder).map(object), ladders + ["orders_total", "spend_total"]
+            )
+            let found = try rfmd("query", "--state", file, "--json").split(separator: "\n").map {
+                try object(String($0))
+            }
+            let wrong = summaries(found, keys).symmetricDifference(summaries(expected, keys)).sorted()
+            #expect(expected.count > 50 && wrong == [], "seed \(seed): \(wrong)")
+            let (folded, departures) = try fold(fixture.events())
+            let stale = summaries(folded, ladders).symmetricDifference(summaries(expected, ladders)).sorted()
+            #expect(stale == [], "seed \(seed)")
+            let differences = Array(try departures.sorted().difference(from: lines("departures.txt", folder).sorted()))
+            #expect(differences.isEmpty, "seed \(seed): \(differences)")
+        }
+
+        /// Returns the rungs that a subscriber ends up with, and the merges and erasures. Each change of rung must
+        /// continue from the previous one.
+        private func fold(_ records: [StoredRecord]) throws -> (customers: [[String: Any]], departures: [String]) {
+            var geneses: [Substring: Int64] = [:]
+            let events = try records.map { record in
+                let event = try object(record.valueText)
+                let id = try #require(event["id"] as? String).split(separator: "-")
+                geneses[id[0]] = geneses[id[0]] ?? record.timestamp
+                return (event, order: (geneses[id[0]] ?? 0, Int(id[2]) ?? 0, Int(id[3]) ?? 0))
+            }
+            var (customers, departures) = ([String: [String: Any]](), [String]())
+            for (event, _) in events.sorted(by: { $0.order < $1.order }) {
+                let data = try #require(event["data"] as? [String: Any]).compactMapValues { $0 as? String }
+                let (id, type) = (data["customer_id"] ?? "", event["type"] as? String ?? "")
+                if type.hasPrefix("rfm.customer.") {
+                    customers[id] = nil
+                    departures.append("\(type) \(id) \(data["into"] ?? "-")")
+                } else if type.hasSuffix(".changed.v1") {
+                    let ladder = String(type.split(separator: ".")[1])
+                    #expect(customers[id]?[ladder] as? String == data["from"], "\(id) \(ladder)")
+                    customers[id, default: ["customer_id": id]][ladder] = data["to"]
+                }
+            }
+            return (Array(customers.values), departures)
         }
 
         @Test func aSurvivorGetsNoFalseWarningWhileTheOldShardIsDown() throws {
