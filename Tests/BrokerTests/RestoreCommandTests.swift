@@ -46,7 +46,7 @@ private final class Shop {
         for id in customers {
             orders += 1
             let json = """
-                {"type":"purchase","customer_id":"\(id)","order_id":"\(orders)","amount":"10.00",\
+                {"type":"purchase","event_id":"\(orders)","customer_id":"\(id)","order_id":"\(orders)","amount":"10.00",\
                 "occurred_at":"\(ISO8601DateFormatter().string(from: Date()))"}
                 """
             try producer.send([NewRecord(id, json)], to: fixture.inputs[0])
@@ -127,7 +127,7 @@ extension BrokerTests {
             try shop.order("a", "b")
             try shop.awaitOrders("a,1 b,1", savingTo: shop.backup)
             let export = "customer_id,order_id,date,amount\nb,901,2024-01-20,5.00\nold,902,2024-01-21,6.00\n"
-            try shop.rfmd("import", shop.files.write(export, to: "orders.csv"), "--send")
+            try shop.rfmd("import", shop.files.write(export, to: "orders.csv"), "--send", "--currency", "USD")
             try shop.awaitOrders("a,1 b,2 old,1")
             try daemon.stop()
 

@@ -11,12 +11,12 @@ import SnapshotStore
 import TextIO
 import Worker
 
-struct KafkaRestorePorts: RestoreCluster, RestorePorts {
+final class KafkaRestorePorts: RestoreCluster, RestorePorts {
     let id: String
     let clock = TrustedClock()
     let deletion: StateDeletion
     private let admin: KafkaAdmin
-    private let partitionReader: PartitionReader
+    private var partitionReader: PartitionReader
     private var configuration: Configuration { deletion.configuration }
     var folder: String { configuration.settings.snapshots.folder.value }
     private var keptPath: String { "\(folder)/restore-\(Digest(of: Array(deletion.client.group.utf8)).short)" }
@@ -58,6 +58,8 @@ struct KafkaRestorePorts: RestoreCluster, RestorePorts {
     func prepareTopics(partitions: Int32) throws {
         var preparation = TopicPreparation(configuration, admin)
         try patiently(preparation.prepare(partitions: partitions, ignoring: []))
+        // librdkafka would keep the former partition counts for minutes.
+        partitionReader = try deletion.client.reader(nil, endsAtLastStableOffset: true)
     }
 
     func checkTopics(partitions: Int32) throws {

@@ -90,7 +90,8 @@ final class IntakeAssignment {
                 TopicPartition(topic: options.topics.intake, partition: 0), reader, now: ports.clock.now(),
                 erased: erased.list,
                 progress: member.pollWhileBusy, pause: pause)
-            try IntakeAssignment.check(state, options, reader, pause, member.pollWhileBusy)
+            if state.group == nil { try RestoreMarker.check(options, reader, member) }
+            try IntakeAssignment.check(state, options, reader, pause)
             var partitionedInputs = options.directInputs
             if state.partitioner == nil && (options.identity != nil || options.erasure != nil) {
                 partitionedInputs += try IntakeAssignment.formerDirectInputs(options, ports, member, reader)
@@ -122,19 +123,9 @@ final class IntakeAssignment {
     /// events topic has not been deleted.
     private static func check(
         _ state: IntakeState, _ options: IntakeOptions, _ reader: any LogReader,
-        _ pause: () throws(TransportFailure) -> Void, _ progress: () throws(TransportFailure) -> Void
+        _ pause: () throws(TransportFailure) -> Void
     ) throws(WorkerFailure) {
         let (stateTopic, events) = (options.topics.intake, options.topics.events)
-        if state.group == nil {
-            let problem: String?
-            do throws(TransportFailure) {
-                problem = try retrying(pause) { () throws(TransportFailure) in
-                    try RestoreMarker.problem(
-                        group: options.group, in: options.topics.versions, reader, progress: progress)
-                }
-            } catch { throw .transport(error) }
-            if let problem { throw .refused(problem) }
-        }
         if let group = state.group, group != options.group {
             throw .refused(
                 "the topic '\(stateTopic)' belongs to the group '\(group)': give this group its own topics (outputs.topics: events, intake)"

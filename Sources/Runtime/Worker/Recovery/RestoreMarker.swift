@@ -17,4 +17,15 @@ package enum RestoreMarker {
         try published.read(topic, reader, progress: progress)
         return published.isRestoring ? refusal : nil
     }
+
+    /// An intake needs to check this only if its topic names no group, which a restore writes last.
+    static func check(_ options: IntakeOptions, _ reader: any LogReader, _ member: GroupMember) throws(WorkerFailure) {
+        let found: String?
+        do throws(TransportFailure) {
+            found = try retrying(member.pauseWhileBusy) { () throws(TransportFailure) in
+                try problem(group: options.group, in: options.topics.versions, reader, progress: member.pollWhileBusy)
+            }
+        } catch { throw .transport(error) }
+        if let found { throw .refused(found) }
+    }
 }

@@ -95,7 +95,7 @@ extension Restore {
             if !isErasedSince(record) && present.insert(record.digest).inserted { try writer.add(record, to: name) }
         }
         try forEachSaved(.requests, add)
-        if former("requests", name) != nil { try scanGap("requests", name, add) }
+        if let old = former("requests", name) { try origin.scan(old, from: plan.originOffsets[old] ?? [], add) }
         return start
     }
 

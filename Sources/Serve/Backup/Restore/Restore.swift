@@ -125,7 +125,8 @@ package final class Restore {
         let stored = try readLastingRecords()
         let owners = try keepImportedOwners(ports)
 
-        if try cluster.partitions(of: topics.versions).isEmpty { try recreateTopics(ports) }
+        let canMark = try !cluster.partitions(of: topics.versions).isEmpty
+        if !canMark { try recreateTopics(ports) }
         try writer.add(RestoreMarker.record(group: options.group, isSet: true), to: topics.versions)
         // A later run would find the lost topics in place, so the pause cannot wait.
         var pause = lasting.fits.pause
@@ -135,7 +136,7 @@ package final class Restore {
         if plan.pausesActions {
             lasting.add(BackupRecord(key: begun.key, value: begun.value), of: .versions, writer: options.group)
         }
-        try recreateTopics(ports)
+        if canMark { try recreateTopics(ports) }
         try lasting.write(over: stored, topics, writer)
 
         var offsets = plan.offsets
