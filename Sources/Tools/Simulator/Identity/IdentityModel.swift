@@ -51,6 +51,12 @@ final class IdentityModel {
     private(set) var openMerges: [String: Int64] = [:]
     /// The aliases that come from a merge request instead of a link.
     private var explicitAliases: Set<String> = []
+    /// True if a request was refused for an id that was erased later. A restore knows of that erasure in advance, and
+    /// may then take the request's other id for the same person.
+    private(set) var differsInHindsight = false
+    private var refusedIDs: Set<String> = []
+    /// The times of the erased orders that could move. A restore may leave them with a former owner.
+    private var erasedOrders: Set<Int64> = []
     private var persons: [String: Person] = [:]
     /// Orders that can change owner, keyed by order id. Each belongs to the customer named in its latest update.
     private var movable: [String: (owner: String, order: CustomerAction.Order)] = [:]
@@ -102,7 +108,9 @@ final class IdentityModel {
             count(.comparedCustomer)
             let found = (actual[id] ?? []).sorted { $0.lexicographicallyPrecedes($1) }
             let wanted = (modelled[id] ?? []).sorted { $0.lexicographicallyPrecedes($1) }
-            if found != wanted { return "\(id) ends with the orders \(found) instead of \(wanted)" }
+            if found.filter({ wanted.contains($0) || !erasedOrders.contains($0[0]) }) != wanted {
+                return "\(id) ends with the orders \(found) instead of \(wanted)"
+            }
         }
         return nil
     }
@@ -117,10 +125,14 @@ final class IdentityModel {
 
     private func apply(_ action: CustomerAction, _ timestamp: Int64) {
         switch action.kind {
-        case .merge: merge(action, timestamp)
+        case .merge:
+            merge(action, timestamp)
+            let isRefused = survivor(action.customer) != survivor(action.into)
+            if isRefused && !isBlocked(action.customer, at: action.time) { refusedIDs.insert(action.into) }
         case .erase:
             if survivors[action.customer] != nil && !action.isWholePerson {
                 count(.erasureOfAliasRejected)
+                if !action.also.isEmpty { refusedIDs.insert(action.customer) }
                 rejections[timestamp] = "erases_alias"
                 return
             }
@@ -238,6 +250,10 @@ final class IdentityModel {
         count(ids.count > 1 ? .erasureWithAliases : .erasure)
         if hasOpenMerge(survivor) { count(.erasureDuringMerge) }
         persons[survivor] = nil
+        if world.options.hasRestores {
+            differsInHindsight = differsInHindsight || !refusedIDs.isDisjoint(with: ids)
+            erasedOrders.formUnion(movable.values.filter { ids.contains($0.owner) }.map(\.order.placedAt))
+        }
         movable = movable.filter { !ids.contains($0.value.owner) }
         for id in ids {
             (survivors[id], openMerges[id]) = (nil, nil)

@@ -17,7 +17,8 @@ final class SlowSnapshotStorage: SnapshotStorage, @unchecked Sendable {
 
     func begin(_ identity: SnapshotIdentity) throws(SnapshotFailure) -> any SnapshotSink {
         let sink = try real.begin(identity)
-        return world.options.hasIdentity ? SlowSnapshotSink(sink, shard: identity.shard, world, process) : sink
+        let isSlow = world.options.hasIdentity || world.options.hasRestores
+        return isSlow ? SlowSnapshotSink(sink, shard: identity.shard, world, process) : sink
     }
 
     func list(group: String, shard: Int32) -> (usable: [SnapshotIdentity], damaged: [SnapshotFailure]) {
@@ -80,7 +81,10 @@ private final class SlowSnapshotSink: SnapshotSink, @unchecked Sendable {
         real.write(chunk)
     }
 
-    var failure: SnapshotFailure? { real.failure }
+    /// A killed command must stop waiting for its snapshot.
+    var failure: SnapshotFailure? {
+        process.isDead && process.workers.isEmpty ? .io(file: "", reason: "killed") : real.failure
+    }
     func finish() { real.finish() }
     var isDurable: Bool { real.isDurable }
     var bytes: Int { real.bytes }

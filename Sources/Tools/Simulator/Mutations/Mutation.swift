@@ -250,6 +250,8 @@ public enum Mutation: String, CaseIterable, Sendable {
             faults = self == .tornCut ? [.slowMarkers] : self == .newerRefusalsUnread ? [.retention] : []
             (options.hasPortraits, options.isEventClock, options.rules) = (true, self != .timersAheadOfGap, [0])
             options.disasters = [self == .pauseIgnored ? .cluster : .disks]
+            (options.topics, options.hasIdentity) = ([World.outputs.events], self == .newerErasuresUnread)
+            (options.faultMilliseconds, options.records) = (200, 120)
         case _ where needsIdentity:
             faults = []
             options.records = 80
@@ -309,7 +311,7 @@ public enum Mutation: String, CaseIterable, Sendable {
         case (.gapActionsUnread, true): topic == topics.trials || topic == topics.actions
         case (.newerErasuresUnread, true): topic == topics.erased
         case (.newerRefusalsUnread, true): entry.keyText.hasPrefix("contacts:")
-        case (.pauseIgnored, false): entry.keyText.hasSuffix(":paused")
+        case (.pauseIgnored, false): entry.keyText.hasPrefix("contacts:") && !entry.keyText.contains("/")
         case (.halfRestoredStarted, false): entry.keyText.hasPrefix("restor")
         default: false
         }

@@ -29,7 +29,7 @@ struct RestoreAttempt {
 struct RestoreAudit {
     private let world: World
     private let subscriber: Subscriber
-    /// The result of an uninterrupted run, or nil if records were lost.
+    /// The result of an uninterrupted run, or nil if a restore need not reach it.
     private let model: IdentityModel?
     private let ledger = ContactLedger(group: World.group)
     private var erased = ErasedList()
@@ -44,7 +44,8 @@ struct RestoreAudit {
         }
         subscriber = try Subscriber(world, restores)
         let records = world.producedLogs.flatMap { $0.committed().map(\.entry) }
-        model = restores.contains(where: \.isLossy) ? nil : IdentityModel(world, reading: records)
+        let model = IdentityModel(world, reading: records)
+        self.model = restores.contains(where: \.isLossy) || model.differsInHindsight ? nil : model
         for (_, entry) in world.cluster.committed(in: World.outputs.versions) {
             ledger.load(key: entry.key, value: entry.value)
         }

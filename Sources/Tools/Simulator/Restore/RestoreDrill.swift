@@ -31,7 +31,8 @@ final class RestoreDrill {
         if options.hasPortraits { options.rules = options.rules.map { $0 % 2 } }
         let losses: [Fault] = random.one(in: 4) ? [] : [.retention, .unreadDeleted]
         options.faults.removeAll(where: (losses + [.inputRecreated, .journalRecreated, .skippedMarkers]).contains)
-        options.records = 200
+        options.records = options.hasIdentity ? 200 : 120
+        if options.hasIdentity { options.hasCreateTime = false }
         options.disasters = (0..<random.pick([1, 1, 2])).map { _ in random.pick(Disaster.allCases) }
     }
 
@@ -132,9 +133,10 @@ final class RestoreDrill {
             let restore = try command.plan(file, former: former)
             let plan = restore.plan
             trace("the plan: \(plan.resumptions + plan.losses + plan.doubts), unreadable: \(plan.unreadable)")
-            let attempt = RestoreAttempt(world, isBlind: !plan.unreadable.isEmpty, isLossy: !plan.losses.isEmpty)
-            if attempt.isBlind && !hasLostOutputs || attempt.isLossy && world.producedLogs.allSatisfy({ $0.start == 0 })
-            {
+            let hasExpired = world.producedLogs.contains { $0.start > 0 }
+            let attempt = RestoreAttempt(
+                world, isBlind: !plan.unreadable.isEmpty, isLossy: hasExpired && !(plan.losses + plan.doubts).isEmpty)
+            if attempt.isBlind && !hasLostOutputs || !plan.losses.isEmpty && !hasExpired {
                 world.report("the restore reports a loss that did not happen: \(plan.losses + plan.unreadable)")
             }
             restores.append(attempt)

@@ -97,6 +97,6 @@ struct SimulatedCommand: RestoreCluster, RestorePorts {
 
     func resetSnapshots() throws -> (any SnapshotStorage, ChunkSpool) {
         if !process.isDead { world.disk.wipe() }
-        return (process.makeStorage(), .memory)
+        return (SlowSnapshotStorage(process.makeStorage(), world, process), .memory)
     }
 }

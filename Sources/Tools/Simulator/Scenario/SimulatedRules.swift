@@ -14,7 +14,9 @@ enum SimulatedRules {
         if options.hasFits { addFittedRules(number, options, &ladders, &warnings) }
         var money = MoneyRules(
             currency: "CNY", exponent: 2, rates: ["USD": .init(rate: Decimal(coefficient: 71, scale: 1), exponent: 2)])
-        if options.hasIdentity || options.hasRestores { money.rates["EUR"] = .init(rate: Decimal(coefficient: 8, scale: 0), exponent: 2) }
+        if options.hasIdentity || options.hasRestores {
+            money.rates["EUR"] = .init(rate: Decimal(coefficient: 8, scale: 0), exponent: 2)
+        }
         let day = CivilTime.millisecondsPerDay
         var mappings = options.topics(number).map { Mapping.native(topic: $0) }
         for index in mappings.indices where index % 2 == 1 && !options.hasRestores {
