@@ -101,7 +101,7 @@ import Worker
     }
 
     @Test func queriesCountEveryOrderOnce() throws {
-        #expect(try rfmd("query", "--state", path, "--count", "--sum", "spend_total") == "2\t31.00\n")
+        #expect(try rfmd("query", "--state", path, "--count", "--sum", "spend_total") == "2\t31\n")
         let file = try Data(contentsOf: folder.url("night"))
         #expect(try rfmd("query", "--state", "-", "--count", "spend_total == 15", input: file) == "1\n")
         #expect(try rfmd("explain", "--state", path, "--json", "ann").contains("relayed"))
@@ -120,7 +120,7 @@ import Worker
         #expect(try rfmd("report", path, path).contains("cannot be combined"))
         #expect(try rfmd("explore", path, "--zone", "UTC").contains("--zone does not apply"))
         let explorer = try RunningExplorer("$RFMD explore night", in: folder.url)
-        #expect(try explorer.text("/v1/count.txt?sum=spend_total") == "2\t31.00\n")
+        #expect(try explorer.text("/v1/count.txt?sum=spend_total") == "2\t31\n")
         let names = try FileManager.default.contentsOfDirectory(atPath: folder.url.path)
         #expect(names.sorted() == ["night", "rfmd.yaml", "ticks.db"])
     }

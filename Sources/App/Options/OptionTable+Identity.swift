@@ -19,8 +19,8 @@ extension OptionTable {
             configuration must have an 'erasure' section.
 
             With --verify, it erases nothing. It searches the current state, the snapshots, rfmd's topics, the \
-            cockpit's databases and the sender's queues for the id. It exits with status 0 only if it finds nothing \
-            and no search fails.
+            cockpit's databases, the sender's queues and backup.folder for the id. It exits with status 0 only if it \
+            finds nothing and no search fails.
             """,
         options: [
             configOption(defaultText: defaultConfig), yes,

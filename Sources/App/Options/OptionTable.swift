@@ -120,6 +120,8 @@ package enum OptionTable {
                 reconstructs the shop's history, and serves the cockpit as of the last day in the files, until you \
                 press Ctrl-C. Nothing is written to disk. In a terminal, it prompts for any missing details, such as \
                 the currency. Without --config, it shows any common attributes and dimensions found in the files.
+
+                FILE can also be a backup, which brings its own rules and history. Its databases pass through $TMPDIR.
                 """,
             options: [
                 configOption(
