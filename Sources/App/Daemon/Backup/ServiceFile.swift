@@ -3,13 +3,11 @@ import Backup
 import Cockpit
 import Config
 import Delivery
-import Feed
 import Glibc
 import History
 import Model
 import Settings
 import SnapshotStore
-import Worker
 
 package struct ServiceFile {
     enum Kind: Equatable {
@@ -71,10 +69,7 @@ package struct ServiceFile {
         }
     }
 
-    static func text(of error: any Error) -> String {
-        (error as? DatabaseFailure)?.text ?? (error as? TextFailure)?.text ?? (error as? SnapshotFailure)?.text
-            ?? TransportFailure.text(of: error)
-    }
+    static func text(of error: any Error) -> String { (error as? DatabaseFailure)?.text ?? failureText(error) }
 
     /// Creates a folder unless it exists. Root gives it to the user of the packaged services.
     package static func createFolder(_ folder: String) throws(TextFailure) {

@@ -187,12 +187,7 @@ package final class ServiceFileRestore {
         if configuration.erasure == nil { rename(file.path, "\(file.path).replaced") }
         // SQLite would apply a former log to the new file.
         for suffix in ["", "-wal", "-shm", "-journal"] { unlink(file.path + suffix) }
-        let source = try StreamFile.source(copy)
-        let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: 1 << 20, alignment: 1)
-        defer { buffer.deallocate() }
-        try StreamFile.write(file.path) { sink throws(TextFailure) in
-            while case let count = try source(buffer), count > 0 { try sink(.init(rebasing: buffer[..<count])) }
-        }
+        try StreamFile.write(file.path) { sink throws(TextFailure) in try StreamFile.copy(copy, to: sink) }
     }
 
     private func explaining<Result>(_ file: ServiceFile, _ body: () throws -> Result) throws(TextFailure) -> Result {
