@@ -1,10 +1,10 @@
 """Configures a single Kafka broker, and reads from it with a client of the test's own."""
 
 import confluent_kafka as kafka
+from confluent_kafka import admin
 from processes import TIMEOUT
 
-FORMAT = "kafka-storage.sh format -t cmVmZXJlbmNlLXNob3AtMQ -c broker.properties"
-START = "kafka-server-start.sh broker.properties"
+CLUSTER_IDS = {"broker": "cmVmZXJlbmNlLXNob3AtMQ", "new-broker": "cmVmZXJlbmNlLXNob3AtMg"}
 PROPERTIES = """
 process.roles=broker,controller
 node.id=1
@@ -12,7 +12,7 @@ listeners=PLAINTEXT://127.0.0.1:{broker},CONTROLLER://127.0.0.1:{controller}
 advertised.listeners=PLAINTEXT://127.0.0.1:{broker}
 controller.listener.names=CONTROLLER
 controller.quorum.voters=1@127.0.0.1:{controller}
-log.dirs=broker-data
+log.dirs={name}-data
 auto.create.topics.enable=false
 offsets.topic.replication.factor=1
 offsets.topic.num.partitions=2
@@ -21,6 +21,20 @@ transaction.state.log.min.isr=1
 transaction.state.log.num.partitions=2
 group.initial.rebalance.delay.ms=0
 """
+
+
+def mirror(records: list[kafka.Message], address: str) -> None:
+    """Copies records with their timestamps. Each topic's first is left out, so that the offsets differ."""
+    settings, topics = {"bootstrap.servers": address, "log_level": 0}, {record.topic() for record in records}
+    client = admin.AdminClient(settings)
+    for creation in client.create_topics([admin.NewTopic(topic, 1, 1) for topic in topics]).values():
+        creation.result()
+    producer = kafka.Producer(settings | {"max.in.flight": 1})
+    for each in records:
+        if each.offset() > 0:
+            producer.produce(each.topic(), each.value(), each.key(), timestamp=each.timestamp()[1],
+                             headers=each.headers())
+    producer.flush()
 
 
 class Reader:

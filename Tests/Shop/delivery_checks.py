@@ -25,7 +25,8 @@ def requests(site: Installation, _: Ledger) -> Iterator[str]:
 def webhook(site: Installation, ledger: Ledger) -> Iterator[str]:
     """Every committed event arrives unchanged, and in order for its customer and topic."""
     arrivals = taken(site, "erp", "events")
-    records = {json.loads(record.value())["id"]: record for record in site.kafka.read(list(ERP_EVENTS.values()))}
+    committed = site.kafka.read(list(ERP_EVENTS.values())) + site.former_events
+    records = {json.loads(record.value())["id"]: record for record in committed}
     latest, seen = {}, set()
     for event in arrivals:
         record, where = records.get(event["id"]), f"erp.log:{event['line']}: {event['id']}"
@@ -34,7 +35,9 @@ def webhook(site: Installation, ledger: Ledger) -> Iterator[str]:
             continue
         if event["body"].encode() != record.value():
             yield f"{where} differs from {record.value()}"
-        stream = record.topic(), record.key()
+        # A restored queue sends again, under the same ids, what was delivered after the backup.
+        cluster, queue = json.loads(event["body"])["source"], event["line"] > site.queues_restored_at
+        stream = record.topic(), record.key(), record.partition(), cluster, queue
         if record.offset() < latest.get(stream, 0):
             how = "is repeated" if event["id"] in seen else "first arrives"
             yield f"{where} at offset {record.offset()} {how} after offset {latest[stream]} of {stream}"

@@ -30,11 +30,16 @@ SERVICES = {"bridge.py": "bridge", "run": "daemon", "cockpit": "cockpit", "deliv
 class Installation:
     def __init__(self, folder: pathlib.Path, binary: pathlib.Path, report: Report) -> None:
         self.folder, self.report = folder, report
-        self.ports = free_ports(["broker", "controller", "second", *SERVICES.values()])
+        self.ports = free_ports(["broker", "controller", "new-broker", "new-controller", "second", *SERVICES.values()])
         self.page = Page({
             "localhost:9092": self.address("broker"), "8080": str(self.ports["bridge"]), "Europe/London": ZONE_NAME})
         # Overrides of the `snapshots` section.
         self.snapshots: dict[str, str] = {}
+        self.partitions = 3
+        # The events of a cluster that the shop has left.
+        self.former_events: list = []
+        # The length of the ERP's log when the sender's queues went back to a backup.
+        self.queues_restored_at = 0
         self.services: dict[str, Service] = {}
         self.kafka = broker.Reader(self.ports["broker"])
         (folder / "rfmd").symlink_to(binary)
@@ -50,14 +55,31 @@ class Installation:
     def open(self) -> None:
         (self.folder / "klaviyo.key").touch(0o600)
         (self.folder / "klaviyo.key").write_text("hush-key\n")
-        (self.folder / "broker.properties").write_text(broker.PROPERTIES.format(**self.ports))
         self.start("receivers", f"python3 {shlex.quote(str(ROOT))}/Tests/Receivers/receivers.py . "
                    "erp=webhook klaviyo=klaviyo")
-        self.run(broker.FORMAT)
-        self.start("broker", broker.START)
+        self.start_broker("broker", "controller")
         self.set_erp()
         self.ports |= json.loads((self.folder / "ports").read_text())
         self.wait("the broker", self.kafka.is_up)
+
+    def start_broker(self, name: str, controller: str) -> None:
+        properties = broker.PROPERTIES.format(name=name, broker=self.ports[name], controller=self.ports[controller])
+        (self.folder / f"{name}.properties").write_text(properties)
+        self.run(f"kafka-storage.sh format -t {broker.CLUSTER_IDS[name]} -c {name}.properties")
+        self.start(name, f"kafka-server-start.sh {name}.properties")
+
+    def change_cluster(self) -> None:
+        """Starts a second cluster, mirrors the inputs into it, and points the bridge and shop.yaml at it."""
+        self.start_broker("new-broker", "new-controller")
+        records = self.kafka.read([each["topic"] for each in self.settings["inputs"]])
+        self.former_events = self.kafka.read(list(ERP_EVENTS.values()))
+        self.kafka = broker.Reader(self.ports["new-broker"])
+        self.wait("the new broker", self.kafka.is_up)
+        broker.mirror(records, self.address("new-broker"))
+        for file in self.folder / "shop.yaml", self.folder / "bridge.py":
+            file.write_text(file.read_text().replace(self.address("broker"), self.address("new-broker")))
+        self.services["bridge"].stop()
+        self.services["bridge"].start()
 
     def close(self) -> None:
         for service in self.services.values():
@@ -65,7 +87,7 @@ class Installation:
 
     # The page
 
-    def follow(self, step: str) -> None:
+    def follow(self, step: str, settles: bool = True) -> None:
         self.report.begin(step)
         for language, text in self.page.blocks(step):
             if language == "yaml":
@@ -78,7 +100,8 @@ class Installation:
                         self.start(SERVICES[line.split()[1]], line.removesuffix("&"))
                     else:
                         self.run(line)
-                    self.settle()
+                    if settles:
+                        self.settle()
                     if line.startswith("rfmd import") and "cockpit" in self.services:
                         self.await_cockpit()
 
@@ -88,7 +111,7 @@ class Installation:
 
     def configure(self, keys: dict) -> None:
         """Replaces keys of shop.yaml. Everything in which the test's configuration differs from the page's is here."""
-        settings = self.settings | keys | {"partitions": 4, "http": {"listen": self.address("daemon")}}
+        settings = self.settings | keys | {"partitions": self.partitions, "http": {"listen": self.address("daemon")}}
         settings["kafka"]["properties"] = {"session.timeout.ms": 10_000}
         settings.setdefault("snapshots", {}).update(self.snapshots)
         settings["cockpit"]["listen"] = self.address("cockpit")
@@ -103,13 +126,14 @@ class Installation:
 
     # Processes
 
-    def run(self, command: str) -> None:
+    def run(self, command: str) -> str:
         result = subprocess.run(
             command, shell=True, cwd=self.folder, env=self.environment, stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=TIMEOUT)
         self.report.note(f"$ {command}\n{result.stdout}")
         if result.returncode:
             self.report.add("commands", [f"{command} exited with {result.returncode}: {result.stdout[-600:]}"])
+        return result.stdout
 
     def start(self, name: str, command: str) -> None:
         self.report.note(f"$ {command} &")
@@ -168,8 +192,8 @@ class Installation:
 class OldInstallation(Installation):
     """Leaves out the options and settings that release 0.3.0 does not know, to show which checks it fails."""
 
-    def run(self, command: str) -> None:
-        super().run(re.sub(r" --(format|to) \S+", "", command))
+    def run(self, command: str) -> str:
+        return super().run(re.sub(r" --(format|to) \S+", "", command))
 
     def configure(self, keys: dict) -> None:
         if "identity" in keys:

@@ -93,6 +93,11 @@ def first_mails(scene: Scene) -> None:
     shop.update(person, shop.buy(person), "refunded")
 
 
+def one_mail(scene: Scene) -> None:
+    scene.silent_buyer(mailed=True)
+    scene.silent_buyer(mailed=False, held_out=True)
+
+
 def no_second_mail(scene: Scene) -> None:
     """Someone who got the cart mail abandons another cart. A new salt moves their offset to the cue."""
     ledger, playbooks = scene.shop.ledger, scene.site.settings["playbooks"]

@@ -13,6 +13,7 @@ import time
 import traceback
 
 import delivery_checks
+import disasters
 import history
 import scenes
 import shopify
@@ -108,6 +109,8 @@ def tell(site: Installation, options: argparse.Namespace) -> None:
         storm(site, shop)
         audit()
     change_and_repair(site, shop, audit, size)
+    if not options.old:
+        disasters.survive(site, shop, audit, size)
     site.report.add("page", [f"the story leaves out '{step}'" for step in site.page.unread])
     site.report.begin(f"The end: {len(shop.ledger.buyers())} buyers, {len(site.received('erp'))} webhook requests")
 
