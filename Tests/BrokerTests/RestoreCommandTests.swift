@@ -144,6 +144,8 @@ extension BrokerTests {
             try shop.rfmd("restore", shop.backup, "--yes")
             daemon = try shop.start()
             try shop.awaitOrders("a,1 b,2 old,1")
+            // Imports and lag monitors need committed offsets, even for an idle source.
+            try shop.fixture.awaitDrained(daemon, group: "\(shop.fixture.group)-intake")
             try daemon.stop()
         }
 

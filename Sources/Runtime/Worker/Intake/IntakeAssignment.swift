@@ -217,8 +217,8 @@ final class IntakeAssignment {
                 all.append((topicPartition, position))
             }
             // Store the offsets even if nothing has been read yet, so that records deleted from now on are detected as
-            // lost.
-            if sourceOffsets[name] != offsets { unsavedSources.insert(name) }
+            // lost. A restored state, which has no read-until time, has not been committed to the group yet.
+            if sourceOffsets[name] != offsets || readUntil == nil { unsavedSources.insert(name) }
             sourceOffsets[name] = offsets
         }
         records = SourceRecords(all.filter { $0.0.topic != relay }, relay: all.filter { $0.0.topic == relay })
