@@ -18,7 +18,7 @@ import Worker
     }
 
     private func load(_ record: ErasedList.Record, into list: inout ErasedList) {
-        BackupRecord(key: record.key, value: record.value).withRaw { list.load(key: $0.key, value: $0.value) }
+        BackupRecord(key: record.key, value: record.value).withBytes { list.load(key: $0, value: $1) }
     }
 
     @Test(arguments: ["same", "other"]) func theNewerErasureWinsUnderAnySalt(salt: String) {

@@ -22,7 +22,7 @@ struct LastingRecords {
 
     /// Adds the next record of a topic. Only the keys of the group `writer` are kept, under the restored group's name.
     mutating func add(_ record: BackupRecord, of topic: BackupTopic, writer: String) {
-        if topic == .erased { return record.withRaw { erased.load(key: $0.key, value: $0.value) } }
+        if topic == .erased { return record.withBytes { erased.load(key: $0, value: $1) } }
         guard let key = record.key, let colon = key.lastIndex(of: UInt8(ascii: ":")) else { return }
         switch Array(key[...colon]) {
         case Array("\(Version.kind):".utf8): versions[key] = record.value
@@ -50,8 +50,8 @@ struct LastingRecords {
         }
     }
 
-    private func forEach(_ keys: some Sequence<[UInt8]>, _ body: (RawRecord) -> Void) {
-        for key in keys { BackupRecord(key: key, value: versions[key]).withRaw(body) }
+    private func forEach(_ keys: [[UInt8]], _ body: (UnsafeRawBufferPointer?, UnsafeRawBufferPointer?) -> Void) {
+        for key in keys { BackupRecord(key: key, value: versions[key]).withBytes(body) }
     }
 
     private var orderedKeys: [[UInt8]] {
@@ -60,13 +60,15 @@ struct LastingRecords {
 
     var fits: PublishedFits {
         var fits = PublishedFits(group: group)
-        forEach(Array(versions.keys) + fitKeys) { fits.add($0) }
+        forEach(Array(versions.keys) + fitKeys) {
+            fits.add(RawRecord(offset: 0, timestamp: nil, key: $0, value: $1, message: nil))
+        }
         return fits
     }
 
     var ledger: ContactLedger {
         let ledger = ContactLedger(group: group)
-        forEach(orderedKeys) { ledger.load(key: $0.key, value: $0.value) }
+        forEach(orderedKeys) { ledger.load(key: $0, value: $1) }
         return ledger
     }
 
@@ -82,18 +84,8 @@ struct LastingRecords {
 }
 
 extension BackupRecord {
-    /// An empty key or value is passed as nil.
-    func withRaw<Result>(_ body: (RawRecord) -> Result) -> Result {
-        (key ?? []).withUnsafeBytes { key in
-            (value ?? []).withUnsafeBytes { value in
-                let (key, value) = (key.isEmpty ? nil : key, value.isEmpty ? nil : value)
-                return body(RawRecord(offset: offset, timestamp: nil, key: key, value: value, message: nil))
-            }
-        }
-    }
-
     package var intakeState: IntakeStateRecord? {
-        withRaw { raw in raw.key.flatMap { .init(key: $0, value: raw.value) } }
+        withBytes { key, value in key.flatMap { .init(key: $0, value: value) } }
     }
-    package var control: ControlRecord? { withRaw { ControlRecord($0.value) } }
+    package var control: ControlRecord? { withBytes { ControlRecord($1) } }
 }
