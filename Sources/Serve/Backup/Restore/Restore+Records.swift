@@ -57,30 +57,35 @@ extension Restore {
         }
         try forEachSaved(.events) { record, _ in
             let kind = record.control?.kind
-            if isFromCommand(record) || kind == .erase { written.insert(record.digest) }
+            if isFromCommand(record) { written.insert(record.digest) }
             // The erased list covers every spelling.
             if kind == .filler || kind == .eraseSpellings { return }
             if kind == .erase || record.key?.withUnsafeBytes(isErased) != true { try add(record) }
         }
         try scanGap("events", topics.events) { record, _ in
-            var record = record
-            // The router will skip these erasures, which a shard may never have announced.
-            if record.control?.kind == .erase, let id = record.key, erased[id]?.cutoff != erasedInBackup[id]?.cutoff {
-                // Its own time would fire the timers of the gap early.
-                record.timestamp = backup.shards.compactMap(\.record.clock).min().map { max($0, 1) }
-                record.value = record.control.map {
-                    var undated = $0
-                    undated.time = nil
-                    return undated.encoded
-                }
-            } else if !isFromCommand(record) || isErasedSince(record) {
-                return
-            }
+            if record.control?.kind == .erase { record.key?.withUnsafeBytes(noteIfNewlyErased) }
+            guard isFromCommand(record), !isErasedSince(record) else { return }
             if written.insert(record.digest).inserted { try add(record) }
         }
         try settle(topics.events, writer)
         try ports.deleteRecords(before: Array(zip(cluster.partitions(of: topics.events), starts)))
         return starts
+    }
+
+    func noteIfNewlyErased(_ id: UnsafeRawBufferPointer) {
+        if erased[id]?.erasedAt != erasedInBackup[id]?.erasedAt { newlyErased.insert(Array(id)) }
+    }
+
+    /// The router will skip the erasures of the gap, which a shard may never have announced.
+    func repeatErasures(_ writer: RecordWriter) throws {
+        var erase = ControlRecord(.erase)
+        erase.announcesUnknown = true
+        for id in newlyErased.sorted(by: { $0.lexicographicallyPrecedes($1) }) {
+            var record = BackupRecord(key: id, value: erase.encoded)
+            // A later time would fire the timers of the gap early.
+            record.timestamp = backup.shards.compactMap(\.record.clock).min().map { max($0, 1) }
+            try writer.add(record, to: topics.events, id.withUnsafeBytes(plan.partitioning.shard))
+        }
     }
 
     /// Appends the unread requests that the topic lacks, and returns the offset at which the intake resumes.

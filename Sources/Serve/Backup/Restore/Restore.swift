@@ -22,6 +22,8 @@ package final class Restore {
     let origin: any RestoreCluster
     let open: () throws -> BackupReader
     let erasedInBackup: ErasedList
+    /// The ids that were erased in the gap. The erased list has only digests, so they are noted wherever they occur.
+    var newlyErased: Set<[UInt8]> = []
     private var lasting: LastingRecords
     var backup: BackupManifest { plan.backup }
     var topics: OutputTopics { options.topics }
@@ -146,6 +148,7 @@ package final class Restore {
             try restoreIntake(offsets, importedOwners: owners, writer)
         }
         let shards = try buildShards(offsets, published: options.isRecount ? nil : gatherOutputs(writer), ports)
+        try repeatErasures(writer)
         try writer.commit()
         try beforeFinish()
 
@@ -167,6 +170,7 @@ package final class Restore {
     /// Returns true if everything that the backup holds under this id belongs to an erased person.
     func isErased(_ id: UnsafeRawBufferPointer) -> Bool {
         guard let erasure = erased[id] else { return false }
+        noteIfNewlyErased(id)
         return erasedInBackup[id].map { $0.returnedAt == nil || $0.cutoff < erasure.cutoff } ?? true
     }
 
@@ -222,6 +226,7 @@ package final class Restore {
                 id, bytes throws(TransportFailure) in
                 let shard = Int(
                     plan.movesCustomers || !options.sources.isEmpty ? plan.partitioning.shard(of: id) : partition)
+                noteIfNewlyErased(id)
                 buffers[shard].appendLengthPrefixed(id)
                 bytes.withUnsafeBytes(buffers[shard].appendLengthPrefixed)
                 if buffers[shard].count > 1 << 18 { try store(shard) }

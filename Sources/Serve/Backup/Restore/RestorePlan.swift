@@ -79,7 +79,11 @@ package struct RestorePlan {
         }
         let ignored = ["events", "dead_letters", "journal", "intake", "relay", "requests"].map { backup.topics[$0] }
         unreadable = try backup.outputs.keys.sorted().filter { topic in
-            try !ignored.contains(topic) && originOffsets[topic].map { try origin.expired(in: topic, from: $0) } != []
+            if ignored.contains(topic) { return false }
+            // After an earlier restore from this backup, the gap continues in the restored cluster.
+            let since = origin.id == cluster.id ? [] : try cluster.offsets(in: topic, at: backup.time)
+            return try originOffsets[topic].map { try origin.expired(in: topic, from: $0) } != []
+                || cluster.expired(in: topic, from: since.map { max(0, $0 - 1) }) != []
         }
         guard let requests = backup.topics["requests"], backup.sources[requests] != nil,
             try originOffsets[requests].map({ try origin.expired(in: requests, from: $0) }) != []
