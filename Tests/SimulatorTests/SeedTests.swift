@@ -35,6 +35,13 @@ import Testing
         #expect(outcome.passed && outcome.statistics.intakes > 0, "make simulate SEED=\(seed): \(outcome.violations)")
     }
 
+    /// Seeds that once found bugs in a restore. They involve outputs that expire after a move, and an erasure that no
+    /// shard had announced when the intake's events were lost.
+    @Test(arguments: [1_890, 1_588] as [UInt64]) func restoreRegressionSeedsStillPass(seed: UInt64) {
+        let outcome = Simulation.run(seed)
+        #expect(outcome.passed && outcome.statistics.restores > 0, "make simulate SEED=\(seed): \(outcome.violations)")
+    }
+
     /// A fault or code path that never occurs in a run is not tested, so check that each one occurs.
     @Test func everyKindOfFaultOccurs() {
         var all = Statistics()

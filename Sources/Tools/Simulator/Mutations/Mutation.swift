@@ -189,7 +189,7 @@ public enum Mutation: String, CaseIterable, Sendable {
         case .stateRelayedAgain, .stateLostInRebuild, .removalNotPreserved: 40
         case .tornCut, .gapEventsUnread, .gapActionsUnread, .newerErasuresUnread, .newerRefusalsUnread, .pauseIgnored,
             .halfRestoredStarted, .timersAheadOfGap, .holdoutByShardCount:
-            40
+            100
         case .digestNotCompared: 100
         case .unstableOffsets, .trimmedByFormerOwner: 200
         }

@@ -72,7 +72,7 @@ struct RestoreAudit {
         for id in model.erasures.keys.sorted() {
             let count = subscriber.erasures[id] ?? 0
             let expected = model.steps.count { $0.kind == .erase && $0.customer == id }
-            if count == 0 || count > expected && subscriber.isComplete {
+            if count == 0 && subscriber.knownIDs.contains(id) || count > expected && subscriber.isComplete {
                 throw Violation("the erasure of \(id) was announced \(count) times instead of \(expected)")
             }
         }

@@ -17,7 +17,7 @@ final class RestoreDrill {
     private var hasLostOutputs = false
     private(set) var restores: [RestoreAttempt] = []
 
-    /// Returns true for one seed in six. The random stream was chosen so that no regression seed is among them.
+    /// Returns true for one seed in six. The random stream was chosen so that no older regression seed is among them.
     static func isEnabled(_ seed: UInt64) -> Bool { SeededRandom(seed, 1111).one(in: 6) }
 
     /// Removes whatever mutes events or rejects records, so that the inputs alone determine the right result.
@@ -151,8 +151,8 @@ final class RestoreDrill {
     /// Acts as `rfmd resume`.
     private func resume(mustBePaused: Bool) throws(Violation) {
         var pause = ActionPause(group: World.group)
-        for (offset, entry) in world.cluster.committed(in: World.outputs.versions) {
-            pause.add(RawRecord(offset: offset, timestamp: nil, key: entry.key, value: entry.value, message: nil))
+        for (_, entry) in world.cluster.committed(in: World.outputs.versions) {
+            pause.add(key: entry.key, value: entry.value)
         }
         if mustBePaused { restores[restores.count - 1].pausedUntil = world.scheduler.now }
         guard pause.isPaused else { return }

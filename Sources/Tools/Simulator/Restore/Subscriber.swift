@@ -14,9 +14,10 @@ struct Subscriber {
     private let world: World
     /// Each customer's rungs, episodes and tags, by subjects such as "ladder tier". An empty value means none.
     private(set) var views: [String: [String: String]] = [:]
+    private(set) var knownIDs: Set<String> = []
     /// How often each id was announced as erased.
     private(set) var erasures: [String: Int] = [:]
-    /// False after a restore that could not read what was published. Only later events are then in `views`.
+    /// False after a restore that lacked inputs or published events. Only later events are then in `views`.
     private(set) var isComplete = true
     /// What must be published only once for each customer.
     private var facts: [String: Set<[String?]>] = [:]
@@ -38,7 +39,7 @@ struct Subscriber {
             }
         }
         for (restore, events) in zip([nil] + restores, epochs) {
-            if restore?.isBlind == true { (views, facts, isComplete) = ([:], [:], false) }
+            if let restore, restore.isBlind || restore.isLossy { (views, facts, isComplete) = ([:], [:], false) }
             world.statistics.events += events.count
             for (_, event) in events.sorted(by: { $0.order.lexicographicallyPrecedes($1.order) }) {
                 let text = Subscriber.tracedFields.compactMap { event[String($0)] }.joined(separator: " ")
@@ -60,6 +61,7 @@ struct Subscriber {
     /// Returns what is wrong with the event, if anything.
     private mutating func fold(_ event: Event, after restore: RestoreAttempt?) -> String? {
         let id = event["subject", default: ""]
+        knownIDs.insert(id)
         func change(_ kind: String, _ field: String, from old: String?, to new: String?) -> String? {
             let subject = "\(kind) \(event[field, default: ""])"
             let known = views[id, default: [:]].updateValue(new ?? "", forKey: subject) ?? (isComplete ? "" : nil)
