@@ -1,6 +1,5 @@
 // Tests what `rfmd run --rebuild` and `rfmd recount` keep of a state whose records Kafka no longer holds.
 import Foundation
-import Intake
 import KafkaTransport
 import TestSupport
 import Testing
@@ -12,13 +11,12 @@ extension BrokerTests {
         private let files: TemporaryFolder
         /// The wrong mapping reads the tax as the amount, and counts test orders.
         private var isCorrected = false
-        private var daemon: DaemonProcess?
         private var hasBackupFolder = true
         private let time = ISO8601DateFormatter().string(from: Date().addingTimeInterval(-86_400))
 
         init() throws {
             (fixture, files) = (try DaemonFixture("repair", partitions: 1), try TemporaryFolder())
-            fixture.hasIdentity = true
+            (fixture.hasIdentity, fixture.hasErasure) = (true, true)
         }
 
         private func configure(_ options: inout DaemonFixture.Options) {
@@ -30,7 +28,7 @@ extension BrokerTests {
                       - type: purchase
                         when: { /kind: [sale\(isCorrected ? "" : ", test")] }
                         fields: { customer_id: /who, also: /also, order_id: /no, amount: /\(isCorrected ? "total" : "tax"), occurred_at: /at, attributes: { marketing: /mail } }
-                      - { type: refund, when: { /kind: refund }, fields: { order_id: /no, event_id: /no, amount: /tax, occurred_at: /at } }
+                      - { type: refund, when: { /kind: refund }, fields: { customer_id: { of: order }, order_id: /no, event_id: /no, amount: /tax, occurred_at: /at } }
                 """
             options.extraYAML = """
                 partitions: 1
@@ -61,24 +59,33 @@ extension BrokerTests {
             throws -> String
         {
             let daemon = try fixture.startDaemon(configure, arguments: arguments).awaitReady()
-            try fixture.awaitDrained(daemon, group: "\(fixture.group)-intake")
-            self.daemon = daemon
+            try drain()
             try body()
-            try fixture.awaitDrained(daemon, group: "\(fixture.group)-intake")
-            try wait(for: "the merges to end") {
-                try IntakeStateSearch.aliases(in: fixture.outputs.intake, fixture.cluster.reader()).allSatisfy {
-                    $0.openMerge == nil
-                }
-            }
-            try fixture.awaitDrained(daemon, inputs: [fixture.outputs.events])
+            try drain()
             if kills { try daemon.kill9() } else { try daemon.stop() }
             return daemon.log
         }
 
-        private func expire(_ topic: String) throws {
+        /// Waits until every record is applied, and returns the shard's offset. It may stop short of a transaction marker.
+        @discardableResult private func drain() throws -> Int64 {
+            let (outputs, intake) = (fixture.outputs, "\(fixture.group)-intake")
+            var end: Int64 = 0
+            for topic in [fixture.inputs[0], outputs.requests, outputs.events, outputs.relay, outputs.events] {
+                guard let last = try fixture.read(topic).last else { continue }
+                let group = try GroupOffsetClient(
+                    fixture.cluster.bootstrap, group: topic == outputs.events ? fixture.group : intake)
+                try wait(for: "\(topic) to be read") {
+                    group.committed([last.partition])?[last.partition] ?? 0 > last.offset
+                }
+                end = last.offset + 1
+            }
+            return end
+        }
+
+        private func expire(_ topic: String, before offset: Int64 = -1) throws {
             let admin = try KafkaAdmin(fixture.cluster.options)
             defer { admin.close() }
-            try admin.deleteRecords(before: [(TopicPartition(topic: topic, partition: 0), -1)])
+            try admin.deleteRecords(before: [(TopicPartition(topic: topic, partition: 0), offset)])
         }
 
         private func customers(_ columns: String) throws -> [String] {
@@ -96,8 +103,7 @@ extension BrokerTests {
                 try send(10, "refuses", "sale", #","mail":false"#)
                 try rfmd("erase", "erased", "--yes")
                 try rfmd("merge", "old", "new", "--yes")
-                try fixture.awaitDrained(try #require(daemon), inputs: [fixture.outputs.events])
-                try expire(fixture.outputs.events)
+                try expire(fixture.outputs.events, before: drain())
                 try send(11, "later")
             }
             for name in try FileManager.default.contentsOfDirectory(atPath: fixture.folder.url.path)
@@ -149,7 +155,7 @@ extension BrokerTests {
             isCorrected = true
             let killed = try DaemonProcess(
                 fixture.yaml(configure), subcommand: "recount", arguments: ["--keep-orders", "--keep-merges"])
-            try killed.awaitLog("deleted: the topic")
+            try wait(for: "the state to be deleted", context: killed.log) { killed.log.contains("deleted: the topic") }
             try killed.kill9()
             #expect(killed.log.contains(/saved: .*rfmbackup/) && killed.log.contains("kept: 3 orders"), "\(killed.log)")
             #expect(try rfmd("recount", "--accept-loss", status: 1).contains("--keep-orders"))

@@ -21,10 +21,14 @@ extension ShardRecovery {
         guard let (source, record, identity) = try publishNewestState(for: empty, genesis: previous?.genesis.id)
         else { return nil }
         guard let shard = try restore.load(identity, record)
-        else { throw .failure(.refused("shard \(empty.index): the snapshot of the rebuilt state cannot be read")) }
+        else { throw refusal("the snapshot of the rebuilt state cannot be read") }
         shard.lastSnapshotBatch = record.batch
         shard.contacts.records = empty.contacts.records
         return (shard, source)
+    }
+
+    private func refusal(_ reason: String) -> RecoveryError {
+        .failure(.refused("shard \(restore.index) cannot be recovered: \(reason)"))
     }
 
     private typealias Published = (source: JournalRecord, first: JournalRecord, snapshot: SnapshotIdentity)
@@ -47,10 +51,9 @@ extension ShardRecovery {
             }
         }
         guard let backup else { return nil }
-        throw .failure(
-            .refused(
-                "shard \(empty.index) would start from nothing, because --rebuild cannot use the newest backup: run "
-                    + "'rfmd restore \(backup.path)', or move the backups out of their folder to accept the loss"))
+        throw refusal(
+            "it would start from nothing, because --rebuild cannot use the newest backup: run "
+                + "'rfmd restore \(backup.path)', or move the backups out of their folder to accept the loss")
     }
 
     /// Brings a state up to date as far as possible, and publishes it as batch 1. All effects on the way are discarded.
@@ -67,8 +70,7 @@ extension ShardRecovery {
         }
         // Such a state cannot know which of its corrections have been emitted since.
         if engine.isCatchingUp {
-            throw .failure(
-                .refused("shard \(empty.index) has no state from after its restore: run 'rfmd restore FILE' again"))
+            throw refusal("it has no state from after its restore: run 'rfmd restore FILE' again")
         }
         let offsets = source.offsets.merging(empty.offsets, uniquingKeysWith: max)
         var genesis = empty.genesis
@@ -104,7 +106,7 @@ extension ShardRecovery {
         do { try context.storage.publish(engine, as: identity, previousVersion: nil, pause: context.pause) } catch {
             if let failure = error as? TransportFailure { throw .failure(.transport(failure)) }
             let reason = (error as? SnapshotFailure)?.text ?? "\(error)"
-            throw .failure(.refused("shard \(empty.index) cannot save its rebuilt state: \(reason)"))
+            throw refusal("it cannot save its rebuilt state: \(reason)")
         }
         return (source, record, identity)
     }
