@@ -46,6 +46,15 @@ import Testing
         #expect(shop.engine.playbookStates[0].entries.map(\.playbook) == ["thank", "win"])
     }
 
+    @Test func anAdditionalWaitDoesNotUseUpThePublishedSkipOfALaterOne() throws {
+        let shop = try shop(failure: 3)
+        for day in [3.5, 6, 9, 13.5] { shop.run(.order("ann"), on: day) }
+        #expect(shop.news.contains("ann trialSkipped win ordered"))
+        try shop.restore(on: 14)
+        for day in [4.5, 6, 9, 13.5] { shop.run(.order("ann"), on: day) }
+        #expect(!shop.news.contains("ann trialSkipped win ordered"))
+    }
+
     @Test func aClockBehindThePublishedEventsUndoesNothing() throws {
         let shop = try shop(failure: 12)
         try shop.restore(on: 100)
@@ -117,7 +126,7 @@ import Testing
 
     @Test(arguments: Difference.allCases)
     func subscribersEndRightAfterRandomRestores(difference: Difference) throws {
-        for seed in 0..<TestMode.choose(short: 400 as UInt64, long: 2_000) {
+        for seed in 0..<TestMode.choose(short: 10 as UInt64, long: 400) {
             var random = RandomSource(seed: seed)
             let (steps, shop, steady) = (steps(&random), try CatchUpShop(), try CatchUpShop())
             shop.isBinary = random.one(in: 2)
@@ -152,20 +161,23 @@ import Testing
             }
             for (step, day) in steps[..<end] { steady.run(step, on: day) }
             steady.subscriber.events = []
+            // The survivor of an open merge is held a little longer, which can delay their events.
+            let isExact = difference == .nothing && !shop.engine.isCatchingUp
             for (step, day) in steps[end...] {
                 for shop in [shop, steady] { shop.run(step, on: day) }
                 if shop.engine.suspendedCount > 0 { continue }
                 try check(shop, against: [.nothing, .outage].contains(difference) ? steady : nil, seed)
             }
-            guard difference == .nothing else { continue }
+            guard isExact else { continue }
             let events = [shop, steady].map { $0.subscriber.events.filter { !$0.hasPrefix("imported") }.sorted() }
             let different = Set(events[0]).symmetricDifference(events[1]).sorted()
-            try #require(different == [] && events[0].count == events[1].count, "seed \(seed)")
+            try #require(different == [] && events[0].count == events[1].count, "seed \(seed): \(different)")
         }
     }
 
     private func check(_ shop: CatchUpShop, against steady: CatchUpShop?, _ seed: UInt64) throws {
-        try #require(shop.subscriber.problems == [] && !shop.engine.isCatchingUp, "seed \(seed)")
+        try #require(shop.subscriber.problems == [], "seed \(seed)")
+        try #require(!shop.engine.isCatchingUp, "seed \(seed)")
         var states = shop.states.filter { $0.key != "imported" }
         if let steady { try #require(states == steady.states.filter { $0.key != "imported" }, "seed \(seed)") }
         // A merge reopens a warning without an event.

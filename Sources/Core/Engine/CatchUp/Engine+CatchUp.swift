@@ -61,7 +61,8 @@ extension Engine {
             (known[index].cause, known[index].event) = (decision.cause, decision.event.map(Array.init) ?? [])
             noteLatecomer(decision.ordinal)
         } else if kind == .trialSkipped, let index = known.result(ofWait: name, since: time) {
-            if known[index].kind == kind { known.remove(at: index) }
+            // A result that was triggered later may belong to the next wait.
+            if known[index].kind == kind && known[index].time <= decision.decidedAt { known.remove(at: index) }
         } else if kind == .feedback,
             let index = known.firstIndex(where: {
                 ($0.kind, $0.name, $0.value, $0.time) == (kind, name, text(from), time)
