@@ -330,6 +330,9 @@ package final class RecordMapper {
         if rule.kind != .profile,
             router?.erased[fields.bytes(customer)]?.drops(at: occurredAt, isOrder: isOrder) == true
         {
+            if let order, let former = latest?.former, precedesErasure(of: customer) {
+                addRemoval(of: order, from: former, rule, index, occurredAt: occurredAt, updatedAt: updatedAt)
+            }
             ignoreRefunds(of: order)
             return .erased
         }
