@@ -118,12 +118,10 @@ struct ReshardTests {
         #expect(spend(shop) == 2 * rates.reduce(0, +))
     }
 
-    @Test func aShardOfManyChunksIsTransformedAndMoved() throws {
-        let (shop, large) = (try ReshardShop(one), try ReshardShop(one))
-        for id in 0..<50_000 { withUnsafeBytes(of: id) { large.apply(.purchase, $0, order: 0, units: 1, rate: 1) } }
-        let built = try shop.restore(as: Partitioning(.crc32, count: 2)) {
-            $0.transform = { _, _ in large.shards[0].engine }
-        }
+    @Test func aShardOfManyChunksIsMoved() throws {
+        let shop = try ReshardShop(one)
+        for id in 0..<50_000 { withUnsafeBytes(of: id) { shop.apply(.purchase, $0, order: 0, units: 1, rate: 1) } }
+        let built = try shop.restore(as: Partitioning(.crc32, count: 2))
         #expect(built.reduce(0) { $0 + $1.customers } == 50_000)
         #expect(try shop.survey().partitioners == [.crc32])
     }

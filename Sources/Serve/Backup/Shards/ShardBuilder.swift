@@ -26,8 +26,6 @@ package final class ShardBuilder {
     package var isErased: ((UnsafeRawBufferPointer) -> Bool)?
     /// The contact ledger, whose refusals may be newer than the backup.
     package var contacts: (any ContactMemory)?
-    /// Changes or replaces each old engine. The result must keep its rules and its hash key.
-    package var transform: (BackupShard, Engine) throws -> Engine = { $1 }
     /// Changes each new engine just before its snapshot is written.
     package var prepare: (_ shard: Int32, Engine) throws -> Void = { _, _ in }
 
@@ -62,27 +60,25 @@ package final class ShardBuilder {
         (self.storage, self.spool, self.pause, self.start) = (storage, spool, pause, start)
     }
 
-    package func add(_ shard: BackupShard, _ engine: Engine) throws(TextFailure) {
-        do {
-            let (index, engine) = (shard.record.shard, try transform(shard, engine))
-            // In a sweep, removing one customer would evaluate another, so such a shard takes the long way too.
-            if partitioning == nil && !engine.isSweeping {
-                let erased = applyNewerFacts(to: engine, from: 0)
-                return try publish(engine, as: index, after: shard, previous: nil, erased: erased)
-            }
-            let shards = partitioning.map { 0..<$0.count } ?? index..<index + 1
-            try engine.divide(among: shards, by: partitioning?.shard ?? { _ in index }) { new, origin, bytes in
-                let number = engine.versionNumber &- (origin.hasOldRules ? 1 : 0)
-                let chunk = Chunk(source: shard, origin: origin, read: try spool.store(bytes), versionNumber: number)
-                chunks[new, default: []].append(chunk)
-            }
-        } catch { throw ShardBuilder.failure(error) }
+    package func add(_ shard: BackupShard, _ engine: Engine) throws {
+        let index = shard.record.shard
+        // In a sweep, removing one customer would evaluate another, so such a shard takes the long way too.
+        if partitioning == nil && !engine.isSweeping {
+            let erased = applyNewerFacts(to: engine, from: 0)
+            return try publish(engine, as: index, after: shard, previous: nil, erased: erased)
+        }
+        let shards = partitioning.map { 0..<$0.count } ?? index..<index + 1
+        try engine.divide(among: shards, by: partitioning?.shard ?? { _ in index }) { new, origin, bytes in
+            let number = engine.versionNumber &- (origin.hasOldRules ? 1 : 0)
+            let chunk = Chunk(source: shard, origin: origin, read: try spool.store(bytes), versionNumber: number)
+            chunks[new, default: []].append(chunk)
+        }
     }
 
     /// Returns the new shards in order.
-    package func finish() throws(TextFailure) -> [Built] {
+    package func finish() throws -> [Built] {
         for (index, chunks) in exchange(&chunks, with: [:]).sorted(by: { $0.key < $1.key }) {
-            do { try build(index, from: chunks) } catch { throw ShardBuilder.failure(error) }
+            try build(index, from: chunks)
         }
         return built.sorted { $0.record.shard < $1.record.shard }
     }
@@ -138,10 +134,5 @@ package final class ShardBuilder {
             group: group, topics: topics, shard: index, batch: 1, chain: record.chain, journalRecord: bytes)
         try storage.publish(engine, as: identity, previousVersion: previous, pause: pause)
         built.append(Built(record: record, snapshot: identity, customers: engine.customerCount, erased: erased))
-    }
-
-    private static func failure(_ error: any Error) -> TextFailure {
-        let text = (error as? SnapshotFailure)?.text ?? (error as? Engine.CorruptState)?.reason ?? "\(error)"
-        return error as? TextFailure ?? TextFailure(text: "a shard cannot be restored: \(text)")
     }
 }
