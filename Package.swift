@@ -119,7 +119,7 @@ let package = Package(
             "App/Offline",
             [
                 "Model", "Rules", "Engine", "Codec", "Intake", "Worker", "KafkaTransport", "SnapshotStore", "Registry",
-                "History", "Cockpit", "Settings", "Analysis", "TextIO", "Config", "Backup",
+                "History", "Cockpit", "Settings", "Analysis", "TextIO", "Config",
             ]),
         library(
             "App/Daemon",
@@ -143,7 +143,7 @@ let package = Package(
             [
                 "CCurl", "CMemory", "CRDKafka", "Model", "Rules", "Engine", "Codec", "Worker", "KafkaTransport",
                 "SnapshotStore", "HTTPServer", "HTTPClient", "Cockpit", "Analysis", "History", "Delivery", "Feed",
-                "Intake", "Backup",
+                "Intake",
             ]),
         library(
             "Tools/Simulator",
