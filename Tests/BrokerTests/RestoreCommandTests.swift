@@ -93,7 +93,7 @@ extension BrokerTests {
             let truncated = shop.files.url("truncated")
             try Data(contentsOf: URL(fileURLWithPath: shop.backup)).dropLast().write(to: truncated)
             #expect(try shop.rfmd("restore", truncated.path, "--yes", status: 1).contains("is damaged"))
-            #expect(try shop.rfmd("restore", shop.backup, status: 2).contains("add --yes"))
+            #expect(try shop.rfmd("restore", shop.backup, status: 64).contains("add --yes"))
             #expect(try shop.rfmd("restore", shop.backup, "--dry-run").contains("Nothing will be missing"))
             shop.features = "money: { currency: JPY }"
             #expect(try shop.rfmd("restore", shop.backup, "--yes", status: 1).contains("money.currency cannot change"))

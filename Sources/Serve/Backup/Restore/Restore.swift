@@ -222,8 +222,7 @@ package final class Restore {
                 PublishedEvents(
                     starts: Dictionary(starts) { $1 }, backedUp: backup.shards.map(\.record), reader: cluster.reader))
             isComplete = isComplete && events.incomplete.isEmpty
-            try events.read(cluster.reader, headers: cluster.headers, progress: {}) {
-                id, bytes throws(TransportFailure) in
+            func add(_ id: UnsafeRawBufferPointer, _ bytes: [UInt8]) throws(TransportFailure) {
                 let shard = Int(
                     plan.movesCustomers || !options.sources.isEmpty ? plan.partitioning.shard(of: id) : partition)
                 noteIfNewlyErased(id)
@@ -231,6 +230,7 @@ package final class Restore {
                 bytes.withUnsafeBytes(buffers[shard].appendLengthPrefixed)
                 if buffers[shard].count > 1 << 18 { try store(shard) }
             }
+            try events.read(cluster.reader, headers: cluster.headers, progress: {}, body: add)
         }
         return { shard, engine in
             engine.beginCatchUp(restoredAt: now, isComplete: isComplete)
