@@ -225,8 +225,8 @@ final class CatchUpShop: LogReader {
         engine.beginCatchUp(restoredAt: Self.time(days), isComplete: events.incomplete.isEmpty)
         try events.read(
             self, headers: { _ in headers }, progress: {},
-            body: { id, bytes in
-                if (try? bytes.withUnsafeBytes { try engine.addAnnouncements($0, for: id) }) == nil {
+            body: { id, event in
+                if (try? [event].encoded.withUnsafeBytes { try engine.addAnnouncements($0, for: id) }) == nil {
                     Issue.record("an announcement was refused")
                 }
             })

@@ -31,10 +31,10 @@ package struct PublishedEvents {
         }
     }
 
-    /// Calls `body` with the arguments for `Engine.addAnnouncements`, once for each event of the gap.
+    /// Calls `body` for each event of the gap. `Engine.addAnnouncements` takes them in encoded form.
     package func read(
         _ reader: any LogReader, headers: (RawRecord) -> [RecordHeader], progress: () throws(TransportFailure) -> Void,
-        body: (_ id: UnsafeRawBufferPointer, _ announcement: [UInt8]) throws(TransportFailure) -> Void
+        body: (_ id: UnsafeRawBufferPointer, Announcement) throws(TransportFailure) -> Void
     ) throws(TransportFailure) {
         let document = Document()
         let createdAt = backedUp.map(\.genesis.createdAt).min() ?? .min
@@ -53,7 +53,7 @@ package struct PublishedEvents {
                 geneses[name] = genesis
                 announcement.order = (genesis.rank, batch << 24 | position)
                 if genesis.rank >= createdAt && batch >= genesis.firstBatch {
-                    try body(customer, [announcement].encoded)
+                    try body(customer, announcement)
                 }
             }
         }

@@ -222,12 +222,14 @@ package final class Restore {
                 PublishedEvents(
                     starts: Dictionary(starts) { $1 }, backedUp: backup.shards.map(\.record), reader: cluster.reader))
             isComplete = isComplete && events.incomplete.isEmpty
-            func add(_ id: UnsafeRawBufferPointer, _ bytes: [UInt8]) throws(TransportFailure) {
+            func add(_ id: UnsafeRawBufferPointer, _ event: Announcement) throws(TransportFailure) {
                 let shard = Int(
                     plan.movesCustomers || !options.sources.isEmpty ? plan.partitioning.shard(of: id) : partition)
-                noteIfNewlyErased(id)
+                // Another spelling of an erased address may have become a customer only after the erasure.
+                let isNewcomer = id.respelledAddress != nil && erased[id]?.covers(event.decidedAt) == false
+                if !isNewcomer || event.kind == .customerErased { noteIfNewlyErased(id) }
                 buffers[shard].appendLengthPrefixed(id)
-                bytes.withUnsafeBytes(buffers[shard].appendLengthPrefixed)
+                [event].encoded.withUnsafeBytes(buffers[shard].appendLengthPrefixed)
                 if buffers[shard].count > 1 << 18 { try store(shard) }
             }
             try events.read(cluster.reader, headers: cluster.headers, progress: {}, body: add)
