@@ -62,6 +62,7 @@ private final class CutTopics: BackupLogReader {
         version.erasesCustomers = true
         var options = BackupCut.Options(topics: names, version: version, partitions: records.mapValues { _ in 1 })
         (options.patience, options.isLenient) = (patience, isLenient)
+        options.isSource = { $0 != "removed" }
         var file: ArraySlice<UInt8> = []
         let (writer, clock) = (try BackupWriter(time: 0, group: "shop") { file += $0 }, TrustedClock())
         let shards = CommittedShards(
@@ -102,6 +103,11 @@ private final class CutTopics: BackupLogReader {
         topics.openFor = .max
         #expect(throws: TransportFailure.self) { try topics.backUp(patience: 0) }
         #expect(try topics.backUp(patience: 0, isLenient: true).manifest.omissions.count == 1)
+    }
+
+    @Test func aRemovedInputIsNotInTheManifest() throws {
+        topics.add(.positions(source: "removed", [1]), .positions(source: "in", [2]))
+        #expect(try topics.backUp().manifest.sources.keys.sorted() == ["in"])
     }
 
     @Test func erasedIDsAreLeftOutUnlessTheyHaveReturned() throws {

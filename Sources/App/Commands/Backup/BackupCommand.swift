@@ -3,6 +3,7 @@ import Backup
 import Config
 import Daemon
 import Glibc
+import Intake
 import KafkaTransport
 import Model
 import Offline
@@ -113,6 +114,7 @@ enum BackupCommand {
         writer.manifest.clusterID = (try? admin.clusterID()) ?? ""
         var options = BackupCut.Options(topics: topics, version: configuration.version, partitions: partitions)
         (options.snapshotInterval, options.isLenient) = (snapshots.interval, isLenient)
+        options.isSource = configuration.sources.map(\.topic).contains
         options.patience = max(options.patience, 2 * client.transactionTimeoutMilliseconds)
         let storage: FileSnapshotStorage
         do { storage = try .init(following: snapshots.folder.value, diagnosticsFolder: "") } catch {

@@ -19,6 +19,8 @@ package final class BackupCut {
         package var patience = Limits.commitMilliseconds
         /// Whether to save what is left of a damaged state. The manifest then lists what is missing.
         package var isLenient = false
+        /// Whether the intake still reads a topic. It also keeps its positions in the inputs that were removed.
+        package var isSource: (String) -> Bool = { _ in true }
 
         /// `version` holds the configured rules, and `partitions` the partition count of every existing topic.
         package init(topics: OutputTopics, version: Version, partitions: [String: Int32]) {
@@ -158,7 +160,7 @@ package final class BackupCut {
 
     private func notePositions(_ ends: [TopicPartition: Int64]) throws(TransportFailure) {
         let (topics, shards) = (options.topics, writer.manifest.shards)
-        var sources = copier.positions
+        var sources = copier.positions.filter { options.isSource($0.key) }
         for topic in shards.flatMap(\.version.mappings).map(\.topic) where sources[topic] == nil {
             sources[topic] = shards.map { $0.record.offsets[topic] ?? 0 }
         }
