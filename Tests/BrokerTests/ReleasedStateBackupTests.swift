@@ -104,6 +104,7 @@ extension BrokerTests {
             let recount = try rfmd("recount")
             let saved = try #require(recount.outputText.firstMatch(of: /saved: (.*partial.*)/), "\(recount.errorText)")
             #expect(try rfmd("backup", "--verify", String(saved.1)).outputText.contains(/customers +3\n/))
+            #expect(try rfmd("restore", String(saved.1), "--yes").errorText.contains("--accept-loss"))
         }
     }
 }

@@ -141,12 +141,15 @@ extension BrokerTests {
             daemon = try DaemonProcess(shop.yaml, arguments: ["--rebuild"])
             #expect(try daemon.waitForExit() == 1 && daemon.log.contains("a restore of this group has not finished"))
 
-            try shop.rfmd("restore", shop.backup, "--yes")
+            #expect(try shop.rfmd("restore", shop.backup, "--yes").contains("Nothing will be missing"))
             daemon = try shop.start()
             try shop.awaitOrders("a,1 b,2 old,1")
             // Imports and lag monitors need committed offsets, even for an idle source.
             try shop.fixture.awaitDrained(daemon, group: "\(shop.fixture.group)-intake")
             try daemon.stop()
+
+            try shop.fixture.cluster.delete(shop.fixture.outputs.events)
+            #expect(try shop.rfmd("restore", shop.backup, "--dry-run").contains("repeat any 'rfmd import --send'"))
         }
 
         @Test func mergesAndErasuresOfTheGapSurviveARepartitioning() throws {

@@ -82,8 +82,10 @@ import Worker
 
     private func restore(
         from time: Int64 = 1, _ outputs: ServiceFileRestore.Outputs = .replaced { _ in false }, end: Int64 = 99,
-        erased: ErasedList = ErasedList()
-    ) throws { try staged(from: time).apply(outputs, ends: [tiers: end], erased: erased, now: 5_000) }
+        erased: ErasedList = ErasedList(), translate: ServiceFileRestore.Translation = { _ in [:] }
+    ) throws {
+        try staged(from: time).apply(outputs, ends: [tiers: end], erased: erased, now: 5_000, translate: translate)
+    }
 
     @Test func openFilesComeBackPrivateWithoutErasedPeopleAndAChatsMessagesInDoubt() throws {
         _ = try folder.write("ann\twork\thash\n", to: "data/people")
@@ -148,9 +150,24 @@ import Worker
         try backUp()
         try add("b", next: 60)
         unlink(path("erp.db"))
-        #expect(try staged().positions() == [tiers: [50, 60]])
-        for _ in 0..<2 { try restore(.copied { $1 - 50 }) }
+        #expect(try staged().positions(isMove: true) == [tiers: [50, 60]])
+        for _ in 0..<2 { try restore(.moved, translate: { $0.mapValues { $0 - 50 } }) }
         #expect(try [queue().offsets()[tiers], history().offsets().first?.value] == [0, 10])
+    }
+
+    @Test func offsetsFollowARenamedTopicEvenAfterAnEarlierRestore() throws {
+        try add("a", next: 50)
+        try backUp()
+        try restore()
+        #expect(try staged().positions(isMove: false) == [tiers: [50]])
+        let renamed = TopicPartition(topic: "renamed", partition: 0)
+        for _ in 0..<2 {
+            try staged().apply(.replaced { _ in false }, ends: [renamed: 9], erased: ErasedList(), now: 5_000) {
+                $0[tiers] == 50 ? [renamed: 3] : [:]
+            }
+        }
+        #expect(try queue().offsets() == [renamed: 3])
+        #expect(try history().offsets() == [.init("renamed", 0): 3])
     }
 
     @Test func survivorsReadANewTopicFromItsStartAndCountNothingTwice() throws {

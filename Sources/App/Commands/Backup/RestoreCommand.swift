@@ -44,10 +44,8 @@ enum RestoreCommand {
         try invocation.confirm("Restore this backup?")
         let isMove = former != nil && former?.id != ports.id
         try adding("The restore has not finished. Fix the cause, and run the same command again.") {
-            if isMove {
-                try former?.deletion.awaitEmptyGroup()
-                restore.readerOffsets = try files.positions()
-            }
+            if isMove { try former?.deletion.awaitEmptyGroup() }
+            restore.readerOffsets = try files.positions(isMove: isMove)
             printOut("Restoring. If this is interrupted, run the same command again.\n")
             try ports.run(restore) { try finish(restore, files, ports, isMove: isMove) }
         }
@@ -110,12 +108,12 @@ enum RestoreCommand {
         let backup = restore.plan.backup
         try files.apply(
             isMove
-                ? .copied { restore.copiedOffsets[$0]?[$1] ?? 0 }
+                ? .moved
                 : .replaced {
                     backup.clusterID != ports.id || backup.outputs[$0] != nil && restore.sameOffsets($0) == nil
                 },
             ends: Dictionary(published.map { ($0, try ports.range(of: $0).end) }) { $1 }, erased: restore.erased,
-            now: ports.clock.now())
+            now: ports.clock.now(), translate: restore.translate)
     }
 
     private static func text(of plan: RestorePlan, files: [String], _ ports: KafkaRestorePorts) -> String {
@@ -134,7 +132,7 @@ enum RestoreCommand {
                 "PAUSE actions and marketing destinations until 'rfmd resume', because opt-outs or erasures may be missing."
             )
         }
-        var doubts = plan.doubts
+        var doubts = plan.doubts + plan.notes
         if !plan.unreadable.isEmpty {
             doubts += [
                 "What rfmd wrote since \(backup.timeText) cannot be read in \(plan.unreadable.joined(separator: ", ")).",
@@ -145,7 +143,7 @@ enum RestoreCommand {
             }
         }
         let missing =
-            section("These will be MISSING:", plan.losses + backup.omissions) + section("These may be missing:", doubts)
+            section("These will be MISSING:", plan.losses) + section("These may be missing:", doubts)
         return
             "The backup is intact. It is from \(backup.timeText), and holds \(backup.customers.counted("customer")) of the "
             + "group '\(backup.group)' in \(backup.partitions.counted("partition")).\n\n"

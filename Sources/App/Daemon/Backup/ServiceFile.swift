@@ -45,7 +45,7 @@ package struct ServiceFile {
         for file in all(settings) where file.exists {
             let source: ByteSource
             do { source = try file.copy(at: writer.manifest.time) } catch {
-                problems.append("\(file.path) is not in the backup: \(text(of: error))")
+                problems.append("\(file.path)\(BackupManifest.fileOmission)\(text(of: error))")
                 continue
             }
             try writer.write(file: file.name, from: source)

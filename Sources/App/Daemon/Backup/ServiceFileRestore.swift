@@ -18,9 +18,12 @@ package final class ServiceFileRestore {
     package enum Outputs {
         /// The topics for which the closure is true were recreated, or are on another cluster.
         case replaced((String) -> Bool)
-        /// Each former partition was copied to the one with its number. The closure translates any of `positions()`.
-        case copied((TopicPartition, Int64) -> Int64)
+        /// All topics are on another cluster, to which the unread events were copied.
+        case moved
     }
+
+    /// Maps one reader's `positions` to its offsets in the topics that have moved or were renamed.
+    package typealias Translation = ([TopicPartition: Int64]) -> [TopicPartition: Int64]
 
     private let configuration: Configuration
     private let files: [ServiceFile]
@@ -92,13 +95,13 @@ package final class ServiceFileRestore {
         }
     }
 
-    /// The offsets in the former cluster from which any file would continue.
-    package func positions() throws(TextFailure) -> [TopicPartition: Set<Int64>] {
+    /// The offsets in the former topics from which any file would continue.
+    package func positions(isMove: Bool) throws(TextFailure) -> [TopicPartition: Set<Int64>] {
         var positions: [TopicPartition: Set<Int64>] = [:]
         for file in usableFiles where file.kind != .users {
             try explaining(file) {
                 let database = try Database(staged[file.name] ?? file.path)
-                if try staged[file.name] == nil && database.belongs(to: cluster) { return }
+                if try isMove && staged[file.name] == nil && database.belongs(to: cluster) { return }
                 let rows = try database.storedOffsets()
                 for row in rows { positions[row.partition, default: []].insert(row.reachable(among: rows)) }
             }
@@ -107,7 +110,9 @@ package final class ServiceFileRestore {
     }
 
     /// Call this last, before the daemon may start. `ends` has every partition of the output topics.
-    package func apply(_ outputs: Outputs, ends: [TopicPartition: Int64], erased: ErasedList, now: Int64)
+    package func apply(
+        _ outputs: Outputs, ends: [TopicPartition: Int64], erased: ErasedList, now: Int64, translate: Translation
+    )
         throws(TextFailure)
     {
         try checkServicesAreStopped()
@@ -117,7 +122,7 @@ package final class ServiceFileRestore {
             defer { withExtendedLifetime(lock) {} }
             ServiceFile.handOver(SenderLock.path(in: file.folder), in: file.folder)
             try explaining(file) {
-                if file.kind != .users { try adjust(file, outputs, ends: ends, now: now) }
+                if file.kind != .users { try adjust(file, outputs, translate, ends: ends, now: now) }
                 if let copy = staged[file.name] {
                     if !erased.isEmpty { try remove(erased, from: copy, file.kind, now: now) }
                     try install(copy, as: file)
@@ -129,20 +134,28 @@ package final class ServiceFileRestore {
         }
     }
 
-    private func adjust(_ file: ServiceFile, _ outputs: Outputs, ends: [TopicPartition: Int64], now: Int64) throws {
+    private func adjust(
+        _ file: ServiceFile, _ outputs: Outputs, _ translate: Translation, ends: [TopicPartition: Int64], now: Int64
+    ) throws {
         let (path, isCopy) = (staged[file.name] ?? file.path, staged[file.name] != nil)
         let database = try Database(store: path)
         var rows = try database.storedOffsets()
         var lost: Set<String> = []
+        let translated = Dictionary(grouping: rows, by: \.table).flatMap { table, own in
+            translate(Dictionary(own.map { ($0.partition, $0.reachable(among: rows)) }) { $1 })
+                .map { StoredOffset(table: table, partition: $0, next: $1) }
+        }
         switch outputs {
-        case .copied(let translate):
+        case .moved:
             if try !isCopy && database.belongs(to: cluster) { break }
-            rows = rows.map { $0.moved(to: translate($0.partition, $0.reachable(among: rows))) }
+            rows = rows.map { $0.moved(to: 0) } + translated
         case .replaced(let isReplaced):
             // A surviving file may have followed the new topic already, unless it has an offset beyond the end.
             lost = Set(rows.filter { isCopy || $0.next > ends[$0.partition] ?? 0 }.map(\.partition.topic))
                 .filter(isReplaced)
-            rows = rows.map { lost.contains($0.partition.topic) ? $0.moved(to: 0) : $0 }
+            // The last row for a partition wins, so a file that already follows a renamed topic keeps its offsets.
+            rows = translated + rows.map { lost.contains($0.partition.topic) ? $0.moved(to: 0) : $0 }
+            lost.formUnion(lost.flatMap { translate([TopicPartition(topic: $0, partition: 0): 0]).keys.map(\.topic) })
             if file.kind == .history && rows.contains(where: { isReplaced($0.partition.topic) }) {
                 try history(path).expectRepeats(after: now)
             }
@@ -153,6 +166,7 @@ package final class ServiceFileRestore {
             if lost.contains(configuration.outputs.actions) { try queue.expireActions() }
             if isCopy { try queue.noteRestore(deduplicates: deduplicates, now: now) }
         }
+        if !translated.isEmpty { rows.removeAll { ends[$0.partition] == nil } }
         try database.store(rows, of: cluster)
     }
 

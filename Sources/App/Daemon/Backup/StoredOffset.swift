@@ -41,6 +41,7 @@ extension Database {
         try transaction { () throws(DatabaseFailure) in
             try execute("CREATE TABLE IF NOT EXISTS cluster (name TEXT); DELETE FROM cluster")
             try run("INSERT INTO cluster VALUES (?)", .text(cluster))
+            for table in Set(rows.map(\.table)) { try execute("DELETE FROM \(table) WHERE partition >= 0") }
             for row in rows { try store([row.partition: row.next], in: row.table) }
         }
     }

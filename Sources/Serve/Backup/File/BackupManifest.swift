@@ -18,6 +18,8 @@ package struct BackupManifest: Equatable, Sendable, FieldCodable {
     package var fits = 0
     /// What could not be included, and why. Each is a sentence for the operator.
     package var omissions: [String] = []
+    /// The words that distinguish the omission of a service's file from one of state.
+    package static let fileOmission = " is not in the backup: "
 
     // The writer and the reader derive the remaining fields from the other frames.
     package var time: Int64 = 0

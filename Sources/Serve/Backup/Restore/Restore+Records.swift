@@ -173,6 +173,25 @@ extension Restore {
         return starts
     }
 
+    /// Returns where a reader with these offsets continues in the event topics that have moved or were renamed. Where
+    /// partitions were joined, that is the first event that it has not read.
+    package func translate(_ offsets: [TopicPartition: Int64]) -> [TopicPartition: Int64] {
+        var translated: [TopicPartition: Int64] = [:]
+        for (key, name) in topics.eventOutputs(ladders: options.version.ladders, using: options.version.optionalOutputs)
+        {
+            guard let old = backup.topics[key], old != name || origin.id != cluster.id,
+                offsets.keys.contains(where: { $0.topic == old })
+            else { continue }
+            for source in Set(offsets.keys).union(copiedOffsets.keys) where source.topic == old {
+                let target = TopicPartition(topic: name, partition: source.partition % plan.partitions)
+                let marks = copiedOffsets[source] ?? [:]
+                let next = offsets[source].flatMap { marks[$0] } ?? marks.values.min() ?? 0
+                translated[target] = min(next, translated[target] ?? .max)
+            }
+        }
+        return translated
+    }
+
     /// Copies the events that `target` lacks and a reader may still need.
     private func copy(_ old: String, from gap: [Int64], to target: TopicPartition, _ writer: RecordWriter) throws {
         var present: [Digest: Int64] = [:]
@@ -184,7 +203,7 @@ extension Restore {
             }
         }
         try index()
-        // Each mark is an offset in the origin, and the first copied event that follows it.
+        // Each mark is an offset in the origin, and the first copied event that follows it in that partition.
         var marks: [(source: TopicPartition, offset: Int64, next: Digest?)] = []
         let sources = try zip(origin.partitions(of: old), gap).filter {
             $0.0.partition % plan.partitions == target.partition
@@ -195,7 +214,7 @@ extension Restore {
             _ = try origin.first(in: source, from: offsets.min() ?? start) { record in
                 if isErasedSince(record) && target.topic != topics.identity { return false }
                 for (index, mark) in marks.enumerated() where mark.next == nil {
-                    if mark.source != source || mark.offset <= record.offset { marks[index].next = record.digest }
+                    if mark.source == source && mark.offset <= record.offset { marks[index].next = record.digest }
                 }
                 if present[record.digest] == nil { try writer.add(record, to: target.topic, target.partition) }
                 return false

@@ -16,7 +16,7 @@ package final class Restore {
     /// For each output partition of the origin, the offsets at which the cockpit and the sender would continue.
     package var readerOffsets: [TopicPartition: Set<Int64>] = [:]
     /// The offsets in the copied outputs that correspond to those.
-    package internal(set) var copiedOffsets: [TopicPartition: [Int64: Int64]] = [:]
+    var copiedOffsets: [TopicPartition: [Int64: Int64]] = [:]
     let options: RestoreOptions
     let cluster: any RestoreCluster
     let origin: any RestoreCluster

@@ -20,6 +20,8 @@ package struct RestorePlan {
     package private(set) var losses: [String] = []
     /// Records that may be missing.
     package private(set) var doubts: [String] = []
+    /// What is left behind without affecting the state.
+    package private(set) var notes: [String] = []
     /// rfmd's own topics whose gap cannot be read.
     package private(set) var unreadable: [String] = []
     package var pausesActions: Bool { options.contactsCustomers && !(losses + doubts + unreadable).isEmpty }
@@ -40,7 +42,10 @@ package struct RestorePlan {
             ?? counts[options.topics.deadLetters] ?? Int32(backup.partitions)
         partitioning = Partitioning(.murmur2, count: partitions)
         try checkTopics(counts)
-        if !options.isRecount { try findGap(in: origin) }
+        if !options.isRecount {
+            try findOmissions(in: origin)
+            try findGap(in: origin)
+        }
         for topic in options.directInputs + options.sources where topic != options.topics.requests {
             try resume(topic, isOnOrigin: origin.id == cluster.id)
         }
@@ -73,6 +78,15 @@ package struct RestorePlan {
         }
     }
 
+    private mutating func findOmissions(in origin: any RestoreCluster) throws {
+        notes = backup.omissions.filter { $0.contains(BackupManifest.fileOmission) }
+        losses = backup.omissions.filter { !notes.contains($0) }
+        guard let topic = backup.topics["dead_letters"], origin.id != cluster.id || topic != options.topics.deadLetters,
+            try origin.offsets(in: topic, at: .min) != origin.offsets(in: topic, at: .max)
+        else { return }
+        notes.append("\(topic): the dead letters stay in the former topic, so replay them before the backup")
+    }
+
     private mutating func findGap(in origin: any RestoreCluster) throws {
         for topic in Set(backup.sources.keys).union(backup.outputs.keys).sorted() {
             originOffsets[topic] = try origin.offsets(in: topic, of: backup)
@@ -85,10 +99,22 @@ package struct RestorePlan {
             return try originOffsets[topic].map { try origin.expired(in: topic, from: $0) } != []
                 || cluster.expired(in: topic, from: since.map { max(0, $0 - 1) }) != []
         }
+        if backup.topics["requests"] == nil, let events = backup.topics["events"], try lacksImports(events, in: origin)
+        {
+            doubts.append("\(events): repeat any 'rfmd import --send' since \(backup.timeText)")
+        }
         guard let requests = backup.topics["requests"], backup.sources[requests] != nil,
             try originOffsets[requests].map({ try origin.expired(in: requests, from: $0) }) != []
         else { return }
         doubts.append("\(requests): repeat any 'rfmd merge', 'erase' or 'import --send' since \(backup.timeText)")
+    }
+
+    private func lacksImports(_ events: String, in origin: any RestoreCluster) throws -> Bool {
+        guard let from = originOffsets[events] else { return true }
+        if try origin.expired(in: events, from: from).isEmpty { return false }
+        // An interrupted restore has trimmed the topic, but only after it had appended the imports again.
+        return try origin.partitions(of: options.topics.versions).isEmpty
+            || RestoreMarker.problem(group: options.group, in: options.topics.versions, origin.reader) == nil
     }
 
     private mutating func resume(_ topic: String, isOnOrigin: Bool) throws {
