@@ -14,9 +14,10 @@ extension ShardRecovery {
     mutating func salvage(for empty: Shard, after previous: JournalRecord?) throws(RecoveryError)
         -> (shard: Shard, source: JournalRecord)?
     {
+        // Offset 0 proves nothing by itself, because the inputs begin there again after a move.
         let holdsEverything =
             previous.map { !$0.genesis.beginsWithState && $0.offsets.keys.allSatisfy { empty.offsets[$0] == 0 } }
-            ?? empty.offsets.values.allSatisfy { $0 == 0 }
+            ?? (empty.offsets.values.allSatisfy { $0 == 0 } && options.backedUpShard(empty.index) == nil)
         if holdsEverything { return nil }
         guard let (source, record, identity) = try publishNewestState(for: empty, genesis: previous?.genesis.id)
         else { return nil }
