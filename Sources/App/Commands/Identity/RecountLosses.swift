@@ -88,6 +88,8 @@ struct RecountLosses {
         try client.write(requests, to: topic, header: ("rfm-backfill", "true"))
         try client.admin().deleteRecords(before: [(partition, end)])
         printOut("kept: \(merges.count.counted("merge"))\n")
+        for ids in merges { printOut("  \(ids[0].quotedJSON) into \(ids[1].quotedJSON)\n") }
+        printOut("Those of 'merge' events are included. If one is wrong, recount without --keep-merges.\n")
     }
 
     /// Returns the commands that restore what is lost.
