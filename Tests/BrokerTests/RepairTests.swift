@@ -12,6 +12,7 @@ extension BrokerTests {
         /// The wrong mapping reads the tax as the amount, and counts test orders.
         private var isCorrected = false
         private var hasBackupFolder = true
+        private var maxErasures = 1
         private let time = ISO8601DateFormatter().string(from: Date().addingTimeInterval(-86_400))
 
         init() throws {
@@ -28,12 +29,13 @@ extension BrokerTests {
                       - type: purchase
                         when: { /kind: [sale\(isCorrected ? "" : ", test")] }
                         fields: { customer_id: /who, also: /also, order_id: /no, amount: /\(isCorrected ? "total" : "tax"), occurred_at: /at, attributes: { marketing: /mail } }
+                      - { type: erase, when: { /kind: erase }, fields: { customer_id: /who } }
                       - { type: refund, when: { /kind: refund }, fields: { customer_id: { of: order }, order_id: /no, event_id: /no, amount: /tax, occurred_at: /at } }
                 """
             options.extraYAML = """
                 partitions: 1
                 identity: {}
-                erasure: { within: 30d }
+                erasure: { within: 30d, max_per_hour: \(maxErasures) }
                 attributes: { marketing: consent }
                 cockpit: { socket: "\(files.url("socket").path)", folder: "\(files.url("cockpit").path)" }
                 deliver: { folder: "\(files.url("queues").path)" }
@@ -88,6 +90,13 @@ extension BrokerTests {
             try admin.deleteRecords(before: [(TopicPartition(topic: topic, partition: 0), offset)])
         }
 
+        private func deleteSnapshots() throws {
+            for name in try FileManager.default.contentsOfDirectory(atPath: fixture.folder.url.path)
+            where name.hasSuffix(".snapshot") {
+                try FileManager.default.removeItem(at: fixture.folder.url(name))
+            }
+        }
+
         private func customers(_ columns: String) throws -> [String] {
             let path = files.url("now").path
             try rfmd("backup", path)
@@ -106,10 +115,7 @@ extension BrokerTests {
                 try expire(fixture.outputs.events, before: drain())
                 try send(11, "later")
             }
-            for name in try FileManager.default.contentsOfDirectory(atPath: fixture.folder.url.path)
-            where isBackup && name.hasSuffix(".snapshot") {
-                try FileManager.default.removeItem(at: fixture.folder.url(name))
-            }
+            if isBackup { try deleteSnapshots() }
             let events = try fixture.events().count
             let refused = try fixture.startDaemon(configure)
             #expect(try refused.waitForExit() == 1)
@@ -121,6 +127,28 @@ extension BrokerTests {
             #expect(try fixture.events().count == events)
         }
 
+        @Test func aRebuildWithoutAnyRecordPointsToTheBackup() throws {
+            try run(kills: true) { try send(1, "ann") }
+            try rfmd("backup")
+            try expire(fixture.outputs.journal)
+            try deleteSnapshots()
+            try #require(fixture.read(fixture.outputs.events).first?.offset == 0)
+            let refused = try fixture.startDaemon(configure, arguments: ["--rebuild"])
+            #expect(try refused.waitForExit() == 1)
+            #expect(refused.log.contains(/rfmd restore \S+rfmbackup/), "\(refused.log)")
+        }
+
+        @Test func aRejectedErasureNeedsAReplayEvenAfterARecount() throws {
+            for (number, id) in ["ann", "bo", "cy"].enumerated() { try send(number, id) }
+            try run { for id in ["ann", "bo"] { try send(0, id, "erase") } }
+            maxErasures = 9
+            try rfmd("recount")
+            try run()
+            #expect(try customers("orders_total") == ["bo,1", "cy,1"])
+            try run { try rfmd("dlq", "replay", "--all") }
+            #expect(try customers("orders_total") == ["cy,1"])
+        }
+
         @Test func aRepeatedRecountKeepsManualMerges() throws {
             hasBackupFolder = false
             try send(1, "old")
@@ -130,7 +158,7 @@ extension BrokerTests {
             try expire(fixture.outputs.requests)
             isCorrected = true
             #expect(try rfmd("recount", "--keep-merges").contains("backup.folder"))
-            #expect(try rfmd("recount", "--keep-merges").contains("kept: 1 merge\n"))
+            #expect(try rfmd("recount", "--keep-merges").contains("kept: 1 merge\n  \"old\" into \"new\"\n"))
             try run()
             #expect(try customers("spend_total") == ["new,20.00"])
             #expect(try fixture.events().count == events)

@@ -14,10 +14,22 @@ import Testing
 private func utf8(_ text: String) -> [UInt8] { Array(text.utf8) }
 
 extension CustomerRouter {
-    fileprivate convenience init(maxIDs: Int) {
+    fileprivate convenience init(maxIDs: Int, erased: ErasedList = ErasedList()) {
         var (identity, erasure) = (IdentityPolicy(), ErasurePolicy(within: 30_000))
         (identity.maxIDs, erasure.maxPerHour) = (maxIDs, 2)
-        self.init(identity: identity, erasure: erasure)
+        self.init(identity: identity, erasure: erasure, erased: erased)
+    }
+
+    /// Returns a router that knows only what a restore copies from this one's topic of erased ids.
+    fileprivate func restored() -> CustomerRouter {
+        func load(_ records: [ErasedList.Record]) -> ErasedList {
+            records.reduce(into: ErasedList()) { list, record in
+                record.key.withUnsafeBytes { key in record.value.withUnsafeBytes { list.load(key: key, value: $0) } }
+            }
+        }
+        var united = ErasedList()
+        united.unite(with: load(takeChanges().erasedRecords))
+        return CustomerRouter(maxIDs: 9, erased: load(united.records(missingFrom: ErasedList())))
     }
 
     private static func describe(_ output: Output) -> String {
@@ -34,7 +46,7 @@ extension CustomerRouter {
     @discardableResult
     fileprivate func send(
         _ kind: SourceMapping.Kind, _ id: String, also: [String] = [], into: String = "", at time: Int64 = 10,
-        isWholePerson: Bool = false
+        isWholePerson: Bool = false, now: Int64? = nil, attempt: String = ""
     ) -> [String] {
         var event = RecordMapper.Event(kind, index: 0, isBackfill: false)
         (event.time, event.isOrder, event.isWholePerson) = (time, kind == .purchase, isWholePerson)
@@ -42,7 +54,9 @@ extension CustomerRouter {
         var outputs: [String] = []
         let rejection = utf8(id).withUnsafeBytes { customer -> Rejection? in
             event.customer = customer
-            return route([event], receivedAt: time, now: time) { outputs.append(CustomerRouter.describe($0)) }
+            return route([event], receivedAt: time, now: now ?? time, attempt: utf8(attempt)) {
+                outputs.append(CustomerRouter.describe($0))
+            }
         }
         return outputs + (rejection.map { [$0.reason.name] } ?? [])
     }
@@ -103,6 +117,28 @@ extension CustomerRouter {
         #expect(router.send(.erase, "c", at: 3_600_010) == ["erase c"])
         router.erasure = nil
         #expect(router.send(.erase, "d") == ["erasure_off"])
+    }
+
+    @Test func aRequestOverTheLimitErasesNobodyWhenItIsReadAgain() {
+        let first = CustomerRouter(maxIDs: 9)
+        for id in ["a", "b", "c"] { first.send(.erase, id) }
+        let (router, now) = (first.restored(), Int64(9_000_000))
+        #expect(
+            ["c", "a", "unread"].flatMap { router.send(.erase, $0, now: now) } == ["limit_erasures", "erase unread"])
+        #expect(router.send(.erase, "c", now: now, attempt: "dlq[0]@0") == ["erase c"])
+        #expect(router.send(.erase, "c", now: now) == [])
+    }
+
+    @Test func aDeclinedMergeErasesNobodyWhenItIsReadAgain() {
+        let first = CustomerRouter(maxIDs: 1)
+        #expect(first.send(.merge, "refused", into: "y", at: 1) == ["limit_ids"])
+        first.send(.erase, "y", at: 2)
+        #expect(first.send(.merge, "dropped", into: "y", at: 3) == [])
+        first.send(.erase, "y", at: 4)
+        let router = first.restored()
+        #expect(router.send(.merge, "refused", into: "y", at: 1) == ["limit_ids"])
+        #expect(router.send(.merge, "dropped", into: "y", at: 3) == [])
+        #expect(router.send(.merge, "late", into: "y", at: 1) == ["erase late"])
     }
 
     /// The expected digests were computed with Python's `hashlib.blake2b(id, digest_size=16, key=salt)`.

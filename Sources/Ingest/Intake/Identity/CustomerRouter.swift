@@ -77,19 +77,25 @@ package final class CustomerRouter {
     package static func start(ofMerge number: Int64) -> Int64 { number / 1_000 }
 
     /// Routes the events of one record. `receivedAt` is the record's Kafka timestamp. If an event is rejected, the
-    /// other events are still routed, and the first rejection is returned.
-    package func route(_ events: [RecordMapper.Event], receivedAt: Int64, now: Int64, _ emit: (Output) -> Void)
-        -> Rejection?
-    {
+    /// other events are still routed, and the first rejection is returned. `attempt` tells a replayed dead letter from
+    /// its original. Without it, declined requests are not remembered.
+    package func route(
+        _ events: [RecordMapper.Event], receivedAt: Int64, now: Int64, attempt: @autoclosure () -> [UInt8]? = nil,
+        _ emit: (Output) -> Void
+    ) -> Rejection? {
         var rejection: Rejection?
         for event in events {
+            let request = event.kind == .erase || event.kind == .merge ? digest(event, receivedAt, attempt()) : nil
             do throws(Rejection) {
                 switch event.kind {
-                case .erase: try erase(event, receivedAt: receivedAt, now: now, emit)
-                case .merge: try merge(event, receivedAt: receivedAt, now: now, emit)
+                case .erase: try erase(event, request, receivedAt: receivedAt, now: now, emit)
+                case .merge: try merge(event, request, receivedAt: receivedAt, now: now, emit)
                 default: forward(event, receivedAt: receivedAt, now: now, emit)
                 }
-            } catch { rejection = rejection ?? error }
+            } catch {
+                decline(request, error.reason)
+                rejection = rejection ?? error
+            }
         }
         return rejection
     }
@@ -208,7 +214,9 @@ package final class CustomerRouter {
         beginMerge(of: id, into: survivor, event, now: now, emit)
     }
 
-    private func merge(_ event: RecordMapper.Event, receivedAt: Int64, now: Int64, _ emit: (Output) -> Void)
+    private func merge(
+        _ event: RecordMapper.Event, _ request: Digest?, receivedAt: Int64, now: Int64, _ emit: (Output) -> Void
+    )
         throws(Rejection)
     {
         let (namedID, time) = (Array(event.customer), event.time ?? receivedAt)
@@ -218,14 +226,14 @@ package final class CustomerRouter {
             return
         }
         if let earlier = erased[event.into], earlier.drops(at: time, isOrder: false) {
-            if time > earlier.cutoff {
+            if time > earlier.cutoff || request.flatMap({ erased.declined[$0] }) == .some(nil) {
                 counts.droppedEvents += 1
-                return
+                return decline(request, nil)
             }
             // The merge predates the erasure of its target, so the two ids were one person and this id is erased too.
             // An alias is rejected instead, because it may be a shared device whose survivor is someone else.
             if aliases[namedID] != nil { throw Rejection(.erasesAlias) }
-            try countErasure(at: now)
+            try countErasure(request, at: now)
             return erase(withOtherSpellings([old]), cutoff: earlier.cutoff, time: event.time, now: now, emit)
         }
         if old == survivor { return }
@@ -276,7 +284,9 @@ package final class CustomerRouter {
 
     // MARK: Erasure
 
-    private func erase(_ event: RecordMapper.Event, receivedAt: Int64, now: Int64, _ emit: (Output) -> Void)
+    private func erase(
+        _ event: RecordMapper.Event, _ request: Digest?, receivedAt: Int64, now: Int64, _ emit: (Output) -> Void
+    )
         throws(Rejection)
     {
         if erasure == nil { throw Rejection(.erasureOff) }
@@ -291,7 +301,7 @@ package final class CustomerRouter {
         let isRepeated = survivors.allSatisfy { id in
             erased[id].map { $0.returnedAt == nil || cutoff <= $0.cutoff } == true
         }
-        if !isRepeated { try countErasure(at: now) }
+        if !isRepeated { try countErasure(request, at: now) }
         erase(survivors, cutoff: cutoff, time: event.time, now: now, emit)
     }
 
@@ -308,8 +318,22 @@ package final class CustomerRouter {
         return (survivors + others.filter { aliases[$0] == nil }).filter { seen.insert($0).inserted }
     }
 
-    /// Counts an erasure towards `erasure.max_per_hour`, and throws if that limit has been reached.
-    private func countErasure(at now: Int64) throws(Rejection) {
+    /// Identifies a request without its offset, which changes in a move to another cluster.
+    @inline(never) private func digest(_ event: RecordMapper.Event, _ receivedAt: Int64, _ attempt: [UInt8]?) -> Digest?
+    {
+        guard erasure != nil, let attempt else { return nil }
+        let parts = [Array(event.customer), event.into, Array("\(receivedAt) \(event.isWholePerson)".utf8), attempt]
+        return Digest(of: Array(parts.joined(separator: [0xFF])))
+    }
+
+    /// Remembers a request, so that it erases nobody when a restore or a recount reads it again.
+    private func decline(_ request: Digest?, _ reason: RejectionReason?) {
+        if let request { changes.erasedRecords += erased.decline(request, reason) }
+    }
+
+    /// Counts an erasure towards `erasure.max_per_hour`. Throws at that limit, or if the request was rejected before.
+    private func countErasure(_ request: Digest?, at now: Int64) throws(Rejection) {
+        if let request, case let reason?? = erased.declined[request] { throw Rejection(reason) }
         recentErasures = recentErasures.drop { now - $0 >= 3_600_000 }
         guard recentErasures.count < erasure?.maxPerHour ?? 0 else { throw Rejection(.limitErasures) }
         recentErasures.append(now)

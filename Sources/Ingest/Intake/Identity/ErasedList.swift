@@ -46,6 +46,8 @@ package struct ErasedList: Sendable {
     /// The salts of the lists that a restore has added to this one.
     private var formerSalts: [[UInt8]] = []
     private var erasures: [Digest: Erasure] = [:]
+    /// Why each merge or erase request was declined, by the request's digest. The reason is nil if it was dropped.
+    private(set) var declined: [Digest: RejectionReason?] = [:]
     private static let saltKey = Array("salt".utf8)
 
     package init() {}
@@ -79,6 +81,11 @@ package struct ErasedList: Sendable {
             return
         }
         if key.starts(with: ErasedList.saltKey) { return add(salt: Array(value)) }
+        if key.starts(with: "declined/".utf8),
+            let request = Digest(hex: String(decoding: key.dropFirst("declined/".count), as: UTF8.self))
+        {
+            declined[request] = .some(RejectionReason.allCases.first { $0.name.utf8.elementsEqual(value) })
+        }
         // A damaged time is clamped, so that the id stays erased and no deadline overflows.
         let times = String(decoding: value, as: UTF8.self).split(separator: " ").compactMap { Int64($0) }
             .map { min(max($0, Limits.earliestTime), Limits.latestTime) }
@@ -99,6 +106,15 @@ package struct ErasedList: Sendable {
         return records + [erasure.record(digest)]
     }
 
+    /// Stores a declined request, and returns the record to write unless the request is known.
+    mutating func decline(_ request: Digest, _ reason: RejectionReason?) -> [Record] {
+        declined.updateValue(reason, forKey: request) == nil ? [ErasedList.record(request, reason)] : []
+    }
+
+    private static func record(_ request: Digest, _ reason: RejectionReason?) -> Record {
+        (Array("declined/\(request)".utf8), Array((reason?.name ?? "dropped").utf8))
+    }
+
     private mutating func add(salt other: [UInt8]) {
         if !([[], salt] + formerSalts).contains(other) { formerSalts.append(other) }
     }
@@ -108,11 +124,14 @@ package struct ErasedList: Sendable {
         if salt.isEmpty { salt = other.salt }
         for salt in [other.salt] + other.formerSalts { add(salt: salt) }
         erasures.merge(other.erasures) { $0.newer($1) }
+        declined.merge(other.declined) { own, _ in own }
     }
 
     /// Returns the records that turn `stored` into this list.
     package func records(missingFrom stored: ErasedList) -> [Record] {
-        let missing = erasures.filter { stored.erasures[$0] != $1 }.map { $1.record($0) }
+        let missing =
+            erasures.filter { stored.erasures[$0] != $1 }.map { $1.record($0) }
+            + declined.filter { stored.declined[$0.key] == nil }.map(ErasedList.record)
         let salts: [Record] = [(ErasedList.saltKey, salt)] + formerSalts.map { (Array("salt/".utf8) + $0, $0) }
         return missing.isEmpty ? [] : salts + missing.sorted { $0.key.lexicographicallyPrecedes($1.key) }
     }

@@ -80,11 +80,12 @@ final class IntakeMapper {
                         reporter.stoppedLink = (partition, record.offset)
                     }
                 }
-                let rejection = route(mapper.events, timestamp, now.wallTime, isReimported: isReimported, &batch)
+                let rejection = route(
+                    mapper.events, headers, timestamp, now.wallTime, isReimported: isReimported, &batch)
                 if let rejection { outcome = .rejected(rejection) }
             }
             if !mapper.refusals.isEmpty {
-                _ = route(mapper.refusals, timestamp, now.wallTime, isReimported: false, &batch)
+                _ = route(mapper.refusals, headers, timestamp, now.wallTime, isReimported: false, &batch)
             }
             switch outcome {
             case .events: used += 1
@@ -178,7 +179,8 @@ final class IntakeMapper {
     /// Adds a record's events to the batch. If merging or erasure is configured, the events pass through the
     /// `CustomerRouter`, which may reject the record.
     private func route(
-        _ events: [RecordMapper.Event], _ timestamp: Int64, _ wallTime: Int64, isReimported: Bool,
+        _ events: [RecordMapper.Event], _ headers: [RecordHeader], _ timestamp: Int64, _ wallTime: Int64,
+        isReimported: Bool,
         _ batch: inout IntakeBatch
     ) -> Rejection? {
         guard let identity else {
@@ -188,7 +190,8 @@ final class IntakeMapper {
         defer { identity.addChanges(to: &batch) }
         let time = usesWallClock ? min(timestamp, wallTime) : events.lazy.compactMap(\.time).max()
         if let time { identity.advanceClock(to: time, &batch) }
-        return identity.router.route(events, receivedAt: timestamp, now: wallTime) {
+        var attempt: [UInt8] { headers.last { $0.name == SourceRecord.replayHeader }?.value ?? [] }
+        return identity.router.route(events, receivedAt: timestamp, now: wallTime, attempt: attempt) {
             add($0, timestamp, isReimported: isReimported, to: &batch)
         }
     }

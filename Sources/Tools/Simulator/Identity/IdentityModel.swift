@@ -51,10 +51,6 @@ final class IdentityModel {
     private(set) var openMerges: [String: Int64] = [:]
     /// The aliases that come from a merge request instead of a link.
     private var explicitAliases: Set<String> = []
-    /// True if a request was refused for an id that was erased later. A restore knows of that erasure in advance, and
-    /// may then take the request's other id for the same person.
-    private(set) var differsInHindsight = false
-    private var refusedIDs: Set<String> = []
     /// The times of the erased orders that could move. A restore may leave them with a former owner.
     private var erasedOrders: Set<Int64> = []
     private var persons: [String: Person] = [:]
@@ -125,14 +121,10 @@ final class IdentityModel {
 
     private func apply(_ action: CustomerAction, _ timestamp: Int64) {
         switch action.kind {
-        case .merge:
-            merge(action, timestamp)
-            let isRefused = survivor(action.customer) != survivor(action.into)
-            if isRefused && !isBlocked(action.customer, at: action.time) { refusedIDs.insert(action.into) }
+        case .merge: merge(action, timestamp)
         case .erase:
             if survivors[action.customer] != nil && !action.isWholePerson {
                 count(.erasureOfAliasRejected)
-                if !action.also.isEmpty { refusedIDs.insert(action.customer) }
                 rejections[timestamp] = "erases_alias"
                 return
             }
@@ -251,7 +243,6 @@ final class IdentityModel {
         if hasOpenMerge(survivor) { count(.erasureDuringMerge) }
         persons[survivor] = nil
         if world.options.hasRestores {
-            differsInHindsight = differsInHindsight || !refusedIDs.isDisjoint(with: ids)
             erasedOrders.formUnion(movable.values.filter { ids.contains($0.owner) }.map(\.order.placedAt))
         }
         movable = movable.filter { !ids.contains($0.value.owner) }

@@ -44,8 +44,7 @@ struct RestoreAudit {
         }
         subscriber = try Subscriber(world, restores)
         let records = world.producedLogs.flatMap { $0.committed().map(\.entry) }
-        let model = IdentityModel(world, reading: records)
-        self.model = restores.contains(where: \.isLossy) || model.differsInHindsight ? nil : model
+        model = restores.contains(where: \.isLossy) ? nil : IdentityModel(world, reading: records)
         for (_, entry) in world.cluster.committed(in: World.outputs.versions) {
             ledger.load(key: entry.key, value: entry.value)
         }
