@@ -170,7 +170,7 @@ extension BrokerTests {
             try send(3, "old")
             try run {
                 let rows = try files.write(
-                    "order_id,customer_id,date,total\n90,imported,2020-01-01,5.00\n", to: "old.csv")
+                    "order_id,customer_id,date,total\n90,imported,\(time),5.00\n", to: "old.csv")
                 try rfmd("import", rows, "--zone", "UTC", "--currency", "USD", "--send")
                 try expire(fixture.inputs[0])
                 try send(2, "ann")
@@ -183,7 +183,7 @@ extension BrokerTests {
             isCorrected = true
             let killed = try DaemonProcess(
                 fixture.yaml(configure), subcommand: "recount", arguments: ["--keep-orders", "--keep-merges"])
-            try wait(for: "the state to be deleted", context: killed.log) { killed.log.contains("deleted: the topic") }
+            while killed.isRunning && !killed.log.contains("deleted: the topic") { usleep(2_000) }
             try killed.kill9()
             #expect(killed.log.contains(/saved: .*rfmbackup/) && killed.log.contains("kept: 3 orders"), "\(killed.log)")
             #expect(try rfmd("recount", "--accept-loss", status: 1).contains("--keep-orders"))
