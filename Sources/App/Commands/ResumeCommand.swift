@@ -14,7 +14,7 @@ enum ResumeCommand {
             return
         }
         printError("Actions are paused, because \(ActionPause.reason).\n")
-        try invocation.confirm("Has rfmd read all opt-outs again, and may customers be contacted?")
+        try invocation.confirm("Has rfmd read all opt-outs and erasures again, and may customers be contacted?")
         try topic.write([pause.confirmation])
         printOut("Actions are resumed. Waiting customers enter their playbooks within an hour, outside quiet hours.\n")
     }

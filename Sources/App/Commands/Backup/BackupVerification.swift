@@ -5,7 +5,8 @@ import TextIO
 
 enum BackupVerification {
     static func run(_ path: String) throws(TextFailure) {
-        printOut(summary(try BackupReader(path: path).verify()) + "The backup is intact.\n")
+        let backup = try BackupReader(path: path).verify()
+        printOut(summary(backup) + "The backup is intact\(backup.omissions.isEmpty ? "" : ", but incomplete").\n")
     }
 
     static func summary(_ manifest: BackupManifest) -> String {

@@ -42,7 +42,7 @@ final class KeptOrders {
     deinit { live.close() }
 
     func reduce(_ source: String, to path: String, acceptsLoss: Bool) throws(TextFailure) {
-        var problems = manifest.omissions
+        var problems = manifest.omissions.prefix(1).map { "\($0). If you have a backup, run 'rfmd restore' first" }
         var isInFlight = manifest.openMerges > 0
         try forEachRecord(in: source, of: [.events, .requests]) { record in
             isInFlight =

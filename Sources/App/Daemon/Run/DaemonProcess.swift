@@ -285,5 +285,6 @@ extension ActionPause {
     /// Why actions are paused, and how to go on.
     package static let reason =
         "refusals and playbook entries from before the last recount, rebuild or restore may be lost"
-    package static let remedy = "send or import your opt-outs again, and then run 'rfmd resume'"
+    package static let remedy =
+        "send or import your opt-outs again, repeat any lost erasures, and then run 'rfmd resume'"
 }
