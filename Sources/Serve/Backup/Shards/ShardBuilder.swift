@@ -15,8 +15,6 @@ package final class ShardBuilder {
         /// Its `journalRecord` is the encoded record.
         package var snapshot: SnapshotIdentity
         package var customers: Int
-        /// The customers whom `isErased` removed. No event has reported that.
-        package var erased: [[UInt8]]
     }
 
     /// Returns a new shard's random genesis id, and its next offset in every input of the version.
@@ -64,8 +62,8 @@ package final class ShardBuilder {
         let index = shard.record.shard
         // In a sweep, removing one customer would evaluate another, so such a shard takes the long way too.
         if partitioning == nil && !engine.isSweeping {
-            let erased = applyNewerFacts(to: engine, from: 0)
-            return try publish(engine, as: index, after: shard, previous: nil, erased: erased)
+            applyNewerFacts(to: engine, from: 0)
+            return try publish(engine, as: index, after: shard, previous: nil)
         }
         let shards = partitioning.map { 0..<$0.count } ?? index..<index + 1
         try engine.divide(among: shards, by: partitioning?.shard ?? { _ in index }) { new, origin, bytes in
@@ -96,27 +94,26 @@ package final class ShardBuilder {
         let older = chunks.first { $0.digest != newest.digest }
         let first = (older ?? newest).version
         let engine = newest.source.record.genesis.makeEngine(rules: try first.ruleset(), limits: first.limits)
-        var erased: [[UInt8]] = []
         func adopt(_ digest: Digest) throws {
             let before = engine.customerCount
             for chunk in chunks where chunk.digest == digest { try engine.adopt(chunk.read(), from: chunk.origin) }
-            erased += applyNewerFacts(to: engine, from: before)
+            applyNewerFacts(to: engine, from: before)
         }
         if let older {
             try adopt(older.digest)
             engine.beginSweep(to: try newest.version.ruleset(), limits: newest.version.limits)
         }
         try adopt(newest.digest)
-        try publish(engine, as: index, after: newest.source, previous: older?.digest, erased: erased)
+        try publish(engine, as: index, after: newest.source, previous: older?.digest)
     }
 
-    private func applyNewerFacts(to engine: Engine, from ordinal: Int) -> [[UInt8]] {
+    private func applyNewerFacts(to engine: Engine, from ordinal: Int) {
         if let contacts { engine.recallConsents(from: ordinal, in: contacts) }
-        return isErased.map { engine.removeErased(from: ordinal, $0) } ?? []
+        if let isErased { _ = engine.removeErased(from: ordinal, isErased) }
     }
 
     private func publish(
-        _ engine: Engine, as index: Int32, after old: BackupShard, previous: Digest?, erased: [[UInt8]]
+        _ engine: Engine, as index: Int32, after old: BackupShard, previous: Digest?
     )
         throws
     {
@@ -133,6 +130,6 @@ package final class ShardBuilder {
         let identity = SnapshotIdentity(
             group: group, topics: topics, shard: index, batch: 1, chain: record.chain, journalRecord: bytes)
         try storage.publish(engine, as: identity, previousVersion: previous, pause: pause)
-        built.append(Built(record: record, snapshot: identity, customers: engine.customerCount, erased: erased))
+        built.append(Built(record: record, snapshot: identity, customers: engine.customerCount))
     }
 }
