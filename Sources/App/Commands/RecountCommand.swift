@@ -56,6 +56,7 @@ struct RecountCommand {
         // daemon. If a later step fails, the command can safely be run again.
         let deletion = StateDeletion(configuration: configuration, client: client)
         try client.ask(deletion.deleteConsumerGroups())
+        printOut("deleted: the committed offsets of the group '\(client.group)'\n")
         if !isResumed { try save(keepsOrders: keepsOrders) }
         let restoreOrders = keepsOrders ? try planRestore() : nil
         if keepsOrders { try versions?.write([RestoreMarker.record(group: client.group, isSet: true)]) }

@@ -17,7 +17,6 @@ struct StateDeletion {
     func deleteConsumerGroups() throws(TransportFailure) {
         let admin = try client.admin()
         try waitWhile { (group) throws(TransportFailure) in try admin.delete(group: group.group) == .isInUse }
-        printOut("deleted: the committed offsets of the group '\(client.group)'\n")
     }
 
     func awaitEmptyGroup() throws(TransportFailure) {

@@ -135,6 +135,8 @@ package final class Restore {
         let begun = pause.beginAfterRestore()
         if plan.pausesActions { try writer.add((begun.key, begun.value), to: topics.versions) }
         try writer.commit()
+        // A daemon that started since the first check has not seen the marker.
+        try ports.deleteConsumerGroups()
         if plan.pausesActions {
             lasting.add(BackupRecord(key: begun.key, value: begun.value), of: .versions, writer: options.group)
         }
