@@ -202,7 +202,8 @@ public enum Mutation: String, CaseIterable, Sendable {
         case .fileNotSynced, .folderNotSynced: faults = [.powerLoss, .kill]
         case .digestNotCompared:
             faults = [.unreadDeleted, .kill, .restart, .restart]
-            (options.rebuilds, options.snapshotEvery, options.snapshotsKept) = (true, 100, 2)
+            // Pruning would remove the snapshots that a rebuild has replaced.
+            (options.rebuilds, options.snapshotEvery, options.snapshotsKept) = (true, 100, 100)
         case .trimmedByFormerOwner:
             faults = [.pause, .scale, .slowDisk, .scale]
             (options.snapshotEvery, options.snapshotsKept) = (400, 3)
