@@ -71,7 +71,8 @@ struct RestoreAudit {
         for id in model.erasures.keys.sorted() {
             let count = subscriber.erasures[id] ?? 0
             let expected = model.steps.count { $0.kind == .erase && $0.customer == id }
-            if count == 0 && subscriber.knownIDs.contains(id) || count > expected && subscriber.isComplete {
+            let isNeeded = subscriber.knownSince[id] ?? .max < model.erasures[id]?.returnedAt ?? .max
+            if count == 0 && isNeeded || count > expected && subscriber.isComplete {
                 throw Violation("the erasure of \(id) was announced \(count) times instead of \(expected)")
             }
         }

@@ -14,7 +14,8 @@ struct Subscriber {
     private let world: World
     /// Each customer's rungs, episodes and tags, by subjects such as "ladder tier". An empty value means none.
     private(set) var views: [String: [String: String]] = [:]
-    private(set) var knownIDs: Set<String> = []
+    /// The true time of the first event about each id.
+    private(set) var knownSince: [String: Int64] = [:]
     /// How often each id was announced as erased.
     private(set) var erasures: [String: Int] = [:]
     /// False after a restore that lacked inputs or published events. Only later events are then in `views`.
@@ -32,6 +33,7 @@ struct Subscriber {
                 let event = Subscriber.parse(entry)
                 // A move copies events with their ids.
                 guard ids.insert(event["id"]).inserted else { continue }
+                knownSince[entry.keyText] = min(knownSince[entry.keyText] ?? .max, entry.timestamp)
                 let isPaused = restores.contains { $0.beganAt < entry.timestamp && entry.timestamp < $0.pausedUntil }
                 if isPaused && event["type"] == "rfm.trial.entered.v1" { throw Violation("actions were not paused") }
                 let order = event["id", default: ""].split(separator: "-").dropFirst().compactMap { Int($0) }
@@ -41,6 +43,7 @@ struct Subscriber {
         for (restore, events) in zip([nil] + restores, epochs) {
             if let restore, restore.isBlind || restore.isLossy { (views, facts, isComplete) = ([:], [:], false) }
             world.statistics.events += events.count
+            world.statistics.actionEvents += events.count { $0.event["type"] == "rfm.action.due.v1" }
             for (_, event) in events.sorted(by: { $0.order.lexicographicallyPrecedes($1.order) }) {
                 let text = Subscriber.tracedFields.compactMap { event[String($0)] }.joined(separator: " ")
                 world.trace.record(world.scheduler.now, "subscriber: \(text)")
@@ -61,7 +64,6 @@ struct Subscriber {
     /// Returns what is wrong with the event, if anything.
     private mutating func fold(_ event: Event, after restore: RestoreAttempt?) -> String? {
         let id = event["subject", default: ""]
-        knownIDs.insert(id)
         func change(_ kind: String, _ field: String, from old: String?, to new: String?) -> String? {
             let subject = "\(kind) \(event[field, default: ""])"
             let known = views[id, default: [:]].updateValue(new ?? "", forKey: subject) ?? (isComplete ? "" : nil)
