@@ -35,9 +35,9 @@ import Testing
         #expect(outcome.passed && outcome.statistics.intakes > 0, "make simulate SEED=\(seed): \(outcome.violations)")
     }
 
-    /// Seeds that once found bugs in a restore. They involve outputs that expire after a move, and an erasure that no
-    /// shard had announced when the intake's events were lost.
-    @Test(arguments: [1_890, 1_588] as [UInt64]) func restoreRegressionSeedsStillPass(seed: UInt64) {
+    /// Seeds that once found bugs in a restore. They involve outputs that expire after a move, an erasure that no
+    /// shard had announced when the intake's events were lost, and a dropped merge of an erased id that returns.
+    @Test(arguments: [1_890, 1_588, 3_043] as [UInt64]) func restoreRegressionSeedsStillPass(seed: UInt64) {
         let outcome = Simulation.run(seed)
         #expect(outcome.passed && outcome.statistics.restores > 0, "make simulate SEED=\(seed): \(outcome.violations)")
     }

@@ -221,12 +221,13 @@ package final class CustomerRouter {
     {
         let (namedID, time) = (Array(event.customer), event.time ?? receivedAt)
         let (old, survivor) = (aliases.survivor(of: namedID), aliases.survivor(of: event.into))
-        if erased[namedID]?.drops(at: time, isOrder: false) == true {
+        let wasDropped = request.flatMap { erased.declined[$0] } == .some(nil)
+        if wasDropped || erased[namedID]?.drops(at: time, isOrder: false) == true {
             counts.droppedEvents += 1
-            return
+            return decline(request, nil)
         }
         if let earlier = erased[event.into], earlier.drops(at: time, isOrder: false) {
-            if time > earlier.cutoff || request.flatMap({ erased.declined[$0] }) == .some(nil) {
+            if time > earlier.cutoff {
                 counts.droppedEvents += 1
                 return decline(request, nil)
             }
