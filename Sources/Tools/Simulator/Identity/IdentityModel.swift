@@ -51,7 +51,7 @@ final class IdentityModel {
     private(set) var openMerges: [String: Int64] = [:]
     /// The aliases that come from a merge request instead of a link.
     private var explicitAliases: Set<String> = []
-    /// The times of the erased orders that could move. A restore may leave them with a former owner.
+    /// The times of the orders whose updates name an erased id. After a restore, a former owner may have them or not.
     private var erasedOrders: Set<Int64> = []
     private var persons: [String: Person] = [:]
     /// Orders that can change owner, keyed by order id. Each belongs to the customer named in its latest update.
@@ -100,11 +100,12 @@ final class IdentityModel {
     /// Describes the first customer whose orders differ from the model's.
     func difference(from actual: [String: [[Int64]]]) -> String? {
         let modelled = orders
+        func isCertain(_ order: [Int64]) -> Bool { !erasedOrders.contains(order[0]) }
         for id in Set(actual.keys).union(modelled.keys).sorted() {
             count(.comparedCustomer)
             let found = (actual[id] ?? []).sorted { $0.lexicographicallyPrecedes($1) }
             let wanted = (modelled[id] ?? []).sorted { $0.lexicographicallyPrecedes($1) }
-            if found.filter({ wanted.contains($0) || !erasedOrders.contains($0[0]) }) != wanted {
+            if found.filter(isCertain) != wanted.filter(isCertain) {
                 return "\(id) ends with the orders \(found) instead of \(wanted)"
             }
         }
@@ -152,6 +153,9 @@ final class IdentityModel {
     }
 
     private func event(_ action: CustomerAction, _ timestamp: Int64) {
+        if world.options.hasRestores, action.kind == .order, erasures[action.customer] != nil {
+            erasedOrders.insert(action.occurredAt)
+        }
         guard admits(action.customer, action) else { return count(.eventOfErasedID) }
         let person = survivor(action.customer)
         if person != action.customer { count(.eventOfAlias) }
