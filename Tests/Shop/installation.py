@@ -193,7 +193,7 @@ class OldInstallation(Installation):
     """Leaves out the options and settings that release 0.3.0 does not know, to show which checks it fails."""
 
     def run(self, command: str) -> str:
-        return super().run(re.sub(r" --(format|to) \S+", "", command))
+        return super().run(re.sub(r" --(format |to |keep-)\S+", "", command))
 
     def configure(self, keys: dict) -> None:
         if "identity" in keys:

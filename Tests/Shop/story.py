@@ -87,6 +87,7 @@ def change_and_repair(site: Installation, shop: Shop, audit: Audit, size: int) -
     site.stop("daemon")
     shop.ledger.note_early_refunds()
     site.follow("Recount")
+    audit()
     site.follow("Repair")
     audit()
     scenes.play(scenes.no_second_mail, site, shop)
