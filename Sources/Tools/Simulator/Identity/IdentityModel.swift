@@ -51,7 +51,7 @@ final class IdentityModel {
     private(set) var openMerges: [String: Int64] = [:]
     /// The aliases that come from a merge request instead of a link.
     private var explicitAliases: Set<String> = []
-    /// The times of the orders whose updates name an erased id. After a restore, a former owner may have them or not.
+    /// The times of the orders whose updates name an erased id. A former owner may have them or not.
     private var erasedOrders: Set<Int64> = []
     private var persons: [String: Person] = [:]
     /// Orders that can change owner, keyed by order id. Each belongs to the customer named in its latest update.
@@ -153,8 +153,11 @@ final class IdentityModel {
     }
 
     private func event(_ action: CustomerAction, _ timestamp: Int64) {
-        if world.options.hasRestores, action.kind == .order, erasures[action.customer] != nil {
-            erasedOrders.insert(action.occurredAt)
+        if action.kind == .order, let order = action.order, let erasure = erasures[action.customer] {
+            // An update that was written before the erasure still takes the order from its former owner.
+            let former = timestamp < erasure.cutoff ? movable[order.id]?.owner : nil
+            if let former { steps.append(Step(customer: survivor(former), timestamp: timestamp)) }
+            if former != nil || world.options.hasRestores { erasedOrders.insert(order.placedAt) }
         }
         guard admits(action.customer, action) else { return count(.eventOfErasedID) }
         let person = survivor(action.customer)
