@@ -202,9 +202,7 @@ extension BrokerTests {
                 try object(String($0))
             }
             let wrong = summaries(found, keys).symmetricDifference(summaries(expected, keys)).sorted()
-            // The one known difference: a late merge in the gap erased this id with the cutoff of an earlier erasure.
-            // When an order from after that cutoff is read again, it begins a new customer (docs/erasure.md).
-            #expect(wrong == ["客74@long-address.example plain east refused 1 140.00"])
+            #expect(!expected.isEmpty && wrong == [])
             let (folded, departures) = try fold(fixture.events())
             let stale = summaries(folded, ladders).symmetricDifference(summaries(found, ladders)).sorted()
             #expect(stale == [])

@@ -46,7 +46,7 @@ extension CustomerRouter {
     @discardableResult
     fileprivate func send(
         _ kind: SourceMapping.Kind, _ id: String, also: [String] = [], into: String = "", at time: Int64 = 10,
-        isWholePerson: Bool = false, now: Int64? = nil, attempt: String = ""
+        isWholePerson: Bool = false, now: Int64? = nil, attempt: String = "", delay: Int64 = 0
     ) -> [String] {
         var event = RecordMapper.Event(kind, index: 0, isBackfill: false)
         (event.time, event.isOrder, event.isWholePerson) = (time, kind == .purchase, isWholePerson)
@@ -54,7 +54,7 @@ extension CustomerRouter {
         var outputs: [String] = []
         let rejection = utf8(id).withUnsafeBytes { customer -> Rejection? in
             event.customer = customer
-            return route([event], receivedAt: time, now: now ?? time, attempt: utf8(attempt)) {
+            return route([event], receivedAt: time + delay, now: now ?? time, attempt: utf8(attempt)) {
                 outputs.append(CustomerRouter.describe($0))
             }
         }
@@ -139,6 +139,16 @@ extension CustomerRouter {
         #expect(router.send(.merge, "refused", into: "y", at: 1) == ["limit_ids"])
         #expect(router.send(.merge, "dropped", into: "y", at: 3) == [])
         #expect(router.send(.merge, "late", into: "y", at: 1) == ["erase late"])
+    }
+
+    @Test func anIDThatALateMergeErasedStaysErasedWhenItsOrdersAreReadAgain() {
+        let first = CustomerRouter(maxIDs: 9)
+        first.send(.erase, "y", at: 2)
+        #expect(first.send(.purchase, "late", at: 3) == ["event late"])
+        #expect(first.send(.merge, "late", into: "y", at: 1, now: 4, delay: 3) == ["erase late"])
+        let router = first.restored()
+        #expect(router.send(.purchase, "late", at: 3) == [])
+        #expect(router.send(.purchase, "late", at: 5) == ["event late"])
     }
 
     /// The expected digests were computed with Python's `hashlib.blake2b(id, digest_size=16, key=salt)`.

@@ -195,7 +195,7 @@ class IdentityOracle(PlaybookOracle):
             if time <= (cutoff := people.erasure_of(request.into).cutoff):
                 if request.customer_id in people.merged_into:
                     raise Rejected("erases_alias")
-                self._erase_spellings([old], cutoff)
+                self._erase_spellings([old], max(cutoff, self.clock))
                 self.reached["late merge into an erased customer"] += 1
             return
         if old == survivor:

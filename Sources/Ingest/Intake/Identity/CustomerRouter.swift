@@ -235,7 +235,8 @@ package final class CustomerRouter {
             // An alias is rejected instead, because it may be a shared device whose survivor is someone else.
             if aliases[namedID] != nil { throw Rejection(.erasesAlias) }
             try countErasure(request, at: now)
-            return erase(withOtherSpellings([old]), cutoff: earlier.cutoff, time: event.time, now: now, emit)
+            let cutoff = max(earlier.cutoff, receivedAt)
+            return erase(withOtherSpellings([old]), cutoff: cutoff, time: event.time, now: now, emit)
         }
         if old == survivor { return }
         guard aliases.hasRoom(for: old, in: survivor, isExplicit: true, identity) else { throw Rejection(.limitIDs) }

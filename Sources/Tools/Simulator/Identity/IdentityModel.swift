@@ -201,7 +201,7 @@ final class IdentityModel {
         if let erasure = erasures[action.into], isBlocked(action.into, at: time) {
             if time > erasure.cutoff { return }
             if old == action.customer {
-                erase(old, cutoff: erasure.cutoff, timestamp)
+                erase(old, cutoff: max(erasure.cutoff, timestamp), timestamp)
             } else {
                 rejections[timestamp] = "erases_alias"
             }
