@@ -77,10 +77,10 @@ final class CatchUpShop: LogReader {
     static func time(_ days: Double) -> Int64 { 20_000 * day + Int64(days * Double(day)) }
 
     /// The changed rules rename the warning and the tag, and lower the threshold of the best rung.
-    static func rules(isChanged: Bool = false) throws -> Ruleset {
+    static func rules(isChanged: Bool = false, playbook: String = "win") throws -> Ruleset {
         let (warning, tag) = isChanged ? ("quiet", "recent") : ("silent", "fresh")
         var playbooks = [
-            PlaybookSource(name: "win", trigger: .warning(warning)), .init(name: "thank", trigger: .tag(tag)),
+            PlaybookSource(name: playbook, trigger: .warning(warning)), .init(name: "thank", trigger: .tag(tag)),
         ]
         for index in playbooks.indices { (playbooks[index].again, playbooks[index].wait) = (again, day) }
         playbooks[1].holdout = 3_000
@@ -156,8 +156,8 @@ final class CatchUpShop: LogReader {
         publish()
     }
 
-    func changeRules() throws {
-        engine.install(try Self.rules(isChanged: true), limits: engine.limits)
+    func changeRules(to rules: Ruleset? = nil) throws {
+        engine.install(try rules ?? Self.rules(isChanged: true), limits: engine.limits)
         encoder = EventEncoder(source: encoder.source, rules: engine.rules, version: .zero)
         engine.finishSlice(advancingTo: nil)
         publish()

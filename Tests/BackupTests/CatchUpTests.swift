@@ -46,6 +46,23 @@ import Testing
         #expect(shop.engine.playbookStates[0].entries.map(\.playbook) == ["thank", "win"])
     }
 
+    /// Ann's trigger precedes the playbook, Bob's follows it, and Cy's lies in the outage.
+    @Test(arguments: [true, false])
+    func aNewPlaybookBeginsWithItsFirstPublishedTrigger(hasBobEntered: Bool) throws {
+        let (shop, rules) = (try CatchUpShop(), try CatchUpShop.rules(playbook: "new"))
+        for (id, day) in [("ann", 0), ("bob", 1.5), ("cy", 3.5)] { shop.run(.order(id), on: day) }
+        shop.backUp()
+        shop.run(.wait, on: 4.5)
+        try shop.changeRules(to: rules)
+        if hasBobEntered { shop.run(.wait, on: 7) }
+        try shop.restore(on: 8)
+        try shop.load(shop.snapshot())
+        try shop.changeRules(to: rules)
+        shop.endCatchUp(on: 8)
+        shop.run(.wait, on: 9)
+        #expect(shop.news.filter { $0.contains("actionDue new") } == (hasBobEntered ? ["cy actionDue new action"] : []))
+    }
+
     @Test func anAdditionalWaitDoesNotUseUpThePublishedSkipOfALaterOne() throws {
         let shop = try shop(failure: 3)
         for day in [3.5, 6, 9, 13.5] { shop.run(.order("ann"), on: day) }

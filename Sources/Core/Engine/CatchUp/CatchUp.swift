@@ -13,6 +13,8 @@ final class CatchUp {
     let isComplete: Bool
     /// The time of the latest published decision.
     var publishedUpTo = Int64.min
+    /// The earliest time at which each playbook is known to have existed.
+    var playbookStarts: [String: Int64] = [:]
     /// The customers below this ordinal have yet to be reconciled. It is nil until the gap has been read.
     var cursor: Int?
     /// Each id's encoded announcements. The keys are digests, because some of the ids have been erased.
@@ -31,6 +33,9 @@ final class CatchUp {
     /// Returns true if the id's changes are withheld, and it enters no playbook.
     func holds(_ key: Digest) -> Bool { cursor == nil || records[key] != nil }
 
+    /// Returns the time before which a playbook ignores its triggers.
+    func start(of playbook: String) -> Int64 { playbookStarts[playbook] ?? restoredAt }
+
     subscript(key: Digest) -> [Announcement] {
         get { records[key]?.withUnsafeBytes { try? .init(encoded: $0) } ?? [] }
         set { records[key] = newValue.encoded }
@@ -44,6 +49,11 @@ final class CatchUp {
         buffer.append(restoredAt)
         buffer.append(isComplete ? UInt8(1) : 0)
         for number in [publishedUpTo, Int64(cursor ?? -1), Int64(records.count)] { buffer.append(number) }
+        buffer.append(UInt32(playbookStarts.count))
+        for name in playbookStarts.keys.sorted() {
+            buffer.appendLengthPrefixed(name)
+            buffer.append(start(of: name))
+        }
     }
 
     convenience init(header reader: inout ByteReader) throws(ByteReader.CorruptDataError) {
@@ -52,6 +62,10 @@ final class CatchUp {
         publishedUpTo = try reader.read()
         let position: Int = try reader.read()
         (cursor, expectedRecords) = (position < 0 ? nil : position, try reader.read())
+        for _ in 0..<(try reader.read(UInt32.self)) {
+            let name = try reader.readString()
+            playbookStarts[name] = try reader.read(Int64.self)
+        }
         guard flag <= 1, position >= -1, publishedUpTo <= Limits.latestTime else { throw .init(offset: reader.offset) }
     }
 

@@ -15,6 +15,7 @@ extension Engine {
     /// Begins to catch up. `isComplete` is false if `addAnnouncements` will not get all of the gap's events.
     package func beginCatchUp(restoredAt: Int64, isComplete: Bool) {
         catchUp = CatchUp(restoredAt: restoredAt, isComplete: isComplete)
+        for playbook in rules.playbooks { catchUp?.playbookStarts[playbook.source.name] = .min }
     }
 
     /// Adds encoded announcements, in any order, before the first slice. The id need not be a customer.
@@ -24,6 +25,7 @@ extension Engine {
         guard let catchUp, let announcements = try? [Announcement](encoded: encoded) else { throw .invalidCatchUp }
         for item in announcements {
             catchUp[catchUp.key(id)].fold(item)
+            if item.endsWait { catchUp.playbookStarts[item.name] = min(catchUp.start(of: item.name), item.time) }
             // A departure from a shard without a clock carries the wall time.
             if item.kind.isMergeOrErasure { continue }
             catchUp.publishedUpTo = max(catchUp.publishedUpTo, min(item.decidedAt, catchUp.restoredAt))
