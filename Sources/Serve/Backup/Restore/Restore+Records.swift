@@ -138,10 +138,10 @@ extension Restore {
             var record = record
             switch record.intakeState {
             case nil, .group?, .placement?, .positions?, .readUntil?: return
-            case .owner(_, _, let id?, _)? where id.withUnsafeBytes(isErased): record.value = Array("-".utf8)
+            case .owner(_, _, let id?, _)? where id.withUnsafeBytes(isErased): record.value = OrderOwnerIndex.nobody
             // The intake finds the orders from before an erasure by their timestamps, which the new topic replaces.
             case .owner(_, _, let id?, _)? where erased[id]?.erasedAt ?? .min >= record.timestamp ?? 0:
-                record.value = Array("-".utf8)
+                record.value = OrderOwnerIndex.nobody
             case .alias(_, let alias?)? where alias.id.withUnsafeBytes(isErased): record.value = nil
             case .addresses(_, let entry?)? where entry.id.withUnsafeBytes(isErased): record.value = nil
             default: break
