@@ -272,8 +272,13 @@ final class CatchUpShop: LogReader {
                 buffer.removeAll()
                 buffer.append(contentsOf: bytes)
             }
-            headers = record.headers
-            try body(RawRecord(offset: 0, timestamp: record.at, key: key.bytes, value: value.bytes, message: nil))
+            // A move has copied the partitions one after the other, so the timestamps contradict the geneses.
+            var original = BackupRecord(key: nil, value: nil)
+            (original.timestamp, original.headers) = (record.at, record.headers)
+            headers = original.dated().headers
+            try body(
+                RawRecord(
+                    offset: 0, timestamp: Int64(partition.partition), key: key.bytes, value: value.bytes, message: nil))
         }
     }
 

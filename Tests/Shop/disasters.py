@@ -97,6 +97,10 @@ def survive(site: Installation, shop: Shop, audit: Audit, size: int) -> None:
         shutil.rmtree(site.folder / site.settings[section]["folder"])
     site.queues_restored_at = len(site.received("erp"))
     restore(site)
+    # These change their stage after each of two restores, so the third must find the later event.
+    regulars = [shop.register(shop.guest()) for _ in range(20)]
+    for person in regulars:
+        shop.buy(person)
     audit()
 
     site.report.begin("Turn 3 partitions into 8")
@@ -104,6 +108,8 @@ def survive(site: Installation, shop: Shop, audit: Audit, size: int) -> None:
     site.partitions = 8
     site.configure({})
     restore(site)
+    for person in regulars:
+        shop.buy(person)
     audit()
 
     site.report.begin("Move to another cluster")

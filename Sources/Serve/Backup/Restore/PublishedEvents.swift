@@ -49,7 +49,8 @@ package struct PublishedEvents {
                     let batch = UInt64(id[2]), let position = UInt64(id[3]), var announcement = Announcement(event)
                 else { return }
                 let name = event.id[..<id[1].endIndex]
-                let genesis = geneses[name] ?? (raw.timestamp ?? announcement.decidedAt, 0)
+                let genesis =
+                    geneses[name] ?? (BackupRecord(raw, headers: headers(raw)).writtenAt ?? announcement.decidedAt, 0)
                 geneses[name] = genesis
                 announcement.order = (genesis.rank, batch << 24 | position)
                 if genesis.rank >= createdAt && batch >= genesis.firstBatch {

@@ -33,7 +33,7 @@ extension Restore {
 
     /// Returns true if the record's customer was erased after it was written.
     private func isErasedSince(_ record: BackupRecord) -> Bool {
-        record.key.flatMap { erased[$0] }.map { $0.cutoff >= record.timestamp ?? .min } ?? false
+        record.key.flatMap { erased[$0] }.map { $0.cutoff >= record.writtenAt ?? .min } ?? false
     }
 
     private func settle(_ topic: String, _ writer: RecordWriter) throws {
@@ -216,7 +216,7 @@ extension Restore {
                 for (index, mark) in marks.enumerated() where mark.next == nil {
                     if mark.source == source && mark.offset <= record.offset { marks[index].next = record.digest }
                 }
-                if present[record.digest] == nil { try writer.add(record, to: target.topic, target.partition) }
+                if present[record.digest] == nil { try writer.add(record.dated(), to: target.topic, target.partition) }
                 return false
             }
         }

@@ -7,6 +7,22 @@ typealias Positions = [BackupManifest.Position]
 extension BackupRecord {
     var digest: Digest { BackupManifest.Fingerprint(self).digest }
     func has(header name: String) -> Bool { headers.contains { $0.name == name } }
+
+    private static let copyHeader = "rfmd-original-timestamp"
+
+    /// The time at which the record was first written. rfmd's topics give each copy a new timestamp.
+    var writtenAt: Int64? {
+        headers.last { $0.name == Self.copyHeader }?.value.flatMap { Int64(String(decoding: $0, as: UTF8.self)) }
+            ?? timestamp
+    }
+
+    /// Returns a copy that keeps `writtenAt` in any topic.
+    package func dated() -> BackupRecord {
+        guard let timestamp, !has(header: Self.copyHeader) else { return self }
+        var copy = self
+        copy.headers.append(RecordHeader(name: Self.copyHeader, value: Array("\(timestamp)".utf8)))
+        return copy
+    }
 }
 
 extension RestoreCluster {
