@@ -10,8 +10,10 @@ import Testing
 @testable import Simulator
 
 @Suite struct SeedTests {
-    @Test(arguments: [UInt64](0..<TestMode.choose(short: 5, long: 50))) func guaranteesHoldForEverySeed(block: UInt64) {
-        for seed in block * 20 + 1...block * 20 + 20 {
+    /// `everyKindOfFaultOccurs` checks the first 90 seeds.
+    @Test(arguments: [UInt64](9..<TestMode.choose(short: 10, long: 100))) func guaranteesHoldForEverySeed(block: UInt64)
+    {
+        for seed in block * 10 + 1...block * 10 + 10 {
             let outcome = Simulation.run(seed)
             #expect(outcome.passed, "make simulate SEED=\(seed): \(outcome.violations)")
             #expect(outcome.statistics.steps > 0)
@@ -45,7 +47,11 @@ import Testing
     /// A fault or code path that never occurs in a run is not tested, so check that each one occurs.
     @Test func everyKindOfFaultOccurs() {
         var all = Statistics()
-        for seed: UInt64 in 1...90 { all.add(Simulation.run(seed).statistics) }
+        for seed: UInt64 in 1...90 {
+            let outcome = Simulation.run(seed)
+            #expect(outcome.passed, "make simulate SEED=\(seed): \(outcome.violations)")
+            all.add(outcome.statistics)
+        }
         for (count, counterName) in [
             (all.kills, "kills"), (all.resets, "resets"), (all.fromSnapshot, "recoveries from a snapshot"),
             (all.fromGenesis, "recoveries from the genesis"), (all.fromMemory, "recoveries from memory"),

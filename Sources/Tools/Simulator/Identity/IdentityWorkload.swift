@@ -35,6 +35,9 @@ struct CustomerAction {
     var region: String?
     /// True if the record, which must have a region, refuses marketing.
     var refuses = false
+    var isAnonymous = false
+    var isBackfill = false
+    var isImport: Bool { eventID.hasPrefix("i") }
 
     static let alsoFields = ["also_1", "also_2"]
 
@@ -52,7 +55,8 @@ struct CustomerAction {
         for (name, id) in zip(CustomerAction.alsoFields, also) { fields.append((name, id)) }
         fields.append(("occurred_at", CivilTime.text(occurredAt)))
         let attributes = region.map { #""attributes":{"region":"\#($0)"\#(refuses ? #","marketing":false"# : "")},"# }
-        return "{\(attributes ?? "")" + fields.map { "\"\($0.0)\":\"\($0.1)\"" }.joined(separator: ",") + "}"
+        return "{\(attributes ?? "")\(isAnonymous ? #""anonymous":true,"# : "")"
+            + fields.map { "\"\($0.0)\":\"\($0.1)\"" }.joined(separator: ",") + "}"
     }
 
     var occurredAt: Int64 { kind == .order ? order?.placedAt ?? time : time }

@@ -8,6 +8,7 @@
 //
 // While two customer ids are being merged, the surviving id (the survivor) is suspended. The old id's shard relays that
 // customer's state, a `join` record passes it to the survivor, and the last `join` ends the suspension.
+import Model
 import SnapshotStore
 import Worker
 
@@ -253,6 +254,7 @@ public enum Mutation: String, CaseIterable, Sendable {
             options.disasters = [self == .pauseIgnored ? .cluster : .disks]
             (options.topics, options.hasIdentity) = ([World.outputs.events], self == .newerErasuresUnread)
             (options.faultMilliseconds, options.records) = (200, 120)
+            (options.limits[0], options.emitFrom, options.variesInputs) = (.init(), .min, false)
         case _ where needsIdentity:
             faults = []
             options.records = 80

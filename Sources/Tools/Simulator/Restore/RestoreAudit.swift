@@ -31,20 +31,25 @@ struct RestoreAudit {
     private let subscriber: Subscriber
     /// The result of an uninterrupted run, or nil if a restore need not reach it.
     private let model: IdentityModel?
+    private let records: [LogEntry]
+    private let exemptions: Exemptions
+    private let isRebuilt: Bool
     private let ledger = ContactLedger(group: World.group)
     private var erased = ErasedList()
 
-    init(_ world: World, _ restores: [RestoreAttempt]) throws(Violation) {
-        self.world = world
-        for log in world.cluster.logsEver(of: [World.outputs.journal]) {
-            for (_, entry) in log.committed() where entry.timestamp > restores.first?.beganAt ?? .max {
-                if entry.value.flatMap({ JournalRecord($0) })?.batch != 0 { continue }
-                throw Violation("a daemon began with an empty state in a half-restored group")
-            }
+    init(_ world: World, _ restores: [RestoreAttempt], isRebuilt: Bool) throws(Violation) {
+        let exemptions = Exemptions(world)
+        (self.world, self.exemptions, self.isRebuilt) = (world, exemptions, isRebuilt)
+        for entry in world.cluster.everCommitted(in: World.outputs.journal)
+        where entry.timestamp > restores.first?.beganAt ?? .max && entry.timestamp < world.rebuildTimes.first ?? .max {
+            if entry.value.flatMap({ JournalRecord($0) })?.batch != 0 { continue }
+            throw Violation("a daemon began with an empty state in a half-restored group")
         }
-        subscriber = try Subscriber(world, restores)
-        let records = world.producedLogs.flatMap { $0.committed().map(\.entry) }
-        model = restores.contains(where: \.isLossy) ? nil : IdentityModel(world, reading: records)
+        subscriber = try Subscriber(world, restores, muted: exemptions.muted)
+        records = (world.producedLogs.flatMap { $0.everCommitted().map(\.entry) } + world.imports).filter {
+            !exemptions.incomplete.contains(world.customerActions[$0.timestamp]?.customer ?? $0.keyText)
+        }
+        model = isRebuilt || restores.contains(where: \.isLossy) ? nil : IdentityModel(world, reading: records)
         for (_, entry) in world.cluster.committed(in: World.outputs.versions) {
             ledger.load(key: entry.key, value: entry.value)
         }
@@ -63,27 +68,56 @@ struct RestoreAudit {
                 if world.shard(of: id) != shard { throw Violation("\(id) is in the wrong shard") }
                 orders[id] = reader.orders(of: ordinal).filter { !$0.isRefunded }.map { [$0.at, $0.netAmount] }
                 try checkWishes(of: id, reader, ordinal)
-                try checkView(of: id, reader, ordinal)
+                if !isRebuilt && !exemptions.muted.contains(id) { try checkView(of: id, reader, ordinal) }
             }
         }
         guard let model else { return }
-        if let violation = model.difference(from: orders) { throw Violation(violation) }
+        // A shard that is short of bytes rolls orders up.
+        if world.options.rules.allSatisfy({ world.options.limits[$0].bytes == nil }),
+            let violation = model.difference(from: orders.filter { !exemptions.incomplete.contains($0.key) })
+        {
+            throw Violation(violation)
+        }
+        try checkVisitorsAndDeadLetters(engines)
         for id in model.erasures.keys.sorted() {
             let count = subscriber.erasures[id] ?? 0
             let expected = model.steps.count { $0.kind == .erase && $0.customer == id }
             let isNeeded = subscriber.knownSince[id] ?? .max < model.erasures[id]?.returnedAt ?? .max
-            if count == 0 && isNeeded || count > expected && subscriber.isComplete {
+            if count == 0 && isNeeded || count > expected && subscriber.isComplete && world.rebuildTimes.isEmpty {
                 throw Violation("the erasure of \(id) was announced \(count) times instead of \(expected)")
             }
         }
         let gone = subscriber.views.filter { orders[$0.key] == nil && !$0.value.values.allSatisfy(\.isEmpty) }
-        if let id = gone.keys.min() { throw Violation("subscribers never learn that \(id) is gone") }
+        if let id = Set(gone.keys).subtracting(exemptions.muted).min() {
+            throw Violation("subscribers never learn that \(id) is gone")
+        }
+    }
+
+    private func checkVisitorsAndDeadLetters(_ engines: [Engine]) throws(Violation) {
+        let rejected = world.cluster.everCommitted(in: World.outputs.deadLetters).map { $0.errorHeader("timestamp") }
+        let keep = world.options.rules.map { world.versions[$0].visitors?.keep ?? 0 }.min() ?? 0
+        for record in records {
+            guard let action = world.customerActions[record.timestamp] else {
+                if rejected.contains("\(record.timestamp)") { continue }
+                throw Violation("the unusable record of \(record.timestamp) has no dead letter")
+            }
+            guard action.customer.hasPrefix("v"), keep > 0, !world.options.hasLimits else { continue }
+            let engine = engines[Int(world.shard(of: action.customer))]
+            if action.time + keep > engine.clock ?? .min
+                && !Array(action.customer.utf8).withUnsafeBytes(engine.hasVisitor)
+            {
+                throw Violation("the visitor \(action.customer) is forgotten")
+            }
+        }
     }
 
     private func checkWishes(of id: String, _ reader: CustomerReader, _ ordinal: Int) throws(Violation) {
         let returns = [erased[Array(id.utf8)].map(\.returnedAt), model?.erasures[id].map(\.returnedAt)]
         if returns.contains(.some(nil)) { throw Violation("the erased id \(id) is a customer again") }
-        let refuses = model?.refuses(id) == true || ledger[Array(id.utf8)]?.refusals.isEmpty == false
+        // Rule set 2 reads no consent.
+        let refuses =
+            model?.refuses(id) == true && !world.options.rules.contains(2)
+            || ledger[Array(id.utf8)]?.refusals.isEmpty == false
         for field in reader.query.rules.consentFields where refuses && reader.portrait(of: ordinal).flag(field) != false
         {
             throw Violation("the refusal of \(id) is forgotten")

@@ -13,6 +13,8 @@ final class RestoreDrill {
     /// Runs the scheduler for at most the given time in ms, and returns whether the condition became true.
     private let run: (Int64, () -> Bool) -> Bool
     private var backup: [UInt8]?
+    /// The number of imports before the backup began, and whether a rebuild has affected its state.
+    private var atBackup = (imports: 0, isRebuilt: false)
     private var former: SimulatedCluster?
     private var hasLostOutputs = false
     private(set) var restores: [RestoreAttempt] = []
@@ -20,20 +22,23 @@ final class RestoreDrill {
     /// Returns true for one seed in six. The random stream was chosen so that no older regression seed is among them.
     static func isEnabled(_ seed: UInt64) -> Bool { SeededRandom(seed, 1111).one(in: 6) }
 
-    /// Removes whatever mutes events or rejects records, so that the inputs alone determine the right result.
+    /// Adds the disasters. Whatever exempts a run from some checks becomes rarer.
     static func adapt(_ options: inout Options) {
         let random = SeededRandom(options.seed, 71)
-        (options.rebuilds, options.variesInputs, options.emitFrom) = (false, false, .min)
-        (options.hasVisitors, options.hasPortraits) = (false, random.chance(60))
+        options.hasPortraits = random.chance(60)
         (options.isEventClock, options.hasIdentity) = (random.chance(50), random.chance(50))
         if options.hasIdentity || random.one(in: 3) { options.topics = [World.outputs.events] }
-        options.limits = options.limits.map { _ in StateLimits() }
-        if options.hasPortraits { options.rules = options.rules.map { $0 % 2 } }
-        let losses: [Fault] = random.one(in: 4) ? [] : [.retention, .unreadDeleted]
-        options.faults.removeAll(where: (losses + [.inputRecreated, .journalRecreated, .skippedMarkers]).contains)
+        if !random.one(in: 4) { options.faults.removeAll(where: [Fault.retention, .unreadDeleted].contains) }
+        // A restore refuses a configuration that has dropped the intake.
+        if options.hasIntake && options.topics(0).last != World.outputs.events { options.variesInputs = false }
         options.records = options.hasIdentity ? 200 : 120
         if options.hasIdentity { options.hasCreateTime = false }
-        options.disasters = (0..<random.pick([1, 1, 2])).map { _ in random.pick(Disaster.allCases) }
+        options.disasters = (0..<random.pick([1, 2, 3])).map { _ in random.pick(Disaster.allCases) }
+        (options.rebuilds, options.hasVisitors) = (random.one(in: 4), random.one(in: 3))
+        (options.hasBackfill, options.hasImports) = (random.one(in: 5), random.one(in: 2))
+        if options.isEventClock { options.emitFrom = .min }
+        if random.one(in: 2) { options.limits = options.limits.map { _ in StateLimits() } }
+        if options.hasPortraits { options.rules[0] %= 2 }
     }
 
     init(_ world: World, _ faults: FaultInjector, run: @escaping (Int64, () -> Bool) -> Bool) {
@@ -47,8 +52,8 @@ final class RestoreDrill {
     func execute(_ cockpit: SimulatedCockpit?) throws(Violation) {
         wait(2_000...8_000)
         for disaster in world.options.disasters {
-            // A second disaster is sometimes repaired with the first backup.
-            if backup == nil || random.one(in: 2) { try backUp() }
+            // A later disaster is mostly repaired with the same backup.
+            if backup == nil || random.one(in: 3) { try backUp() }
             guard let backup else { return }
             let trials = world.cluster.committed(in: World.outputs.trials).count
             wait(0...8_000)
@@ -59,12 +64,18 @@ final class RestoreDrill {
             try restore(backup)
             cockpit?.isStopped = false
             wait(1_000...10_000)
-            try resume(mustBePaused: world.options.hasPortraits && (disaster == .cluster || losesTrials))
+            let hasActions = world.options.hasPortraits && !world.options.rules.contains(2)
+            try resume(mustBePaused: hasActions && (disaster == .cluster || losesTrials))
         }
     }
 
+    /// True if the current state descends from one that `--rebuild` made.
+    private var isRebuilt: Bool {
+        atBackup.isRebuilt || world.rebuildTimes.contains { $0 > restores.last?.beganAt ?? .min }
+    }
+
     func audit(isComplete: Bool) throws(Violation) {
-        let audit = try RestoreAudit(world, restores)
+        let audit = try RestoreAudit(world, restores, isRebuilt: isRebuilt)
         guard isComplete else { return }
         let count = world.options.shards
         let engines = try repeatCommand("audit", mayFail: faults.mayRefuseToStart) { command in
@@ -86,7 +97,10 @@ final class RestoreDrill {
                 do { value = try body(SimulatedCommand(process)) } catch { problem = "\(error)" }
                 process.kill()
             }
-            _ = run(60_000) { process.isDead }
+            // No daemon ends a hanging transaction during a restore, which asks the operator to do so.
+            for _ in 1...6 where !process.isDead && !run(10_000, { process.isDead }) && name == "restore" {
+                world.cluster.abortHangingTransactions()
+            }
             process.kill()
             trace("\(process.name): \(value == nil ? problem : "done")")
             if value != nil || attempt >= 4 && mayFail() { return value }
@@ -96,9 +110,12 @@ final class RestoreDrill {
     }
 
     private func backUp() throws(Violation) {
-        guard let file = try repeatCommand("backup", mayFail: faults.mayRefuseToStart, { try $0.backUp() }) else {
-            return
-        }
+        let imports = world.imports.count
+        guard
+            let file = try repeatCommand(
+                "backup", mayFail: faults.mayRefuseToStart || faults.mustRefuseToStart, { try $0.backUp() })
+        else { return }
+        atBackup = (imports, isRebuilt)
         (backup, former, hasLostOutputs) = (file, nil, false)
     }
 
@@ -121,22 +138,29 @@ final class RestoreDrill {
         }
         if disaster == .outputs { hasLostOutputs = true }
         if world.options.topics == [topics.events] && random.one(in: 2) {
-            let least = cluster.topics[topics.warnings] ?? 1
+            // A restore refuses to overfill fewer shards.
+            let least = world.options.hasLimits ? world.options.shards : cluster.topics[topics.warnings] ?? 1
             world.resize(to: least + Int32(random.int(0...2)))
         }
         trace("disaster: \(disaster); the restore will have \(world.options.shards) partitions")
     }
 
     private func restore(_ file: [UInt8]) throws(Violation) {
+        var lacksImports = false
         try repeatCommand("restore") { [self] command in
             faults.stopForRestore()
             let restore = try command.plan(file, former: former)
             let plan = restore.plan
             trace("the plan: \(plan.resumptions + plan.losses + plan.doubts), unreadable: \(plan.unreadable)")
-            let hasExpired = world.producedLogs.contains { $0.start > 0 }
+            lacksImports = lacksImports || plan.doubts.contains { $0.contains("import --send") }
+            let recreated = world.producedLogs.filter { !$0.previousLogs.isEmpty }.map(\.partition)
+            // Nothing shows that a partition was recreated if the backup had read none of it.
+            let isUnnoticeable = recreated.contains { plan.backup.sources[$0.topic]?[Int($0.partition)].offset == 0 }
+            let mayLose = world.producedLogs.contains { $0.start > 0 } || !recreated.isEmpty
             let attempt = RestoreAttempt(
-                world, isBlind: !plan.unreadable.isEmpty, isLossy: hasExpired && !(plan.losses + plan.doubts).isEmpty)
-            if attempt.isBlind && !hasLostOutputs || !plan.losses.isEmpty && !hasExpired {
+                world, isBlind: !plan.unreadable.isEmpty,
+                isLossy: isUnnoticeable || mayLose && !(plan.losses + plan.doubts).isEmpty)
+            if attempt.isBlind && !hasLostOutputs || !plan.losses.isEmpty && !mayLose && !world.options.variesInputs {
                 world.report("the restore reports a loss that did not happen: \(plan.losses + plan.unreadable)")
             }
             restores.append(attempt)
@@ -144,6 +168,7 @@ final class RestoreDrill {
             if random.one(in: 2) { ports.onDeletion = { [self] in faults.startDaemons() } }
             try restore.run(ports)
         }
+        if lacksImports { world.imports[atBackup.imports...].forEach(world.sendImport) }
         faults.startDaemons()
         world.statistics.restores += 1
     }

@@ -60,7 +60,7 @@ struct SimulatedCommand: RestoreCluster, RestorePorts {
     func topics() throws(TransportFailure) -> [String: Int32] { try process.request("topics") { cluster.topics } }
     func headers(of record: RawRecord) -> [RecordHeader] { logReader.headers(of: record) }
     func randomID() -> Digest { Digest(high: world.random.next(), low: world.random.next()) }
-    /// Simulated runs have no imports, so there is nothing to keep.
+    /// Simulated imports register no owners, so there is nothing to keep.
     func keep(_ bytes: [UInt8]) -> [UInt8] { bytes }
 
     func offset(in partition: TopicPartition, at time: Int64) throws(TransportFailure) -> Int64? {

@@ -12,6 +12,7 @@ struct Subscriber {
         "id time type subject warning tag playbook ladder from to into kind event_id triggered_at"
         .split(separator: " ")
     private let world: World
+    private let muted: Set<String>
     /// Each customer's rungs, episodes and tags, by subjects such as "ladder tier". An empty value means none.
     private(set) var views: [String: [String: String]] = [:]
     /// The true time of the first event about each id.
@@ -24,9 +25,15 @@ struct Subscriber {
     private var facts: [String: Set<[String?]>] = [:]
     private var lastEntries: [String: [String: Int64]] = [:]
 
-    init(_ world: World, _ restores: [RestoreAttempt]) throws(Violation) {
-        self.world = world
-        var epochs = [[(order: [Int], event: Event)]](repeating: [], count: restores.count + 1)
+    init(_ world: World, _ restores: [RestoreAttempt], muted: Set<String>) throws(Violation) {
+        (self.world, self.muted) = (world, muted)
+        // The decision after a merge may name any of the records that waited for it.
+        let backfill = world.customerActions.values.filter {
+            $0.isBackfill && (!world.options.hasIdentity || $0.isImport)
+        }
+        var epochs = [[(order: [Int], at: Int64, event: Event)]](repeating: [], count: restores.count + 1)
+        let journal = world.rebuildTimes.isEmpty ? [] : world.cluster.everCommitted(in: World.outputs.journal)
+        let geneses = journal.compactMap { $0.value.flatMap { JournalRecord($0) }?.genesis.id.description }
         var ids: Set<String?> = []
         for log in world.cluster.logsEver(of: World.eventTopics) {
             for (_, entry) in log.committed() {
@@ -36,18 +43,25 @@ struct Subscriber {
                 knownSince[entry.keyText] = min(knownSince[entry.keyText] ?? .max, entry.timestamp)
                 let isPaused = restores.contains { $0.beganAt < entry.timestamp && entry.timestamp < $0.pausedUntil }
                 if isPaused && event["type"] == "rfm.trial.entered.v1" { throw Violation("actions were not paused") }
-                let order = event["id", default: ""].split(separator: "-").dropFirst().compactMap { Int($0) }
-                epochs[restores.count { $0.beganAt < entry.timestamp }].append((order, event))
+                if event["ladder"] != nil, let cause = backfill.first(where: { $0.eventID == event["event_id"] }) {
+                    throw Violation("the backfill \(cause.eventID) caused an event")
+                }
+                let id = event["id", default: ""].split(separator: "-")
+                // A rebuild begins another genesis.
+                let order = [geneses.firstIndex { $0 == id[0] } ?? 0] + id.dropFirst().compactMap { Int($0) }
+                epochs[restores.count { $0.beganAt < entry.timestamp }].append((order, entry.timestamp, event))
             }
         }
         for (restore, events) in zip([nil] + restores, epochs) {
             if let restore, restore.isBlind || restore.isLossy { (views, facts, isComplete) = ([:], [:], false) }
             world.statistics.events += events.count
             world.statistics.actionEvents += events.count { $0.event["type"] == "rfm.action.due.v1" }
-            for (_, event) in events.sorted(by: { $0.order.lexicographicallyPrecedes($1.order) }) {
+            for (_, time, event) in events.sorted(by: { $0.order.lexicographicallyPrecedes($1.order) }) {
                 let text = Subscriber.tracedFields.compactMap { event[String($0)] }.joined(separator: " ")
                 world.trace.record(world.scheduler.now, "subscriber: \(text)")
-                if let problem = fold(event, after: restore) { throw Violation("\(problem): \(text)") }
+                if let problem = fold(event, after: restore), time < world.rebuildTimes.first ?? .max {
+                    throw Violation("\(problem): \(text)")
+                }
             }
         }
     }
@@ -68,7 +82,7 @@ struct Subscriber {
             let subject = "\(kind) \(event[field, default: ""])"
             let known = views[id, default: [:]].updateValue(new ?? "", forKey: subject) ?? (isComplete ? "" : nil)
             // Rules that remove a ladder do not announce it.
-            let mayBeForgotten = field == "ladder" && old == nil && world.options.rules.count > 1
+            let mayBeForgotten = muted.contains(id) || field == "ladder" && old == nil && world.options.rules.count > 1
             return known == nil || known == old ?? "" || mayBeForgotten
                 ? nil : "a broken chain, as \(subject) was '\(known ?? "")' and not '\(old ?? "")'"
         }

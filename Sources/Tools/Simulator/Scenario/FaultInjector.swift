@@ -20,6 +20,7 @@ final class FaultInjector {
     private var hasRecreatedTopic = false
     /// While this is true, no process is started.
     private var areStartsBlocked = false
+    private var isRestoring = false
     private let skews: ClockSkews
     /// True if a process refused to start and the operator cannot or will not use `--rebuild`. This ends the run.
     private(set) var hasRefusedToStart = false
@@ -55,7 +56,7 @@ final class FaultInjector {
 
     private func startLater(_ instance: String) {
         scheduler.after(isHealed ? 50 : random.delay(4_000)) { [unowned self] in
-            if areStartsBlocked { return startLater(instance) }
+            if areStartsBlocked || isRestoring { return startLater(instance) }
             if desiredInstances.contains(instance) && !isAlive(instance) && !hasRefusedToStart { start(instance) }
         }
     }
@@ -127,12 +128,13 @@ final class FaultInjector {
 
     /// Kills the daemons, and starts none until `startDaemons`. No earlier loss excuses a refusal after a restore.
     func stopForRestore() {
-        (areStartsBlocked, hasRefusedToStart, mayRefuseToStart) = (true, false, world.disk.failsReads)
+        (isRestoring, hasRefusedToStart, mayRefuseToStart) = (true, false, world.disk.failsReads)
+        (mustRefuseToStart, usesRebuild) = (false, false)
         for process in alive where !process.workers.isEmpty { process.kill() }
     }
 
     func startDaemons() {
-        areStartsBlocked = false
+        isRestoring = false
         for name in desiredInstances { startLater(name) }
     }
 
@@ -224,7 +226,7 @@ final class FaultInjector {
             afterUnlessHealed(milliseconds) { if !victim.isDead { victim.resume() } }
             if fault == .takeOver && !victim.workers.isEmpty {
                 afterUnlessHealed(random.int64(0...milliseconds)) { [self] in
-                    if areStartsBlocked { return }
+                    if areStartsBlocked || isRestoring { return }
                     traceFault("start a second process with the name \(victim.instance)")
                     duplicatedInstances.insert(victim.instance)
                     start(victim.instance)
@@ -435,7 +437,7 @@ final class FaultInjector {
     /// Kills all processes, and then deletes and recreates one partition of an input or of the journal, the topic that
     /// describes each committed batch.
     private func recreatePartition(isInput: Bool) {
-        if areStartsBlocked || hasRecreatedTopic { return }
+        if areStartsBlocked || isRestoring || hasRecreatedTopic { return }
         areStartsBlocked = true
         for victim in alive {
             victim.kill()

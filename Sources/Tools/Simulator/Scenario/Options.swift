@@ -117,6 +117,10 @@ struct Options {
     /// The disasters after which a backup is restored.
     var disasters: [RestoreDrill.Disaster] = []
     var hasRestores: Bool { !disasters.isEmpty }
+    /// Whether a run with restores has backfill in its inputs, and orders from `rfmd import --send`.
+    var hasBackfill = false
+    var hasImports = false
+    var hasLimits: Bool { rules.contains { limits[$0] != StateLimits() } }
 
     /// Returns the input topics of the rule set with the given number.
     func topics(_ rules: Int) -> [String] {

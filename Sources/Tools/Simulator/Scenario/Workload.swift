@@ -1,6 +1,7 @@
 // Generates the input of a simulated run: purchases, refunds, clicks, order updates, duplicates, late and unusable
 // records, and idle periods. Some runs have an intake, the stage that maps and repartitions records. In those runs,
 // part of the input goes to the intake's source topics.
+import Intake
 import Model
 import Worker
 
@@ -42,7 +43,7 @@ final class Workload {
         world.scheduler.after(milliseconds) { [unowned self] in
             if isStopped || sentCount >= world.options.records { return }
             sendBurst()
-            let duration = world.options.chaosMilliseconds * (world.options.hasRestores ? 3 : 1)
+            let duration = world.options.chaosMilliseconds * Int64(1 + 2 * world.options.disasters.count)
             let pace = duration / Int64(max(1, world.options.records / 4))
             // Occasionally stay idle for a long time, so that timers fire without any input.
             scheduleNextBurst(after: random.one(in: 20) ? random.int64(2_000...8_000) : random.int64(0...2 * pace))
@@ -98,7 +99,7 @@ final class Workload {
         if !log.previousLogs.isEmpty { return log }
         var timestamp = world.scheduler.now
         if world.options.hasCreateTime { timestamp += random.int64(-3_000...300) }
-        if isSource || record.action != nil { while !usedTimestamps.insert(timestamp).inserted { timestamp += 1 } }
+        if isSource || identity != nil { while !usedTimestamps.insert(timestamp).inserted { timestamp += 1 } }
         if let action = record.action { world.customerActions[timestamp] = action }
         let arena = world.cluster.arena
         let usesAvro = isSource && world.sourceOptions.hasRegistry && random.one(in: 3)
@@ -129,6 +130,7 @@ final class Workload {
         if world.options.isEventClock { eventTime += random.int64(0...random.pick([3_600_000, 80 * 3_600_000])) }
         let now = world.options.isEventClock ? eventTime : world.scheduler.now - random.int64(0...20)
         let actions = identity.next(at: now)
+        if world.options.hasImports && random.one(in: 10) { importOrder(before: now) }
         if world.options.hasRestores { return actions.compactMap(recordForRestores) }
         return actions.map { action in
             var record = Record(topic: World.outputs.events, key: nil, value: action.json, action: action)
@@ -156,13 +158,45 @@ final class Workload {
         if action.kind == .purchase {
             (action.region, action.refuses) = (random.pick(["east", "west"]), random.one(in: 8))
         }
-        world.trace.record(world.scheduler.now, "workload: \(action.json)")
-        var record = Record(
-            topic: random.pick(options.topics), key: action.customer, value: action.json, action: action)
+        if options.hasVisitors && action.kind == .click && action.also.isEmpty {
+            action.isAnonymous = true
+            // An id that begins with "v" never buys.
+            if random.one(in: 2) { action.customer = "v\(action.customer)" }
+        }
+        action.isBackfill = options.hasBackfill && random.one(in: 20)
+        let topic = random.pick(options.topics)
+        // An input that comes and goes has its own customers.
+        if !options.topics(0).contains(topic) { action.customer = "x\(action.customer)" }
+        var record = Record(topic: topic, key: action.customer, value: action.json, action: action)
+        if action.isBackfill { record.headers = [RecordHeader(name: "rfm-backfill", value: nil)] }
+        if generatedCount % 40 == 0 && options.topics(0).contains(topic) {
+            (record.value, record.action) = ("{" + String(repeating: "x", count: 2_000), nil)
+        }
+        world.trace.record(
+            world.scheduler.now,
+            "workload: \(record.action?.json ?? "unusable")\(action.isBackfill ? " as backfill" : "")")
         if options.hasIdentity {
             record.source = .init(topic: usesRequests ? World.outputs.requests : "src.0", partition: 0)
         }
         return record
+    }
+
+    /// Imports an old order. Its customer is in no other input, because a restore applies imports ahead of those.
+    private func importOrder(before now: Int64) {
+        guard world.options.hasIntake, world.cluster.topics[world.importTopic] != nil else { return }
+        let (number, time) = (world.imports.count, now - random.int64(1...60) * CivilTime.millisecondsPerDay)
+        var action = CustomerAction(kind: .purchase, eventID: "i\(number)", customer: "h\(number % 5)", time: time)
+        (action.order, action.isBackfill) = (.init(id: action.eventID, placedAt: time, units: 80), true)
+        var timestamp = world.options.hasIdentity ? world.scheduler.now : time
+        while !usedTimestamps.insert(timestamp).inserted { timestamp += 1 }
+        world.customerActions[timestamp] = action
+        let arena = world.cluster.arena
+        let entry = LogEntry(
+            timestamp: timestamp, key: arena.store(Array(action.customer.utf8)),
+            value: arena.store(Array(action.json.utf8)),
+            headers: ["rfm-backfill", SourceRecord.importHeader].map { RecordHeader(name: $0, value: nil) })
+        world.imports.append(entry)
+        world.sendImport(entry)
     }
 
     private func makeRecord() -> Record {

@@ -125,8 +125,12 @@ final class SimulatedSink: TransactionSink, @unchecked Sendable {
             range.map { arena.store(UnsafeRawBufferPointer(rebasing: chunk.bytes[$0])) }
         }
         for message in chunk.messages {
+            // The event topics have LogAppendTime.
+            let timestamp = message.timestamp.flatMap {
+                World.eventTopics.contains(chunk.topics[message.topic]) ? nil : $0
+            }
             let entry = LogEntry(
-                timestamp: message.timestamp ?? world.scheduler.now, key: part(message.key), value: part(message.value),
+                timestamp: timestamp ?? world.scheduler.now, key: part(message.key), value: part(message.value),
                 headers: chunk.headers[message.headers])
             let partition = TopicPartition(topic: chunk.topics[message.topic], partition: message.partition)
             messages.append((partition, entry, message.isTracked))
@@ -274,7 +278,10 @@ final class SimulatedReader: BackupLogReader, @unchecked Sendable {
 
     func range(of partition: TopicPartition) throws(TransportFailure) -> (first: Int64, end: Int64) {
         let log = cluster.log(partition)
-        return try process.request("offsets of \(partition)") { (log.start, log.end) }
+        let isStable = process.instance == "restore"
+        return try process.request("offsets of \(partition)") {
+            (log.start, isStable ? max(log.start, log.lastStableOffset) : log.end)
+        }
     }
 
     func openTransactions(in partitions: [TopicPartition]) throws(TransportFailure) -> [TopicPartition] {

@@ -73,6 +73,10 @@ final class SimulatedCluster {
         deletedLogs.filter { topics.contains($0.partition.topic) } + topics.flatMap(logs)
     }
 
+    func everCommitted(in topic: String) -> [LogEntry] {
+        logsEver(of: [topic]).flatMap { $0.everCommitted().map(\.entry) }
+    }
+
     func committed(in topic: String) -> [(offset: Int64, entry: LogEntry)] {
         logs(of: topic).flatMap { $0.committed() }
     }
@@ -106,6 +110,14 @@ final class SimulatedCluster {
         let new = TransactionState(id, producer: newProducer())
         transactions[id] = new
         return new
+    }
+
+    /// Acts as `kafka-transactions.sh abort`.
+    func abortHangingTransactions() {
+        let producers = transactions.values.filter { $0.status == .empty }.map(\.producer).sorted()
+        for log in deletedLogs + topics.keys.sorted().flatMap(logs) {
+            for producer in producers { log.writeMarker(producer, .aborted, at: scheduler.now) }
+        }
     }
 
     /// Handles InitProducerId, which fences older producers with this id and aborts their open transaction.

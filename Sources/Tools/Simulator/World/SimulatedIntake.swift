@@ -70,6 +70,7 @@ enum SimulatedIntake {
         var mapping = SourceMapping(topic: topic, events: events, money: version.money)
         for index in events.indices.prefix(4) where options.hasRestores {
             mapping.schema = version.schema
+            if options.hasVisitors { mapping.events[index].anonymous = [.at(paths("anonymous"), .init())] }
             mapping.events[index].portrait = [.init(.anyAttribute, .at(paths("attributes"), .init()))]
         }
         guard options.hasIdentity else { return mapping }

@@ -48,6 +48,9 @@ final class World: @unchecked Sendable {
     /// The customer action in each source record, keyed by the record's Kafka timestamp. It is empty unless the run
     /// merges customer ids.
     var customerActions: [Int64: CustomerAction] = [:]
+    var imports: [LogEntry] = []
+    /// The true times at which `--rebuild` accepted a loss.
+    private(set) var rebuildTimes: [Int64] = []
     /// True while the schema registry is unavailable.
     var isRegistryDown = false
     /// The percentage of responses that are lost.
@@ -111,6 +114,15 @@ final class World: @unchecked Sendable {
     /// The partitions that the workload writes.
     var producedLogs: [PartitionLog] {
         (options.topics.filter { $0 != World.outputs.events } + sourceOptions.topics.map(\.name)).flatMap(cluster.logs)
+    }
+
+    var importTopic: String { options.hasIdentity ? World.outputs.requests : World.outputs.events }
+
+    func sendImport(_ entry: LogEntry) {
+        guard let key = entry.key, let count = cluster.topics[importTopic] else { return }
+        let log = cluster.logs(of: importTopic)[Int(KeyPartitioner.murmur2.partition(of: key, among: count))]
+        trace.record(scheduler.now, "import of \(entry.timestamp) for \(entry.keyText): \(log.partition) \(log.end)")
+        log.append(entry)
     }
 
     /// Configures another partition count. The topics report their old counts until a restore prepares them.
@@ -228,7 +240,11 @@ final class World: @unchecked Sendable {
     }
 
     func recordEvent(_ event: WorkerEvent) {
-        if case .reset = event { recordDisruption() }
+        switch event {
+        case .reset: recordDisruption()
+        case .rebuilt, .sourceLost: rebuildTimes.append(scheduler.now)
+        default: break
+        }
         statistics.record(event)
     }
 

@@ -1,0 +1,37 @@
+// Finds the ids whose right result does not follow from the inputs alone, with or without a restore.
+import Codec
+import Worker
+
+struct Exemptions {
+    /// The ids with a record that a limit refused, or that is in an input which some rules do not read.
+    let incomplete: Set<String>
+    /// Those, and the ids that may change without an event, through backfill or `visitors.clear`.
+    let muted: Set<String>
+
+    init(_ world: World) {
+        let (options, actions) = (world.options, world.customerActions)
+        /// Adds everyone whom merges or moved orders may connect with these ids.
+        func connected(_ ids: [String]) -> Set<String> {
+            var (ids, count) = (Set(ids), 0)
+            while options.hasIdentity && ids.count > count {
+                count = ids.count
+                for action in actions.values {
+                    let named = ([action.customer, action.into, action.order?.id ?? ""] + action.also).filter {
+                        $0 != ""
+                    }
+                    if !ids.isDisjoint(with: named) { ids.formUnion(named) }
+                }
+            }
+            return ids
+        }
+        let refused = world.cluster.everCommitted(in: World.outputs.deadLetters).filter {
+            options.hasLimits && $0.errorHeader("reason")?.hasPrefix("limit") == true
+        }
+        incomplete = connected(refused.map(\.keyText) + actions.values.map(\.customer).filter { $0.hasPrefix("x") })
+        let journal = options.emitFrom == nil ? world.cluster.everCommitted(in: World.outputs.journal) : []
+        let emitFrom = journal.compactMap { $0.value.flatMap { JournalRecord($0) }?.genesis.emitFrom }.max() ?? .min
+        let clears = options.hasVisitors && options.rules.contains(1) && Set(options.rules).count > 1
+        let silent = actions.filter { $0 < emitFrom || $1.isBackfill || clears && $1.kind == .click }
+        muted = incomplete.union(connected(silent.values.map(\.customer)))
+    }
+}
