@@ -17,7 +17,7 @@ final class KafkaRestorePorts: RestoreCluster, RestorePorts {
     let deletion: StateDeletion
     private let admin: KafkaAdmin
     private var partitionReader: PartitionReader
-    private var configuration: Configuration { deletion.configuration }
+    var configuration: Configuration { deletion.configuration }
     var folder: String { configuration.settings.snapshots.folder.value }
     private var keptPath: String { "\(folder)/restore-\(Digest(of: Array(deletion.client.group.utf8)).short)" }
 
@@ -55,8 +55,9 @@ final class KafkaRestorePorts: RestoreCluster, RestorePorts {
         try patiently(admin.deleteRecords(before: offsets))
     }
 
-    func prepareTopics(partitions: Int32) throws {
+    func prepareTopics(partitions: Int32, using optional: OptionalOutputs) throws {
         var preparation = TopicPreparation(configuration, admin)
+        preparation.optionalOutputs.formUnion(optional)
         try patiently(preparation.prepare(partitions: partitions, ignoring: []))
         // librdkafka would keep the former partition counts for minutes.
         partitionReader = try deletion.client.reader(nil, endsAtLastStableOffset: true)

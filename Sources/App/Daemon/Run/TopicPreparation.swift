@@ -56,7 +56,7 @@ package struct TopicPreparation: Sendable {
     var eventPartitions: Int32?
     let outputs: OutputTopics
     let ladders: [LadderSource]
-    let optionalOutputs: OptionalOutputs
+    package var optionalOutputs: OptionalOutputs
     /// The snapshot interval in milliseconds.
     let snapshotIntervalMilliseconds: Int64
     let admin: KafkaAdmin

@@ -161,6 +161,7 @@ package final class BackupCut {
     private func notePositions(_ ends: [TopicPartition: Int64]) throws(TransportFailure) {
         let (topics, shards) = (options.topics, writer.manifest.shards)
         var sources = copier.positions.filter { options.isSource($0.key) }
+        if sources[topics.requests] == nil && !partitions(.requests).isEmpty { sources[topics.requests] = [0] }
         for topic in shards.flatMap(\.version.mappings).map(\.topic) where sources[topic] == nil {
             sources[topic] = shards.map { $0.record.offsets[topic] ?? 0 }
         }

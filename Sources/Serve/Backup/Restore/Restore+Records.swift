@@ -19,7 +19,7 @@ extension Restore {
 
     /// Returns the origin's name for one of rfmd's topics, if that is another topic than `name` in the restored cluster.
     private func former(_ key: String, _ name: String) -> String? {
-        guard !options.isRecount, origin.id == backup.clusterID, let old = backup.topics[key] else { return nil }
+        guard !options.isRecount, origin.id == backup.clusterID, let old = formerNames[key] else { return nil }
         return old == name && origin.id == cluster.id ? nil : old
     }
 
@@ -162,13 +162,14 @@ extension Restore {
     /// Brings the events of the gap into the restored topics, with their ids, and returns where they begin.
     func gatherOutputs(_ writer: RecordWriter) throws -> [String: [Int64]] {
         var starts: [String: [Int64]] = [:]
-        for (key, name) in topics.eventOutputs(ladders: options.version.ladders, using: options.version.optionalOutputs)
-        {
-            if let old = former(key, name), let gap = plan.originOffsets[old] {
+        // The margin allows for the brokers' clocks. An event's id shows whether it is older than the backup.
+        let since = backup.time - 600_000
+        for (key, name) in topics.eventOutputs(ladders: options.version.ladders, using: options.optionalOutputs) {
+            if let old = former(key, name) {
+                let gap = try plan.originOffsets[old] ?? origin.offsets(in: old, at: since)
                 for partition in try cluster.partitions(of: name) { try copy(old, from: gap, to: partition, writer) }
             }
-            // The margin allows for the brokers' clocks. An event's id shows whether it is older than the backup.
-            starts[name] = try sameOffsets(name) ?? cluster.offsets(in: name, at: backup.time - 600_000)
+            starts[name] = try sameOffsets(name) ?? cluster.offsets(in: name, at: since)
         }
         return starts
     }
@@ -177,9 +178,8 @@ extension Restore {
     /// partitions were joined, that is the first event that it has not read.
     package func translate(_ offsets: [TopicPartition: Int64]) -> [TopicPartition: Int64] {
         var translated: [TopicPartition: Int64] = [:]
-        for (key, name) in topics.eventOutputs(ladders: options.version.ladders, using: options.version.optionalOutputs)
-        {
-            guard let old = backup.topics[key], old != name || origin.id != cluster.id,
+        for (key, name) in topics.eventOutputs(ladders: options.version.ladders, using: options.optionalOutputs) {
+            guard let old = formerNames[key], old != name || origin.id != cluster.id,
                 offsets.keys.contains(where: { $0.topic == old })
             else { continue }
             for source in Set(offsets.keys).union(copiedOffsets.keys) where source.topic == old {

@@ -20,6 +20,8 @@ package final class Restore {
     let options: RestoreOptions
     let cluster: any RestoreCluster
     let origin: any RestoreCluster
+    /// The origin's topics, by their keys in `outputs.topics`.
+    let formerNames: [String: String]
     let open: () throws -> BackupReader
     let erasedInBackup: ErasedList
     /// The ids that were erased in the gap. The erased list has only digests, so they are noted wherever they occur.
@@ -33,7 +35,7 @@ package final class Restore {
         _ options: RestoreOptions, _ cluster: any RestoreCluster, formerCluster: (any RestoreCluster)? = nil,
         open: @escaping () throws -> BackupReader, onFile: (String, BackupReader) throws -> Void = { _, _ in }
     ) throws {
-        (self.options, self.cluster, self.open, origin) = (options, cluster, open, formerCluster ?? cluster)
+        (self.cluster, self.open, origin) = (cluster, open, formerCluster ?? cluster)
         var (survey, saved) = (ShardSurvey(), LastingRecords(group: options.group))
         var placement: KeyPartitioner?
         let reader = try open()
@@ -55,6 +57,15 @@ package final class Restore {
             }
         }
         let backup = reader.manifest
+        let versions = backup.shards.flatMap { [$0.version, $0.previousVersion ?? $0.version] }
+        let used = OptionalOutputs(versions.map(\.optionalOutputs)).subtracting([.identity, .erasure])
+        var options = options
+        options.optionalOutputs.formUnion(used)
+        self.options = options
+        let added = options.former.map {
+            $0.allOutputs(ladders: $1.ladders, using: used.union($1.optionalOutputs), hasIntake: false)
+        }
+        formerNames = backup.topics.merging(Dictionary(added ?? []) { $1 }) { name, _ in name }
         try require(backup.partitions > 0, "the backup holds no shard")
         try require(
             formerCluster == nil || origin.id == backup.clusterID,
@@ -90,7 +101,7 @@ package final class Restore {
 
     /// Adds the records of both clusters to `lasting`, and returns those that the restored topics hold.
     private func readLastingRecords() throws -> LastingRecords {
-        let (group, names) = (options.group, backup.topics)
+        let (group, names) = (options.group, formerNames)
         let stored = try LastingRecords(
             group: group, cluster, versions: topics.versions, erased: topics.erased, writer: group)
         var all = stored
@@ -166,7 +177,7 @@ package final class Restore {
 
     private func recreateTopics(_ ports: any RestorePorts) throws {
         try ports.deleteTopics(options.recreatedTopics)
-        try ports.prepareTopics(partitions: plan.partitions)
+        try ports.prepareTopics(partitions: plan.partitions, using: options.optionalOutputs)
     }
 
     /// Returns true if everything that the backup holds under this id belongs to an erased person.

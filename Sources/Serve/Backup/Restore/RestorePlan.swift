@@ -145,7 +145,11 @@ package struct RestorePlan {
         let overlap =
             positions.isEmpty || time == .max ? "" : ". Orders read twice count once, but clicks may count twice"
         resumptions.append("\(topic): at \(place)\(overlap)")
-        if options.isRecount || positions.isEmpty { return }
+        if options.isRecount { return }
+        if positions.isEmpty {
+            guard try cluster.offsets(in: topic, at: .min).contains(where: { $0 > 0 }) else { return }
+            return doubts.append("\(topic): its deleted records, because the backup had not read this input")
+        }
         let since = lastRead(positions) ?? backup.time
         if time > needed {
             return doubts.append("\(topic): --from skips any record between \(CivilTime.text(since)) and \(place)")

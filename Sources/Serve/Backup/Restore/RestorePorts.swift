@@ -8,12 +8,16 @@ package struct RestoreOptions {
     let group: String
     let topics: OutputTopics
     let version: Version
+    /// These include the outputs of the backup's rules, because the restored shards end their tags and actions there.
+    var optionalOutputs: OptionalOutputs
     /// The topics that the intake reads, including the requests.
     let sources: [String]
     /// The configured partition count, which applies unless an input is read directly.
     package var partitions: Int32?
     /// The time from which the operator wants the inputs read. `.min` is their start, and `.max` their end.
     package var from: Int64?
+    /// The former cluster's configuration, which names the topics that were added after the backup.
+    package var former: (topics: OutputTopics, version: Version)?
     package var acceptsLoss = false
     /// Whether there is anything for a pause to hold.
     package var contactsCustomers: Bool
@@ -22,12 +26,12 @@ package struct RestoreOptions {
 
     package init(group: String, topics: OutputTopics, version: Version, sources: [String]) {
         (self.group, self.topics, self.version, self.sources) = (group, topics, version, sources)
-        contactsCustomers = version.keepsContacts
+        (optionalOutputs, contactsCustomers) = (version.optionalOutputs, version.keepsContacts)
     }
 
     var directInputs: [String] { version.mappings.map(\.topic).filter { sources.isEmpty || $0 != topics.events } }
     var ownTopics: [(key: String, topic: String)] {
-        topics.allOutputs(ladders: version.ladders, using: version.optionalOutputs, hasIntake: !sources.isEmpty)
+        topics.allOutputs(ladders: version.ladders, using: optionalOutputs, hasIntake: !sources.isEmpty)
     }
     package var recreatedTopics: [String] {
         ownTopics.filter { ["journal", "intake", "relay"].contains($0.key) }.map(\.topic)
@@ -55,7 +59,7 @@ package protocol RestorePorts {
     func deleteConsumerGroups() throws
     func deleteTopics(_ names: [String]) throws
     /// Creates rfmd's missing topics, and adds partitions to the others.
-    func prepareTopics(partitions: Int32) throws
+    func prepareTopics(partitions: Int32, using optional: OptionalOutputs) throws
     func deleteRecords(before offsets: [(TopicPartition, Int64)]) throws
     /// Deletes the group's snapshots, and returns the places for the new ones and their parts.
     func resetSnapshots() throws -> (any SnapshotStorage, ChunkSpool)

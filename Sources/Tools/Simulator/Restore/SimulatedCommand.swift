@@ -46,6 +46,7 @@ struct SimulatedCommand: RestoreCluster, RestorePorts {
             group: World.group, topics: World.outputs, version: world.versions[process.version],
             sources: world.sourceOptions.topics.map(\.name))
         (options.partitions, options.acceptsLoss) = (world.options.shards, true)
+        options.former = former.map { _ in (World.outputs, world.versions[process.version]) }
         return try Restore(options, self, formerCluster: former.map { SimulatedCommand(process, reading: $0) }) {
             var rest = file[...]
             return try BackupReader(name: "backup") { buffer in
@@ -87,7 +88,7 @@ struct SimulatedCommand: RestoreCluster, RestorePorts {
         if cluster.topics[World.outputs.versions] != nil { onDeletion() }
     }
 
-    func prepareTopics(partitions: Int32) throws {
+    func prepareTopics(partitions: Int32, using optional: OptionalOutputs) throws {
         for (name, count) in world.ownTopics { try process.request("create a topic") { cluster.topics[name] = count } }
     }
 
