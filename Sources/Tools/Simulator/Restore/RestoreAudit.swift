@@ -1,5 +1,5 @@
 // Checks the final state of a run with restores against the inputs and against what subscribers have seen. It knows only
-// what a restore promises. A promise is waived only if a restore said that it could not keep it.
+// what a restore promises. A promise is waived only for `Exemptions`, or if a restore reported a loss.
 import Codec
 import Engine
 import Intake
@@ -18,28 +18,31 @@ struct RestoreAttempt {
     var pausedUntil = Int64.min
     /// The ids of the input events that were readable when it began.
     let settledEvents: Set<String>
+    /// The customers of the records that it may lack.
+    let lostIDs: [String]
 
     init(_ world: World, isBlind: Bool, isLossy: Bool) {
         (beganAt, self.isBlind, self.isLossy) = (world.scheduler.now, isBlind, isLossy)
         let records = world.producedLogs.flatMap { $0.committed(below: $0.lastStableOffset) }
         settledEvents = Set(records.compactMap { world.customerActions[$1.timestamp]?.eventID })
+        let deleted = world.producedLogs.flatMap { $0.previousLogs.first ?? Array($0.entries.prefix(Int($0.start))) }
+        lostIDs = isLossy ? deleted.map(world.customer) : []
     }
 }
 
 struct RestoreAudit {
     private let world: World
     private let subscriber: Subscriber
-    /// The result of an uninterrupted run, or nil if a restore need not reach it.
+    /// The result of an uninterrupted run, or nil if `--rebuild` has given it up.
     private let model: IdentityModel?
     private let records: [LogEntry]
     private let exemptions: Exemptions
-    private let isRebuilt: Bool
     private let ledger = ContactLedger(group: World.group)
     private var erased = ErasedList()
 
     init(_ world: World, _ restores: [RestoreAttempt], isRebuilt: Bool) throws(Violation) {
-        let exemptions = Exemptions(world)
-        (self.world, self.exemptions, self.isRebuilt) = (world, exemptions, isRebuilt)
+        let exemptions = Exemptions(world, lost: restores.flatMap(\.lostIDs))
+        (self.world, self.exemptions) = (world, exemptions)
         for entry in world.cluster.everCommitted(in: World.outputs.journal)
         where entry.timestamp > restores.first?.beganAt ?? .max && entry.timestamp < world.rebuildTimes.first ?? .max {
             if entry.value.flatMap({ JournalRecord($0) })?.batch != 0 { continue }
@@ -47,9 +50,9 @@ struct RestoreAudit {
         }
         subscriber = try Subscriber(world, restores, muted: exemptions.muted)
         records = (world.producedLogs.flatMap { $0.everCommitted().map(\.entry) } + world.imports).filter {
-            !exemptions.incomplete.contains(world.customerActions[$0.timestamp]?.customer ?? $0.keyText)
+            !exemptions.incomplete.contains(world.customer(of: $0))
         }
-        model = isRebuilt || restores.contains(where: \.isLossy) ? nil : IdentityModel(world, reading: records)
+        model = isRebuilt ? nil : IdentityModel(world, reading: records)
         for (_, entry) in world.cluster.committed(in: World.outputs.versions) {
             ledger.load(key: entry.key, value: entry.value)
         }
@@ -68,7 +71,7 @@ struct RestoreAudit {
                 if world.shard(of: id) != shard { throw Violation("\(id) is in the wrong shard") }
                 orders[id] = reader.orders(of: ordinal).filter { !$0.isRefunded }.map { [$0.at, $0.netAmount] }
                 try checkWishes(of: id, reader, ordinal)
-                if !isRebuilt && !exemptions.muted.contains(id) { try checkView(of: id, reader, ordinal) }
+                if model != nil && !exemptions.muted.contains(id) { try checkView(of: id, reader, ordinal) }
             }
         }
         guard let model else { return }
@@ -88,7 +91,7 @@ struct RestoreAudit {
             }
         }
         let gone = subscriber.views.filter { orders[$0.key] == nil && !$0.value.values.allSatisfy(\.isEmpty) }
-        if let id = Set(gone.keys).subtracting(exemptions.muted).min() {
+        if let id = Set(gone.keys).subtracting(exemptions.muted.union(exemptions.incomplete)).min() {
             throw Violation("subscribers never learn that \(id) is gone")
         }
     }

@@ -67,6 +67,11 @@ final class RestoreDrill {
             let hasActions = world.options.hasPortraits && !world.options.rules.contains(2)
             try resume(mustBePaused: hasActions && (disaster == .cluster || losesTrials))
         }
+        guard let backup, faults.hasRefusedToStart || faults.mustRefuseToStart else { return }
+        faults.heal()
+        cockpit?.isStopped = true
+        try restore(backup)
+        cockpit?.isStopped = false
     }
 
     /// True if the current state descends from one that `--rebuild` made.

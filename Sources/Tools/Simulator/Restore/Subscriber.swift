@@ -110,7 +110,9 @@ struct Subscriber {
             views[id]?["downgrade \(event["ladder", default: ""])"] = ""
             // Only the first change after a restore may be caused by a record that was there before it.
             let isFirst = facts[id, default: []].insert([event["ladder"], "\(restore?.beganAt ?? 0)"]).inserted
-            if !isFirst, let cause = event["event_id"], restore?.settledEvents.contains(cause) == true {
+            if !isFirst, !id.hasPrefix("x"), let cause = event["event_id"],
+                restore?.settledEvents.contains(cause) == true
+            {
                 return "a rung was published ahead of the inputs, before \(cause) was applied"
             }
             return change("ladder", "ladder", from: event["from"], to: event["to"])

@@ -107,7 +107,8 @@ final class FaultInjector {
                 if !isRecreatedInput && (!mayRefuseToStart || !isLoss) {
                     world.report("\(process.name) refused to start although no fault justifies it: \(text)")
                 }
-                if options.rebuilds && !isRecreatedInput { usesRebuild = true } else { hasRefusedToStart = true }
+                let needsRestore = isRecreatedInput || text.contains("no state from after its restore")
+                if options.rebuilds && !needsRestore { usesRebuild = true } else { hasRefusedToStart = true }
             }
         }
         startLater(process.instance)

@@ -170,7 +170,9 @@ final class Workload {
         var record = Record(topic: topic, key: action.customer, value: action.json, action: action)
         if action.isBackfill { record.headers = [RecordHeader(name: "rfm-backfill", value: nil)] }
         if generatedCount % 40 == 0 && options.topics(0).contains(topic) {
-            (record.value, record.action) = ("{" + String(repeating: "x", count: 2_000), nil)
+            (record.value, record.action) = (
+                #"{"type":"purchase","note":"\#(String(repeating: "x", count: 2_000))"}"#, nil
+            )
         }
         world.trace.record(
             world.scheduler.now,

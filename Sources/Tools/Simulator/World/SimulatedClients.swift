@@ -125,10 +125,9 @@ final class SimulatedSink: TransactionSink, @unchecked Sendable {
             range.map { arena.store(UnsafeRawBufferPointer(rebasing: chunk.bytes[$0])) }
         }
         for message in chunk.messages {
-            // The event topics have LogAppendTime.
-            let timestamp = message.timestamp.flatMap {
-                World.eventTopics.contains(chunk.topics[message.topic]) ? nil : $0
-            }
+            // A restore copies records to topics that have LogAppendTime. The audit needs the timestamps of requests.
+            let keepsTime = [World.outputs.events, World.outputs.requests].contains(chunk.topics[message.topic])
+            let timestamp = keepsTime || process.instance != "restore" ? message.timestamp : nil
             let entry = LogEntry(
                 timestamp: timestamp ?? world.scheduler.now, key: part(message.key), value: part(message.value),
                 headers: chunk.headers[message.headers])

@@ -49,7 +49,7 @@ final class World: @unchecked Sendable {
     /// merges customer ids.
     var customerActions: [Int64: CustomerAction] = [:]
     var imports: [LogEntry] = []
-    /// The true times at which `--rebuild` accepted a loss.
+    /// The true times at which `--rebuild` accepted a loss, or a shard began again because no trace of it was left.
     private(set) var rebuildTimes: [Int64] = []
     /// True while the schema registry is unavailable.
     var isRegistryDown = false
@@ -115,6 +115,8 @@ final class World: @unchecked Sendable {
     var producedLogs: [PartitionLog] {
         (options.topics.filter { $0 != World.outputs.events } + sourceOptions.topics.map(\.name)).flatMap(cluster.logs)
     }
+
+    func customer(of entry: LogEntry) -> String { customerActions[entry.timestamp]?.customer ?? entry.keyText }
 
     var importTopic: String { options.hasIdentity ? World.outputs.requests : World.outputs.events }
 
@@ -243,6 +245,9 @@ final class World: @unchecked Sendable {
         switch event {
         case .reset: recordDisruption()
         case .rebuilt, .sourceLost: rebuildTimes.append(scheduler.now)
+        case .recovered(let shard, .newGenesis, _)
+        where !cluster.logs(of: World.outputs.journal)[Int(shard)].previousLogs.isEmpty:
+            rebuildTimes.append(scheduler.now)
         default: break
         }
         statistics.record(event)
