@@ -1,6 +1,5 @@
 // Lets `--rebuild` continue from the newest snapshot or backup of a lost shard, even if the journal or the inputs no
-// longer reach it. The new genesis has no batch 0, so that it can never be mistaken for an empty state. Its snapshot is
-// published before its journal record is committed, so a rebuild that is killed in between has changed nothing.
+// longer reach it. A rebuild that is killed before its journal record is committed has changed nothing.
 import Codec
 import Engine
 import Model
@@ -76,7 +75,6 @@ extension ShardRecovery {
         let offsets = source.offsets.merging(empty.offsets, uniquingKeysWith: max)
         var genesis = empty.genesis
         genesis.startOffsets = offsets
-        genesis.begin(withStateOf: source.genesis)
         func settle() {
             while !engine.isSettled {
                 context.feedWatchdog()
@@ -97,30 +95,20 @@ extension ShardRecovery {
             engine.recallEveryone()
         }
         _ = engine.rememberEveryone()
-        var record = JournalRecord(
-            genesis: genesis, shard: empty.index, batch: 1, slices: [], offsets: offsets, version: configured.digest,
-            clock: engine.clock, effects: .zero)
-        let bytes = record.seal(after: .zero)
-        let identity = SnapshotIdentity(
-            group: context.group, topics: empty.inputs.map(\.partition.topic), shard: empty.index, batch: 1,
-            chain: record.chain, journalRecord: bytes)
-        do { try context.storage.publish(engine, as: identity, previousVersion: nil, pause: context.pause) } catch {
+        do {
+            let first = try context.storage.publishFirstBatch(
+                engine, of: genesis, after: source.genesis, shard: empty.index, offsets: offsets,
+                version: (configured.digest, nil, empty.inputs.map(\.partition.topic)), pause: context.pause)
+            return (source, first.record, first.snapshot)
+        } catch {
             if let failure = error as? TransportFailure { throw .failure(.transport(failure)) }
             let reason = (error as? SnapshotFailure)?.text ?? "\(error)"
             throw refusal("it cannot save its rebuilt state: \(reason)")
         }
-        return (source, record, identity)
     }
 }
 
 extension Genesis {
     /// True if the state holds more than the inputs gave it since `startOffsets`. No topic has the empty name.
     package var beginsWithState: Bool { startOffsets[""] != nil }
-
-    /// Marks a new genesis as the continuation of an earlier one's state.
-    package mutating func begin(withStateOf earlier: Genesis) {
-        startOffsets[""] = 0
-        hasFixedHashKey = earlier.hasFixedHashKey
-        if !hasFixedHashKey { id.low = earlier.id.low }
-    }
 }

@@ -1,5 +1,4 @@
-// Builds the shards of a restore from those of a backup, with one shard in memory at a time. Each new shard is batch 1 of
-// a new genesis. There is no batch 0, so that a lost snapshot can never fall back to an empty state.
+// Builds the shards of a restore from those of a backup, with one shard in memory at a time.
 import Codec
 import Engine
 import Model
@@ -112,24 +111,15 @@ package final class ShardBuilder {
         if let isErased { _ = engine.removeErased(from: ordinal, isErased) }
     }
 
-    private func publish(
-        _ engine: Engine, as index: Int32, after old: BackupShard, previous: Digest?
-    )
-        throws
-    {
+    private func publish(_ engine: Engine, as index: Int32, after old: BackupShard, previous: Digest?) throws {
         try prepare(index, engine)
         let (id, offsets) = try start(index, old.version)
         let topics = old.version.mappings.map(\.topic)
         for topic in topics where offsets[topic] == nil { throw TextFailure(text: "'\(topic)' has no start offset") }
-        var genesis = Genesis(id: id, group: group, createdAt: time, emitFrom: engine.emitFrom, startOffsets: [:])
-        genesis.begin(withStateOf: old.record.genesis)
-        var record = JournalRecord(
-            genesis: genesis, shard: index, batch: 1, slices: [], offsets: offsets, version: old.record.version,
-            clock: engine.clock, effects: .zero)
-        let bytes = record.seal(after: .zero)
-        let identity = SnapshotIdentity(
-            group: group, topics: topics, shard: index, batch: 1, chain: record.chain, journalRecord: bytes)
-        try storage.publish(engine, as: identity, previousVersion: previous, pause: pause)
+        let genesis = Genesis(id: id, group: group, createdAt: time, emitFrom: engine.emitFrom, startOffsets: [:])
+        let (record, identity) = try storage.publishFirstBatch(
+            engine, of: genesis, after: old.record.genesis, shard: index, offsets: offsets,
+            version: (old.record.version, previous, topics), pause: pause)
         built.append(Built(record: record, snapshot: identity, customers: engine.customerCount))
     }
 }
