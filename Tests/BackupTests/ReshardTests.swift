@@ -41,6 +41,23 @@ struct ReshardTests {
             twin.kinds.isSuperset(of: [.downgradePending, .tagEntered, .trialEntered, .actionDue, .customerMerged]))
     }
 
+    @Test func shardsWithThreeRulesVersionsAreUnitedWithoutLosingAnEvent() throws {
+        let (twin, restored) = (try ReshardShop(three), try ReshardShop(three))
+        for shop in [twin, restored] {
+            shop.run(steps: 250)
+            try shop.upgrade(2)
+            shop.effects = [:]
+        }
+        restored.shards[1].version.maxFuture += 1
+        for index in 0..<2 { try twin.upgrade(index) }
+        try restored.restore(as: one) { $0.prepare = { $1.beginCatchUp(restoredAt: twin.now, isComplete: true) } }
+        restored.shards[0].engine.hasReadGap = true
+        for shop in [twin, restored] { shop.advance(by: 0) }
+        #expect(differences(twin.state, restored.state).isEmpty)
+        #expect(differences(twin.effects.mapValues(\.count), restored.effects.mapValues(\.count)).isEmpty)
+        #expect(twin.effects.count > 10)
+    }
+
     private func differences<Key, Value: Equatable>(_ one: [Key: Value], _ other: [Key: Value]) -> [Key] {
         Set(one.keys).union(other.keys).filter { one[$0] != other[$0] }
     }

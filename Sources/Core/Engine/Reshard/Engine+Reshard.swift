@@ -1,5 +1,5 @@
 // Moves customers between engines when a restore changes the partitioning. They travel in the snapshot's encoding, and
-// nobody is re-evaluated on the way, so a move produces no effects.
+// a move produces no effects.
 import Model
 import Rules
 
@@ -87,6 +87,18 @@ extension Engine {
             fill(known, with: body, isNew: false)
             if !holdsVisitors { reconsider(known) }
         }
+    }
+
+    /// Adds the customers of an engine with other rules. The catch-up keeps their changes until it ends, and their
+    /// playbooks are decided in the next slice, so no effect is lost.
+    package func adopt(converting other: Engine) throws {
+        (other.catchUp, other.defersPlaybooks) = (catchUp, true)
+        other.suspensions.merge(suspensions) { $1 }
+        other.beginSweep(to: rules, limits: limits)
+        var budget = Int.max
+        other.continueSweep(&budget)
+        for ordinal in 0..<other.table.count where other.playbookStates.hasState(ordinal) { other.reconsider(ordinal) }
+        try other.divide(among: 0..<1, by: { _ in 0 }, { try adopt($2, from: $1) })
     }
 
     /// Gives a chunk's customers the next ordinals and this engine's version count. Returns the ordinal after them.

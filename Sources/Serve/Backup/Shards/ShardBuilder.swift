@@ -23,7 +23,7 @@ package final class ShardBuilder {
     package var isErased: ((UnsafeRawBufferPointer) -> Bool)?
     /// The contact ledger, whose refusals may be newer than the backup.
     package var contacts: (any ContactMemory)?
-    /// Changes each new engine just before its snapshot is written.
+    /// Begins the catch-up of each new engine.
     package var prepare: (_ shard: Int32, Engine) throws -> Void = { _, _ in }
 
     private struct Chunk {
@@ -62,6 +62,7 @@ package final class ShardBuilder {
         // In a sweep, removing one customer would evaluate another, so such a shard takes the long way too.
         if partitioning == nil && !engine.isSweeping {
             applyNewerFacts(to: engine, from: 0)
+            try prepare(index, engine)
             return try publish(engine, as: index, after: shard, previous: nil)
         }
         let shards = partitioning.map { 0..<$0.count } ?? index..<index + 1
@@ -81,28 +82,34 @@ package final class ShardBuilder {
     }
 
     /// If the customers have two rules versions, the new shard begins in a sweep from the older to the newer. The daemon
-    /// finishes it, and emits its events.
+    /// finishes it, and emits its events. A sweep knows only two versions, so the customers of any other are converted here.
     private func build(_ index: Int32, from chunks: [Chunk]) throws {
-        let digests: Set<Digest?> = Set(chunks.map(\.digest))
+        let replaced = Set(chunks.map(\.source.previousDigest))
         func rank(_ chunk: Chunk) -> (Int, UInt64) {
-            (chunk.origin.hasOldRules ? 0 : digests.contains(chunk.source.previousDigest) ? 2 : 1, chunk.versionNumber)
+            (chunk.origin.hasOldRules ? 0 : replaced.contains(chunk.digest) ? 1 : 2, chunk.versionNumber)
         }
-        guard digests.count <= 2, let newest = chunks.max(by: { rank($0) < rank($1) }) else {
-            throw TextFailure(text: "the shards have more than two rules versions")
-        }
+        guard let newest = chunks.max(by: { rank($0) < rank($1) }) else { return }
         let older = chunks.first { $0.digest != newest.digest }
-        let first = (older ?? newest).version
-        let engine = newest.source.record.genesis.makeEngine(rules: try first.ruleset(), limits: first.limits)
-        func adopt(_ digest: Digest) throws {
+        var rest = chunks
+        func adopt(like first: Chunk, into engine: Engine? = nil) throws -> Engine {
+            let (genesis, version) = (newest.source.record.genesis, first.version)
+            let engine = try engine ?? genesis.makeEngine(rules: version.ruleset(), limits: version.limits)
             let before = engine.customerCount
-            for chunk in chunks where chunk.digest == digest { try engine.adopt(chunk.read(), from: chunk.origin) }
+            for chunk in rest where chunk.digest == first.digest { try engine.adopt(chunk.read(), from: chunk.origin) }
+            rest.removeAll { $0.digest == first.digest }
+            applyNewerFacts(to: engine, from: before)
+            return engine
+        }
+        let sweeping = try older.map { try adopt(like: $0) }
+        sweeping?.beginSweep(to: try newest.version.ruleset(), limits: newest.version.limits)
+        let engine = try adopt(like: newest, into: sweeping)
+        try prepare(index, engine)
+        while let other = rest.first {
+            let before = engine.customerCount
+            try engine.adopt(converting: adopt(like: other))
+            // The new rules may declare another consent.
             applyNewerFacts(to: engine, from: before)
         }
-        if let older {
-            try adopt(older.digest)
-            engine.beginSweep(to: try newest.version.ruleset(), limits: newest.version.limits)
-        }
-        try adopt(newest.digest)
         try publish(engine, as: index, after: newest.source, previous: older?.digest)
     }
 
@@ -112,7 +119,6 @@ package final class ShardBuilder {
     }
 
     private func publish(_ engine: Engine, as index: Int32, after old: BackupShard, previous: Digest?) throws {
-        try prepare(index, engine)
         let (id, offsets) = try start(index, old.version)
         let topics = old.version.mappings.map(\.topic)
         for topic in topics where offsets[topic] == nil { throw TextFailure(text: "'\(topic)' has no start offset") }

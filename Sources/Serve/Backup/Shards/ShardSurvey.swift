@@ -16,7 +16,6 @@ package struct Partitioning: Equatable, Sendable {
 package struct ShardSurvey {
     /// Some ids of each shard. They are judged later, because a backup ends with its shard count.
     private var samples: [[[UInt8]]] = []
-    private var versions: Set<Digest?> = []
     private var hasFixedHashKey = true
     private var customers = 0
     private var bytes = 0
@@ -25,7 +24,6 @@ package struct ShardSurvey {
 
     package mutating func add(_ shard: BackupShard, _ engine: Engine) {
         samples.append(engine.sampleIDs())
-        versions.formUnion([shard.record.version] + (engine.isSweeping ? [shard.previousDigest] : []))
         hasFixedHashKey = hasFixedHashKey && shard.record.genesis.hasFixedHashKey
         customers += engine.customerCount
         bytes += engine.size
@@ -51,7 +49,6 @@ package struct ShardSurvey {
         let keep = "Restore it with its own partition count, \(samples.count)"
         try require(
             hasFixedHashKey, "its state began in rfmd 0.2.0 or earlier, which hashed order ids per shard. \(keep)")
-        try require(versions.count <= 2, "it was taken while the rules changed twice. \(keep), or use another backup")
         let needs = [("customers", customers, limits.customers), ("bytes", bytes, limits.bytes ?? .max)]
         for (unit, total, limit) in needs where new.count < samples.count {
             // The margin covers uneven shards, and the point at which a shard begins to roll orders up early.
