@@ -77,10 +77,13 @@ final class CatchUpShop: LogReader {
     static func time(_ days: Double) -> Int64 { 20_000 * day + Int64(days * Double(day)) }
 
     /// The changed rules rename the warning and the tag, and lower the threshold of the best rung.
-    static func rules(isChanged: Bool = false, playbook: String = "win") throws -> Ruleset {
+    static func rules(
+        isChanged: Bool = false, playbook: String = "win", silence: Int = 4, trigger: PlaybookSource.Trigger? = nil
+    ) throws -> Ruleset {
         let (warning, tag) = isChanged ? ("quiet", "recent") : ("silent", "fresh")
         var playbooks = [
-            PlaybookSource(name: playbook, trigger: .warning(warning)), .init(name: "thank", trigger: .tag(tag)),
+            PlaybookSource(name: playbook, trigger: trigger ?? .warning(warning)),
+            .init(name: "thank", trigger: .tag(tag)),
         ]
         for index in playbooks.indices { (playbooks[index].again, playbooks[index].wait) = (again, day) }
         playbooks[1].holdout = 3_000
@@ -92,7 +95,8 @@ final class CatchUpShop: LogReader {
         ]
         return try Ruleset(
             ladders: [.init(name: "tier", rungs: rungs, grace: 3 * day)],
-            warnings: [.init(name: warning, severity: .low, rule: "since_order >= 4d", cooldown: 7 * day)], zone: .utc,
+            warnings: [.init(name: warning, severity: .low, rule: "since_order >= \(silence)d", cooldown: 7 * day)],
+            zone: .utc,
             currencyExponent: 2, halfLives: [7 * day, 28 * day], tags: [.init(name: tag, rule: "since_order < 2d")],
             playbooks: playbooks, contact: contact, mergesCustomers: true)
     }
@@ -105,6 +109,7 @@ final class CatchUpShop: LogReader {
     private var encoder: EventEncoder
     private var topics: [TopicPartition: [(key: [UInt8], value: [UInt8], headers: [RecordHeader], at: Int64)]] = [:]
     private var headers: [RecordHeader] = []
+    private var versions: [String: Ruleset] = [:]
     private var genesis: UInt64 = 1
     private var batch: UInt64 = 0
     private var moving: [String: [UInt8]] = [:]
@@ -158,7 +163,9 @@ final class CatchUpShop: LogReader {
 
     func changeRules(to rules: Ruleset? = nil) throws {
         engine.install(try rules ?? Self.rules(isChanged: true), limits: engine.limits)
-        encoder = EventEncoder(source: encoder.source, rules: engine.rules, version: .zero)
+        let version = Digest(of: [UInt8(versions.count)])
+        versions[version.short] = engine.rules
+        encoder = EventEncoder(source: encoder.source, rules: engine.rules, version: version)
         engine.finishSlice(advancingTo: nil)
         publish()
     }
@@ -230,6 +237,7 @@ final class CatchUpShop: LogReader {
                     Issue.record("an announcement was refused")
                 }
             })
+        engine.dateTriggers { versions[$0] }
         subscriber.events = []
     }
 

@@ -63,6 +63,29 @@ import Testing
         #expect(shop.news.filter { $0.contains("actionDue new") } == (hasBobEntered ? ["cy actionDue new action"] : []))
     }
 
+    /// Ann meets the new trigger before the change, and Bob after it. His wait is still open at the failure.
+    @Test(arguments: [true, false]) func aChangedTriggerCountsFromItsChange(changesRule: Bool) throws {
+        let shop = try CatchUpShop()
+        let rules = try changesRule ? CatchUpShop.rules(silence: 1) : CatchUpShop.rules(trigger: .tag("fresh"))
+        let (ann, bob) = changesRule ? (0, 0.4) : (1.2, 1.4)
+        func play(from first: Double, to last: Double) {
+            for (id, day) in [("ann", ann), ("bob", bob)] where (first...last).contains(day) {
+                shop.run(.order(id), on: day)
+            }
+            shop.run(.wait, on: last)
+        }
+        shop.backUp()
+        play(from: 0, to: 1.2)
+        try shop.changeRules(to: rules)
+        play(from: 1.3, to: 1.5)
+        try shop.restore(on: 1.6)
+        try shop.changeRules(to: rules)
+        play(from: 0, to: 1.5)
+        shop.endCatchUp(on: 1.6)
+        shop.run(.wait, on: 3)
+        #expect(shop.news.filter { $0.contains("actionDue win") } == ["bob actionDue win action"])
+    }
+
     @Test func anAdditionalWaitDoesNotUseUpThePublishedSkipOfALaterOne() throws {
         let shop = try shop(failure: 3)
         for day in [3.5, 6, 9, 13.5] { shop.run(.order("ann"), on: day) }

@@ -12,6 +12,9 @@ package struct Announcement {
     package var decidedAt: Int64 = 0
     /// Sorts one customer's events across topics. The default means that the event is older than the backup.
     package var order: (genesis: Int64, position: UInt64) = (.min, 0)
+    package var publishedCause = Cause.version
+    /// The event's `rules_version`, until an engine has the announcement.
+    package var version = ""
     /// The cause of the latest withheld effect on the same subject.
     var cause = Cause.deadline
     var event: [UInt8] = []
@@ -69,9 +72,8 @@ extension [Announcement] {
         let buffer = ByteBuffer()
         for item in self {
             buffer.append(item.kind.rawValue)
-            buffer.append(item.cause.rawValue)
-            buffer.appendLengthPrefixed(item.name)
-            buffer.appendLengthPrefixed(item.value)
+            for cause in [item.cause, item.publishedCause] { buffer.append(cause.rawValue) }
+            for text in [item.name, item.value, item.version] { buffer.appendLengthPrefixed(text) }
             for number in [item.time, item.decidedAt, item.order.genesis] { buffer.append(number) }
             buffer.append(item.order.position)
             item.event.withUnsafeBytes(buffer.appendLengthPrefixed)
@@ -83,13 +85,15 @@ extension [Announcement] {
         self = []
         var reader = ByteReader(bytes)
         while reader.remaining > 0 {
-            guard let kind = EffectKind(rawValue: try reader.read()), let cause = Cause(rawValue: try reader.read())
+            guard let kind = EffectKind(rawValue: try reader.read()), let cause = Cause(rawValue: try reader.read()),
+                let publishedCause = Cause(rawValue: try reader.read())
             else { throw .init(offset: reader.offset) }
-            var item = try Announcement(
-                kind, name: reader.readString(), value: reader.readString(), time: reader.read())
-            item.decidedAt = try reader.read()
+            var item = try Announcement(kind, name: reader.readString(), value: reader.readString())
+            item.version = try reader.readString()
+            (item.time, item.decidedAt) = try (reader.read(), reader.read())
             item.order = try (reader.read(), reader.read())
             (item.cause, item.event) = (cause, [UInt8](try reader.readLengthPrefixed()))
+            item.publishedCause = publishedCause
             guard item.isValid else { throw .init(offset: reader.offset) }
             append(item)
         }

@@ -13,8 +13,10 @@ final class CatchUp {
     let isComplete: Bool
     /// The time of the latest published decision.
     var publishedUpTo = Int64.min
-    /// The earliest time at which each playbook is known to have existed.
+    /// The time since which each playbook is known to have had its trigger, by `Ruleset.triggerKey`.
     var playbookStarts: [String: Int64] = [:]
+    /// The time of the first published decision under each rules version. Only the restore itself has these.
+    var versionStarts: [String: Int64] = [:]
     /// The customers below this ordinal have yet to be reconciled. It is nil until the gap has been read.
     var cursor: Int?
     /// Each id's encoded announcements. The keys are digests, because some of the ids have been erased.
@@ -34,7 +36,7 @@ final class CatchUp {
     func holds(_ key: Digest) -> Bool { cursor == nil || records[key] != nil }
 
     /// Returns the time before which a playbook ignores its triggers.
-    func start(of playbook: String) -> Int64 { playbookStarts[playbook] ?? restoredAt }
+    func start(of triggerKey: String) -> Int64 { playbookStarts[triggerKey] ?? restoredAt }
 
     subscript(key: Digest) -> [Announcement] {
         get { records[key]?.withUnsafeBytes { try? .init(encoded: $0) } ?? [] }

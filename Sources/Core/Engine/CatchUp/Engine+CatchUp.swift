@@ -15,7 +15,7 @@ extension Engine {
     /// Begins to catch up. `isComplete` is false if `addAnnouncements` will not get all of the gap's events.
     package func beginCatchUp(restoredAt: Int64, isComplete: Bool) {
         catchUp = CatchUp(restoredAt: restoredAt, isComplete: isComplete)
-        for playbook in rules.playbooks { catchUp?.playbookStarts[playbook.source.name] = .min }
+        for playbook in rules.playbooks { catchUp?.playbookStarts[rules.triggerKey(of: playbook)] = .min }
     }
 
     /// Adds encoded announcements, in any order, before the first slice. The id need not be a customer.
@@ -23,11 +23,14 @@ extension Engine {
         throws(CorruptState)
     {
         guard let catchUp, let announcements = try? [Announcement](encoded: encoded) else { throw .invalidCatchUp }
-        for item in announcements {
+        for var item in announcements {
+            let version = exchange(&item.version, with: "")
             catchUp[catchUp.key(id)].fold(item)
-            if item.endsWait { catchUp.playbookStarts[item.name] = min(catchUp.start(of: item.name), item.time) }
             // A departure from a shard without a clock carries the wall time.
             if item.kind.isMergeOrErasure { continue }
+            // A sweep has the time of the last decision before it. An earlier catch-up backdates its one-off events.
+            let start = item.decidedAt + (item.publishedCause == .version ? 1 : 0)
+            if item.kind.subject != nil { catchUp.versionStarts.merge([version: start], uniquingKeysWith: min) }
             catchUp.publishedUpTo = max(catchUp.publishedUpTo, min(item.decidedAt, catchUp.restoredAt))
         }
     }

@@ -161,7 +161,9 @@ private struct PlaybookPass {
     }
 
     mutating func beginWait(of playbook: Playbook, isReward: Bool) {
-        if let catchUp = engine.catchUp, now < catchUp.start(of: playbook.source.name), isHeld { return }
+        if let catchUp = engine.catchUp, isHeld, now < catchUp.start(of: engine.rules.triggerKey(of: playbook)) {
+            return
+        }
         guard state.step(of: playbook.source.name, isAction: false) == nil else { return }
         let until = entryTime(playbook, from: now + max(1, playbook.source.wait))
         let lastOrder = playbook.source.onOrder.map { $0 == .continue } ?? isReward ? .max : lastOrder

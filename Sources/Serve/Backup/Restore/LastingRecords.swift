@@ -66,6 +66,13 @@ struct LastingRecords {
         return fits
     }
 
+    /// Returns the version that events call `name` in their `rules_version`.
+    func version(named name: String) -> Version? {
+        let prefix = Array("\(Version.kind):\(name)".utf8)
+        let record = versions.first { !name.isEmpty && $0.key.starts(with: prefix) }
+        return record?.value.withUnsafeBytes { Version(encoded: $0) }
+    }
+
     var ledger: ContactLedger {
         let ledger = ContactLedger(group: group)
         forEach(orderedKeys) { ledger.load(key: $0, value: $1) }

@@ -247,7 +247,7 @@ package final class Restore {
             }
             try events.read(cluster.reader, headers: cluster.headers, progress: {}, body: add)
         }
-        return { shard, engine in
+        return { [self] shard, engine in
             engine.beginCatchUp(restoredAt: now, isComplete: isComplete)
             for chunk in chunks[Int(shard)] + [{ buffers[Int(shard)] }] {
                 try chunk().array.withUnsafeBytes {
@@ -257,6 +257,7 @@ package final class Restore {
                     }
                 }
             }
+            engine.dateTriggers { try? lasting.version(named: $0)?.ruleset() }
         }
     }
 }
