@@ -86,6 +86,41 @@ import Testing
         #expect(shop.news.filter { $0.contains("actionDue win") } == ["bob actionDue win action"])
     }
 
+    /// Ann becomes Bob, who falls silent on day 4. On the second reading, her state arrives only on day 4.6.
+    @Test(arguments: [(3.5, 3.6, true), (3.5, 4.5, true), (4.2, 4.5, false)])
+    func aSurvivorKeepsTheTriggersThatFollowTheMerge(merge: Double, failure: Double, enters: Bool) throws {
+        let shop = try shop(failure: 3)
+        shop.run(.leave("ann", into: "bob"), on: 3.5)
+        for step in [.wait, CatchUpShop.Step.join("bob")] { shop.run(step, on: merge) }
+        shop.run(.wait, on: failure)
+        try shop.restore(on: 4.6)
+        shop.run(.leave("ann", into: "bob"), on: 3.5)
+        shop.endCatchUp(on: 4.6)
+        shop.run(.join("bob"), on: 4.6)
+        // A published trigger keeps its time.
+        shop.run(.wait, on: enters && failure > 4 ? 5.1 : 6)
+        #expect(shop.news.contains("bob actionDue win action") == enters && shop.subscriber.problems == [])
+    }
+
+    /// The first merge raises Bob's warning, and the second makes him gold. One suspension then covers both.
+    @Test func anEarlierMergeOfTheSameSuspensionFiresNoTrigger() throws {
+        let shop = try CatchUpShop()
+        for (id, day) in [("ann", 0), ("cy", 0.1), ("cy", 0.2)] { shop.run(.order(id), on: day) }
+        shop.backUp()
+        shop.run(.leave("ann", into: "bob"), on: 3)
+        shop.run(.leave("cy", into: "dan"), on: 3)
+        for id in ["bob", "dan"] { for step in [.wait, CatchUpShop.Step.join(id)] { shop.run(step, on: 4.3) } }
+        for step in [.leave("dan", into: "bob"), CatchUpShop.Step.join("bob")] { shop.run(step, on: 4.4) }
+        #expect(shop.subscriber.view["bob"]?["tier"] == "gold")
+        try shop.restore(on: 4.5)
+        shop.run(.leave("ann", into: "bob"), on: 3)
+        Array("bob".utf8).withUnsafeBytes { shop.engine.suspend($0, at: CatchUpShop.time(4.4), mute: .none) }
+        shop.run(.join("bob"), on: 4.5)
+        shop.endCatchUp(on: 4.5)
+        shop.run(.wait, on: 6)
+        #expect(shop.states["bob"]?.contains("silent") == true && !shop.news.contains("bob actionDue win action"))
+    }
+
     @Test func anAdditionalWaitDoesNotUseUpThePublishedSkipOfALaterOne() throws {
         let shop = try shop(failure: 3)
         for day in [3.5, 6, 9, 13.5] { shop.run(.order("ann"), on: day) }

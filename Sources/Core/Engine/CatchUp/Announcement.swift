@@ -12,6 +12,8 @@ package struct Announcement {
     package var decidedAt: Int64 = 0
     /// Sorts one customer's events across topics. The default means that the event is older than the backup.
     package var order: (genesis: Int64, position: UInt64) = (.min, 0)
+    /// The former rung.
+    package var from = ""
     package var publishedCause = Cause.version
     /// The event's `rules_version`, until an engine has the announcement.
     package var version = ""
@@ -73,7 +75,7 @@ extension [Announcement] {
         for item in self {
             buffer.append(item.kind.rawValue)
             for cause in [item.cause, item.publishedCause] { buffer.append(cause.rawValue) }
-            for text in [item.name, item.value, item.version] { buffer.appendLengthPrefixed(text) }
+            for text in [item.name, item.value, item.from, item.version] { buffer.appendLengthPrefixed(text) }
             for number in [item.time, item.decidedAt, item.order.genesis] { buffer.append(number) }
             buffer.append(item.order.position)
             item.event.withUnsafeBytes(buffer.appendLengthPrefixed)
@@ -89,7 +91,7 @@ extension [Announcement] {
                 let publishedCause = Cause(rawValue: try reader.read())
             else { throw .init(offset: reader.offset) }
             var item = try Announcement(kind, name: reader.readString(), value: reader.readString())
-            item.version = try reader.readString()
+            (item.from, item.version) = try (reader.readString(), reader.readString())
             (item.time, item.decidedAt) = try (reader.read(), reader.read())
             item.order = try (reader.read(), reader.read())
             (item.cause, item.event) = (cause, [UInt8](try reader.readLengthPrefixed()))

@@ -25,6 +25,8 @@ final class CatchUp {
     private(set) var expectedRecords = 0
     /// The ids to reconcile at the end of this slice, because the cursor may have passed them.
     var latecomers: [[UInt8]] = []
+    /// The time of the merge, while its survivor resumes.
+    var mergedAt: Int64?
     /// True while the engine emits the differences, which must not be withheld.
     var isAnnouncing = false
 

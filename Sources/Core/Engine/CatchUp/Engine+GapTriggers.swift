@@ -13,6 +13,36 @@ extension Engine {
             catchUp.playbookStarts = Dictionary(starts) { $1 }
         }
     }
+
+    /// Returns when a resuming survivor's trigger fired, if the published events show that the merge did not cause the
+    /// change. Their suspension may cover hours of the gap.
+    func triggerAfterMerge(of playbook: Playbook, _ decision: Decision) -> Int64? {
+        guard let catchUp, catchUp.isComplete, let mergedAt = catchUp.mergedAt, let key = heldKey(decision.ordinal)
+        else { return nil }
+        let known = catchUp[key]
+        let (subject, name): (EffectKind, String) =
+            switch playbook.source.trigger {
+            case .warning(let name): (.warningRaised, name)
+            case .tag(let name): (.tagEntered, name)
+            case .ladder(let name, _, _): (.rungChanged, name)
+            }
+        let last = known.index(of: subject, name).map { known[$0] }
+        if let last, last.decidedAt > decision.decidedAt { return nil }
+        var isPublished = last?.isOpen == true
+        if let last, case .ladder(let ladder, _, _) = playbook.trigger {
+            let names = rules.ladders[ladder].source.rungs.map(\.name)
+            let rung = Int(table.row(decision.ordinal).pointee.rung(ladder))
+            isPublished = last.value == names[rung]
+            let from = names.firstIndex(of: isPublished ? last.from : last.value).map(UInt8.init)
+            guard playbook.isTriggered(on: ladder, from: from ?? CustomerRow.noRung, to: rung) else { return nil }
+        }
+        func follows(_ item: Announcement, _ causes: Cause...) -> Bool {
+            item.kind.subject != nil && item.decidedAt >= mergedAt && causes.contains(item.publishedCause)
+        }
+        if let last, isPublished { return follows(last, .event, .deadline) ? last.decidedAt : nil }
+        // The change lies in the outage, unless the merge itself was unfinished.
+        return known.contains { follows($0, .merge) } ? decision.decidedAt : nil
+    }
 }
 
 extension Ruleset {

@@ -169,6 +169,8 @@ extension Engine {
         let savedBlock = store.open(row)
         isApplyingFirstFit = suspension.isFirstFit
         isApplyingOldOrder = suspension.hasOldOrder
+        catchUp?.mergedAt = suspension.since
+        defer { catchUp?.mergedAt = nil }
         // A wait that was taken over must not end before its warning has been reopened.
         defersPlaybooks = rules.edition >= .second && !suspension.openWarnings.isEmpty
         // A login that only links a visitor is no event of this shard, but the cause needs an id.

@@ -161,14 +161,16 @@ private struct PlaybookPass {
     }
 
     mutating func beginWait(of playbook: Playbook, isReward: Bool) {
-        if let catchUp = engine.catchUp, isHeld, now < catchUp.start(of: engine.rules.triggerKey(of: playbook)) {
+        let since = engine.triggerAfterMerge(of: playbook, decision) ?? now
+        if let catchUp = engine.catchUp, isHeld, since < catchUp.start(of: engine.rules.triggerKey(of: playbook)) {
             return
         }
         guard state.step(of: playbook.source.name, isAction: false) == nil else { return }
-        let until = entryTime(playbook, from: now + max(1, playbook.source.wait))
-        let lastOrder = playbook.source.onOrder.map { $0 == .continue } ?? isReward ? .max : lastOrder
+        let until = entryTime(playbook, from: max(now + 1, since + playbook.source.wait))
+        let earlierOrder = since < now ? min(lastOrder, since) : lastOrder
+        let lastOrder = playbook.source.onOrder.map { $0 == .continue } ?? isReward ? .max : earlierOrder
         state.steps.append(
-            .init(playbook: playbook.source.name, arm: "", since: now, until: until, lastOrder: lastOrder))
+            .init(playbook: playbook.source.name, arm: "", since: since, until: until, lastOrder: lastOrder))
     }
 
     private func entryTime(_ playbook: Playbook, from earliest: Int64) -> Int64 {

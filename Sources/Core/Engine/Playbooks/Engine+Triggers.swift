@@ -20,9 +20,9 @@ extension Engine {
     /// caused by a merge, because the same changes may already have happened under the person's other id.
     @inline(never)
     func noteTriggers(_ decision: Decision, where isFired: (Playbook) -> Bool) {
-        if decision.cause == .version || decision.cause == .merge || decision.mute == .backfill { return }
-        if isApplyingOldOrder { return }
+        if decision.cause == .version || decision.mute == .backfill || isApplyingOldOrder { return }
         for (index, playbook) in rules.playbooks.enumerated() where isFired(playbook) {
+            if decision.cause == .merge && triggerAfterMerge(of: playbook, decision) == nil { continue }
             firedTriggers.all |= 1 << index
         }
     }

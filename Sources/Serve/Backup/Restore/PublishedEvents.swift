@@ -85,7 +85,7 @@ extension Announcement {
         let subject = kind == .rungChanged ? data.member("rule")?.string("ladder") : data.string(name)
         self.init(kind, name: subject ?? "", value: data.string(value) ?? "", time: data.time(time) ?? 0)
         decidedAt = data.time("decided_at") ?? .min
-        version = data.string("rules_version") ?? ""
+        (from, version) = (data.string("from") ?? "", data.string("rules_version") ?? "")
         let causes: [String?: Cause] = ["event": .event, "deadline": .deadline, "merge": .merge]
         publishedCause = causes[data.member("cause")?.string("kind")] ?? .version
         guard isValid else { return nil }
