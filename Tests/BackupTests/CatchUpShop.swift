@@ -221,7 +221,7 @@ final class CatchUpShop: LogReader {
 
     func backUp() { backup = (snapshot(), batch, moving) }
 
-    func restore(on days: Double) throws {
+    func restore(on days: Double, lacksInputs: Bool = false) throws {
         try load(backup.chunks, rules: Self.rules())
         (genesis, batch, moving) = (genesis + 1, 0, backup.moving)
         let first = Genesis(id: Digest(high: 0, low: 1), group: "g", createdAt: 1, emitFrom: .min, startOffsets: [:])
@@ -233,8 +233,8 @@ final class CatchUpShop: LogReader {
         try events.read(
             self, headers: { _ in headers }, progress: {},
             body: { id, event in
-                if (try? [event].encoded.withUnsafeBytes { try engine.addAnnouncements($0, for: id) }) == nil {
-                    Issue.record("an announcement was refused")
+                _ = [event].encoded.withUnsafeBytes { bytes in
+                    #expect(throws: Never.self) { try engine.addAnnouncements(bytes, for: id, mayBeLost: lacksInputs) }
                 }
             })
         engine.dateTriggers { versions[$0] }

@@ -145,6 +145,19 @@ import Testing
         #expect(shop.news == ["ann rungChanged tier silver", "ann warningRaised silent low"])
     }
 
+    @Test func customersFromLostInputsAreCorrectedUnlessErased() throws {
+        let shop = try CatchUpShop()
+        shop.backUp()
+        for id in ["ann", "bob"] { shop.run(.order(id), on: 0) }
+        shop.run(.wait, on: 1)
+        try shop.restore(on: 1, lacksInputs: true)
+        try shop.load(shop.snapshot())
+        Array("bob".utf8).withUnsafeBytes { shop.engine.erase($0, at: nil, announcedAt: nil, mute: .none) }
+        shop.endCatchUp(on: 1)
+        #expect(shop.subscriber.view.keys.sorted() == ["ann"] && shop.subscriber.view["ann"]?["tier"] == "bronze")
+        try check(shop, against: nil, 0)
+    }
+
     @Test func aSnapshotHoldsNoErasedIDAndNeedsAllItsChunks() throws {
         let shop = try shop(failure: 6)
         shop.run(.erase("ann"), on: 6)
@@ -216,7 +229,7 @@ import Testing
             for isLast in random.one(in: 2) ? [false, true] : [true] {
                 if difference != .nothing { end += random.int(0...14) }
                 let restoredAt = steps[end - 1].day + (difference == .timing ? 0.08 : 0)
-                try shop.restore(on: restoredAt)
+                try shop.restore(on: restoredAt, lacksInputs: difference == .lostOrders)
                 if difference == .rules { try shop.changeRules() }
                 var lateJoin: CatchUpShop.Step?
                 for (step, day) in steps[backup..<end] {

@@ -117,7 +117,7 @@ extension BrokerTests {
                 refusal.contains(/records between 20\S+Z and 20\S+Z were deleted/) && refusal.contains("--accept-loss"))
             try shop.rfmd("restore", shop.backup, "--yes", "--accept-loss")
             daemon = try shop.start()
-            try shop.awaitOrders("a,1 b,1")
+            try shop.awaitOrders("a,1 b,1 c,0 d,0 e,0")
             try daemon.stop()
         }
 

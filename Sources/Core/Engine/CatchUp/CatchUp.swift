@@ -23,6 +23,9 @@ final class CatchUp {
     var records: [Digest: [UInt8]] = [:]
     /// The number of records according to the header, while a snapshot is restored.
     private(set) var expectedRecords = 0
+    /// The published ids that are not in the backup, if inputs may be lost.
+    var newcomers: Set<[UInt8]> = []
+    var sortedNewcomers: [[UInt8]] { newcomers.sorted { $0.lexicographicallyPrecedes($1) } }
     /// The ids to reconcile at the end of this slice, because the cursor may have passed them.
     var latecomers: [[UInt8]] = []
     /// The time of the merge, while its survivor resumes.
@@ -58,6 +61,8 @@ final class CatchUp {
             buffer.appendLengthPrefixed(name)
             buffer.append(start(of: name))
         }
+        buffer.append(UInt32(newcomers.count))
+        for id in sortedNewcomers { buffer.appendShortText(id) }
     }
 
     convenience init(header reader: inout ByteReader) throws(ByteReader.CorruptDataError) {
@@ -70,6 +75,7 @@ final class CatchUp {
             let name = try reader.readString()
             playbookStarts[name] = try reader.read(Int64.self)
         }
+        for _ in 0..<(try reader.read(UInt32.self)) { newcomers.insert(try reader.readShortText()) }
         guard flag <= 1, position >= -1, publishedUpTo <= Limits.latestTime else { throw .init(offset: reader.offset) }
     }
 

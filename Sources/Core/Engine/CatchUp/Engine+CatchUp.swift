@@ -18,11 +18,15 @@ extension Engine {
         for playbook in rules.playbooks { catchUp?.playbookStarts[rules.triggerKey(of: playbook)] = .min }
     }
 
-    /// Adds encoded announcements, in any order, before the first slice. The id need not be a customer.
-    package func addAnnouncements(_ encoded: UnsafeRawBufferPointer, for id: UnsafeRawBufferPointer)
+    /// Adds encoded announcements, in any order, before the first slice. The id need not be a customer. If its
+    /// inputs `mayBeLost`, it becomes one at the end of the gap.
+    package func addAnnouncements(_ encoded: UnsafeRawBufferPointer, for id: UnsafeRawBufferPointer, mayBeLost: Bool)
         throws(CorruptState)
     {
         guard let catchUp, let announcements = try? [Announcement](encoded: encoded) else { throw .invalidCatchUp }
+        if mayBeLost && (1...Limits.customerIDBytes).contains(id.count) && table.find(id, hash: table.hash(id)) == nil {
+            catchUp.newcomers.insert(Array(id))
+        }
         for var item in announcements {
             let version = exchange(&item.version, with: "")
             catchUp[catchUp.key(id)].fold(item)

@@ -12,6 +12,8 @@ extension Engine {
             // In event time, a customer's former shard may have had a later clock than this one.
             clock = clock.map { max($0, state.publishedUpTo) }
             guard isSettled else { return }
+            for id in state.sortedNewcomers.prefix(Limits.deadlinesPerSlice) { id.withUnsafeBytes(recreateIfLost) }
+            guard state.newcomers.isEmpty else { return }
             for id in suspensions.keys { state[id.withUnsafeBytes(state.key)] += [] }
         }
         // The cursor runs downwards, because a removal moves the last customer to a lower ordinal.
@@ -26,6 +28,23 @@ extension Engine {
         if start == 0 && !suspensions.keys.contains(where: { state.holds($0.withUnsafeBytes(state.key)) }) {
             catchUp = nil
         }
+    }
+
+    /// Creates a customer without orders for an id that only subscribers know, so that they get corrections.
+    func recreateIfLost(_ id: UnsafeRawBufferPointer) {
+        guard let catchUp, catchUp.newcomers.remove(Array(id)) != nil, table.find(id, hash: table.hash(id)) == nil,
+            case let known = catchUp[catchUp.key(id)], known.departure == nil, table.count < limits.customers,
+            suspensions[Array(id)] == nil, let first = known.first(where: { $0.kind.subject != nil })
+        else { return }
+        let now = clock ?? min(first.decidedAt, catchUp.restoredAt)
+        clock = now
+        let ordinal = addCustomer(id, hash: table.hash(id), seenAt: min(first.decidedAt, now))
+        if !adoptVisitor(id, as: ordinal) { portraits.insert(PortraitItem(.onlyProfiles), at: 0, of: ordinal) }
+        withDecision(ordinal, mute: .none) { _, _ in
+            // This cause fires no trigger.
+            decide(ordinal, table.row(ordinal), at: now, cause: .version, mute: .none, event: nil)
+        }
+        wheel.update(ordinal, table.rows)
     }
 
     func noteLatecomer(_ ordinal: Int) {

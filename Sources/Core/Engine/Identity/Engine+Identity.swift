@@ -13,6 +13,7 @@ extension Engine {
     /// set. If the engine has no clock yet, `announcedAt` is also used as the event's time. The event is suppressed
     /// while the state is being rebuilt, but not for backfill.
     package func erase(_ id: UnsafeRawBufferPointer, at time: Int64?, announcedAt: Int64?, mute: Mute) {
+        recreateIfLost(id)
         let ordinal = catchUp(id, to: time)
         suspensions[Array(id)] = nil
         _ = takeVisitor(id)
@@ -34,6 +35,7 @@ extension Engine {
         _ id: UnsafeRawBufferPointer, into survivor: UnsafeRawBufferPointer, at time: Int64?, announcedAt: Int64?,
         mute: Mute
     ) -> [UInt8] {
+        recreateIfLost(id)
         let ordinal = catchUp(id, to: time)
         let suspension = suspensions.removeValue(forKey: Array(id))
         if let visitor = takeVisitor(id) {

@@ -247,13 +247,16 @@ package final class Restore {
             }
             try events.read(cluster.reader, headers: cluster.headers, progress: {}, body: add)
         }
+        let lacksInputs = !(plan.losses + plan.doubts).isEmpty
         return { [self] shard, engine in
             engine.beginCatchUp(restoredAt: now, isComplete: isComplete)
             for chunk in chunks[Int(shard)] + [{ buffers[Int(shard)] }] {
                 try chunk().array.withUnsafeBytes {
                     var reader = ByteReader($0)
                     while let id = try? reader.readLengthPrefixed() {
-                        try engine.addAnnouncements(reader.readLengthPrefixed(), for: id)
+                        // An erasure finds another spelling of an address only among the customers.
+                        let mayBeLost = lacksInputs && erased[id] == nil && id.respelledAddress == nil
+                        try engine.addAnnouncements(reader.readLengthPrefixed(), for: id, mayBeLost: mayBeLost)
                     }
                 }
             }
