@@ -110,6 +110,29 @@ import Worker
         #expect(try queue().offsets() == [tiers: 5])
     }
 
+    @Test func restoredAlertsFollowTheEventsSinceTheBackup() throws {
+        let saved = ["ended", "kept"].map { OpenAlert(name: $0, raisedAt: 2, ladder: nil, rung: nil) }
+        try AlertStore(path("alerts.db")).save(open: saved, appending: [])
+        try backUp()
+        unlink(path("alerts.db"))
+        let published: [(EventType, String, Int64, String)] = [
+            (.alertRaised, "kept", 1, "rfmd"), (.alertResolved, "kept", 1, "rfmd"),
+            (.alertResolved, "ended", 2, "rfmd"),
+            (.alertRaised, "new", 3, "rfmd"), (.alertRaised, "foreign", 3, "other"),
+        ]
+        let events = published.map { type, name, time, group in
+            """
+            {"id":"i","type":"\(type.rawValue)","source":"/rfmd/c/\(group)","data":{"alert":"\(name)",
+            "raised_at":"\(CivilTime.text(time))","ladder":null,"rung":null,"attribute":"state","region":"north"}}
+            """
+        }
+        let files = try staged()
+        try files.updateAlerts(of: "rfmd") { events.map { Array($0.utf8) } }
+        try files.apply(.moved, ends: [:], erased: ErasedList(), now: 5_000) { $0 }
+        let new = OpenAlert(name: "new", raisedAt: 3, ladder: "state", rung: "north")
+        #expect(try AlertStore(path("alerts.db")).openAlerts() == [saved[1], new])
+    }
+
     @Test func aSurvivorStaysButADamagedOrRestartedFileIsReplaced() throws {
         try add("a", next: 5)
         try backUp()

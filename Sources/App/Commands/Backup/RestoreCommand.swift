@@ -107,6 +107,7 @@ enum RestoreCommand {
         let published = try (outputs.eventTopics(of: version) + [outputs.deadLetters, outputs.alerts]).flatMap(
             ports.partitions)
         let backup = restore.plan.backup
+        try files.updateAlerts(of: backup.group, from: restore.publishedAlerts)
         try files.apply(
             isMove
                 ? .moved

@@ -4,6 +4,7 @@ import Cockpit
 import Codec
 import Config
 import Delivery
+import Feed
 import Glibc
 import History
 import Intake
@@ -107,6 +108,28 @@ package final class ServiceFileRestore {
             }
         }
         return positions
+    }
+
+    /// Applies the published alert events to the copy of the open alerts, so that no episode begins or ends again.
+    package func updateAlerts(of group: String, from events: () throws -> [[UInt8]]) throws {
+        guard let file = files.first(where: { $0.kind == .alerts }), let copy = staged[file.name] else { return }
+        let (store, document) = (try AlertStore(copy), Document())
+        let groups = [group, configuration.settings.kafka.group].map { "/\($0.percentEncoded)" }
+        var open = try store.openAlerts()
+        for bytes in try events() {
+            bytes.withUnsafeBytes {
+                guard let event = EventEnvelope($0, document), case let data = event.data,
+                    let source = event.root.string("source"), groups.contains(where: source.hasSuffix),
+                    let name = data.string("alert"), let raisedAt = data.time("raised_at")
+                else { return }
+                open.removeAll { $0.name == name && $0.raisedAt <= raisedAt }
+                guard event.kind == .alertRaised, !open.contains(where: { $0.name == name }) else { return }
+                let ladder = data.string("ladder") ?? data.string("attribute")
+                let rung = data.string("rung") ?? data.string("region")
+                open.append(OpenAlert(name: name, raisedAt: raisedAt, ladder: ladder, rung: rung))
+            }
+        }
+        try store.save(open: open, appending: [])
     }
 
     /// Call this last, before the daemon may start. `ends` has every partition of the output topics.

@@ -116,6 +116,17 @@ package final class Restore {
         return stored
     }
 
+    /// Returns the events in the alerts topic since the backup. The margin allows for the brokers' clocks.
+    package func publishedAlerts() throws -> [[UInt8]] {
+        var events: [[UInt8]] = []
+        for (source, topic) in [(origin, options.former?.0.alerts ?? topics.alerts), (cluster, topics.alerts)] {
+            try source.scan(topic, from: source.offsets(in: topic, at: backup.time - 600_000)) { record, _ in
+                events.append(record.value ?? [])
+            }
+        }
+        return events
+    }
+
     package func checkLosses() throws {
         try require(
             plan.losses.isEmpty || options.acceptsLoss,
