@@ -47,6 +47,8 @@ package struct SourceRecord {
     package static let originalOffsetHeader = "rfmd-original-offset"
     /// The header of a replayed dead letter that holds its topic, partition and offset.
     package static let replayHeader = "rfmd-replayed-from"
+    /// The header of a record that a restore has copied, with its first timestamp.
+    package static let copyHeader = "rfmd-original-timestamp"
     /// The header by which a restore recognises the events of `rfmd import --send`.
     package static let importHeader = "rfmd-import"
 

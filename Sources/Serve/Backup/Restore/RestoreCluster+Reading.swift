@@ -1,26 +1,31 @@
 // Reads a cluster for a restore, and finds a backup's positions in its topics.
+import Intake
 import Model
 import Worker
 
 typealias Positions = [BackupManifest.Position]
 
+extension BackupManifest.Position {
+    var afterPrevious: Int64 { previous.map { $0.offset + 1 } ?? offset }
+}
+
 extension BackupRecord {
     var digest: Digest { BackupManifest.Fingerprint(self).digest }
     func has(header name: String) -> Bool { headers.contains { $0.name == name } }
 
-    private static let copyHeader = "rfmd-original-timestamp"
-
     /// The time at which the record was first written. rfmd's topics give each copy a new timestamp.
     var writtenAt: Int64? {
-        headers.last { $0.name == Self.copyHeader }?.value.flatMap { Int64(String(decoding: $0, as: UTF8.self)) }
+        headers.last { $0.name == SourceRecord.copyHeader }?.value.flatMap {
+            Int64(String(decoding: $0, as: UTF8.self))
+        }
             ?? timestamp
     }
 
     /// Returns a copy that keeps `writtenAt` in any topic.
     package func dated() -> BackupRecord {
-        guard let timestamp, !has(header: Self.copyHeader) else { return self }
+        guard let timestamp, !has(header: SourceRecord.copyHeader) else { return self }
         var copy = self
-        copy.headers.append(RecordHeader(name: Self.copyHeader, value: Array("\(timestamp)".utf8)))
+        copy.headers.append(RecordHeader(name: SourceRecord.copyHeader, value: Array("\(timestamp)".utf8)))
         return copy
     }
 }
@@ -96,7 +101,7 @@ extension RestoreCluster {
     /// Returns the offsets after the last records that were read, if the topic is a mirror that has all of them.
     func offsets(inMirror topic: String, of positions: Positions) throws -> [Int64]? {
         let partitions = try partitions(of: topic)
-        guard partitions.count == positions.count, positions.contains(where: { $0.previous != nil }) else { return nil }
+        guard partitions.count >= positions.count, positions.contains(where: { $0.previous != nil }) else { return nil }
         let offsets: [Int64] = try zip(partitions, positions).compactMap { partition, position in
             guard let known = position.previous else {
                 return position.offset == 0 ? try range(of: partition).first : nil
@@ -107,7 +112,10 @@ extension RestoreCluster {
             return try first(in: partition, from: from) { $0.timestamp == time && $0.digest == known.digest }
                 .map { $0.offset + 1 }
         }
-        return offsets.count == partitions.count ? offsets : nil
+        if offsets.count == partitions.count { return offsets }
+        // Only unchanged offsets tell added partitions from records that were distributed anew.
+        guard offsets == positions.map(\.afterPrevious) else { return nil }
+        return offsets + partitions.dropFirst(offsets.count).map { _ in 0 }
     }
 
     /// Returns the partitions that have deleted records at or after these offsets.

@@ -13,6 +13,8 @@ package struct RestorePlan {
     package private(set) var offsets: [String: [Int64]] = [:]
     /// The backup's offsets in those of its topics that the origin still has.
     package private(set) var originOffsets: [String: [Int64]] = [:]
+    /// The inputs whose records have other offsets than before.
+    private(set) var renumbered: Set<String> = []
     package private(set) var replacesState = false
     /// A sentence for each input.
     package private(set) var resumptions: [String] = []
@@ -131,7 +133,10 @@ package struct RestorePlan {
         }
         let from = options.isRecount ? .min : options.from
         let same = isOnOrigin ? originOffsets[topic] : nil
-        if from == nil, let exact = try same ?? cluster.offsets(inMirror: topic, of: positions) {
+        let exact = options.isRecount ? nil : try same ?? cluster.offsets(inMirror: topic, of: positions)
+        let isUnchanged = exact?.starts(with: positions.map(\.afterPrevious)) ?? (isOnOrigin && positions.isEmpty)
+        if same == nil && !isUnchanged { renumbered.insert(topic) }
+        if from == nil, let exact {
             let expired = try cluster.expired(in: topic, from: exact)
             let affected = expired.compactMap { positions.dropFirst(Int($0.partition)).first }
             try noteLoss(in: expired, since: lastRead(affected) ?? backup.time)
@@ -139,15 +144,20 @@ package struct RestorePlan {
             return resumptions.append(
                 "\(topic): \(expired.isEmpty ? "exactly where the backup ends" : "at its oldest record")")
         }
-        let (needed, time) = (lastRead(positions) ?? .min, from ?? lastRead(positions) ?? .min)
+        // Producers' clocks differ, so a record that was not read may be a little older than one that was.
+        let (needed, time) = (lastRead(positions) ?? .min, from ?? lastRead(positions).map { $0 - 60_000 } ?? .min)
+        let first = try cluster.offsets(in: topic, at: .min)
         offsets[topic] = try cluster.offsets(in: topic, at: time)
+        for (index, position) in zip(first.indices, positions) where from == nil && position.offset == 0 {
+            offsets[topic]?[index] = first[index]
+        }
         let place = time == .min ? "its oldest record" : time == .max ? "its end" : CivilTime.text(time)
         let overlap =
             positions.isEmpty || time == .max ? "" : ". Orders read twice count once, but clicks may count twice"
         resumptions.append("\(topic): at \(place)\(overlap)")
         if options.isRecount { return }
         if positions.isEmpty {
-            guard try cluster.offsets(in: topic, at: .min).contains(where: { $0 > 0 }) else { return }
+            guard first.contains(where: { $0 > 0 }) else { return }
             return doubts.append("\(topic): its deleted records, because the backup had not read this input")
         }
         let since = lastRead(positions) ?? backup.time
