@@ -90,8 +90,10 @@ extension Engine {
         guard let catchUp, case let key = catchUp.key(id), catchUp.records[key] != nil else { return false }
         var known = catchUp[key]
         let published = known.firstIndex { $0.kind == kind }.map { known.remove(at: $0) }
-        // Later announcements belong to a new customer with the same id.
-        known.removeAll { $0.kind.subject != nil && $0.order < published?.order ?? (.max, .max) }
+        // Later announcements belong to a new customer with the same id. An erased id's merges are not repeated.
+        known.removeAll {
+            ($0.kind.subject != nil || $0.kind == .customerMerged) && $0.order < published?.order ?? (.max, .max)
+        }
         catchUp[key] = known
         return published != nil
     }

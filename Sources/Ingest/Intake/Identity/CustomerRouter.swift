@@ -50,6 +50,10 @@ package final class CustomerRouter {
     /// Nil if no consent is declared.
     package var consents: ConsentReader?
     package var ledger = ContactLedger()
+    /// The record that is being mapped and routed. Offline commands, which read nothing twice, leave it nil.
+    package var position: (topic: String, partition: Int, offset: Int64, timestamp: Int64)?
+    /// Returns the next offset in each partition of each source. That of `position`'s partition may lag.
+    package var sourceOffsets: () -> [String: [Int64]] = { [:] }
     var book: AddressBook
     var changes = Changes()
     /// The latest merge number. Merge numbers always increase, and are at least 1,000 times the merge's start time in
@@ -113,6 +117,7 @@ package final class CustomerRouter {
         let time = event.time ?? receivedAt
         guard admits(event.customer, at: time, isOrder: event.isOrder) else {
             counts.droppedEvents += 1
+            removeFromFormerOwner(event, at: time, newOwner: nil, emit)
             return keepRefusals(ofErased: event, receivedAt: receivedAt, now: now, emit)
         }
         if let address = plainAddress(ofUnsubscribe: event) {
@@ -132,7 +137,7 @@ package final class CustomerRouter {
         }
         // A guest who registers is linked only by the payment, and must not be won back while it is on its way.
         for guest in event.guests where aliases[guest] == nil && guest != aliases.survivor(of: Array(event.customer)) {
-            if erased[guest]?.drops(at: time, isOrder: false) != true { emit(.event(event, survivor: guest)) }
+            if !drops(erased[guest], at: time) { emit(.event(event, survivor: guest)) }
         }
         noteSpelling(event.customer)
         if event.isOrder && identity?.linksAccounts == false { noteAccount(of: event) }
@@ -143,23 +148,27 @@ package final class CustomerRouter {
         for id in event.weakerIDs { link(id, to: namedID, event, at: time, now: now, emit) }
         shareConsents(of: event, receivedAt: receivedAt, now: now, emit)
         let survivor = aliases.survivor(of: namedID)
-        if let (owner, removal) = event.formerOwner, erased[owner]?.drops(at: time, isOrder: false) != true {
-            let former = aliases.survivor(of: owner)
-            if former != survivor {
-                counts.movedOrders += 1
-                removal.withUnsafeBytes { emit(.event(event.replacingJSON($0), survivor: former)) }
-            }
-        }
+        removeFromFormerOwner(event, at: time, newOwner: survivor, emit)
         // If no attribute is declared, a profile update is read only to link its ids, and is not passed on.
         if event.isLinkOnly { return }
         emit(.event(event, survivor: survivor == namedID ? nil : survivor))
+    }
+
+    private func removeFromFormerOwner(
+        _ event: RecordMapper.Event, at time: Int64, newOwner: [UInt8]?, _ emit: (Output) -> Void
+    ) {
+        guard let (owner, removal) = event.formerOwner, !drops(erased[owner], at: time),
+            case let former = aliases.survivor(of: owner), former != newOwner
+        else { return }
+        counts.movedOrders += 1
+        removal.withUnsafeBytes { emit(.event(event.replacingJSON($0), survivor: former)) }
     }
 
     /// Returns false if an event must be dropped because its id was erased. An order after the erasure is admitted, and
     /// is recorded as the start of a new customer with that id.
     private func admits(_ id: UnsafeRawBufferPointer, at time: Int64, isOrder: Bool) -> Bool {
         guard var erasure = erased[id] else { return true }
-        if erasure.drops(at: time, isOrder: isOrder) { return false }
+        if drops(erasure, at: time, isOrder: isOrder) { return false }
         if time < erasure.returnedAt ?? .max {
             erasure.returnedAt = time
             changes.erasedRecords += erased.set(erasure, for: Array(id))
@@ -222,11 +231,11 @@ package final class CustomerRouter {
         let (namedID, time) = (Array(event.customer), event.time ?? receivedAt)
         let (old, survivor) = (aliases.survivor(of: namedID), aliases.survivor(of: event.into))
         let wasDropped = request.flatMap { erased.declined[$0] } == .some(nil)
-        if wasDropped || erased[namedID]?.drops(at: time, isOrder: false) == true {
+        if wasDropped || drops(erased[namedID], at: time) {
             counts.droppedEvents += 1
             return decline(request, nil)
         }
-        if let earlier = erased[event.into], earlier.drops(at: time, isOrder: false) {
+        if let earlier = erased[event.into], drops(earlier, at: time) {
             if time > earlier.cutoff {
                 counts.droppedEvents += 1
                 return decline(request, nil)
@@ -286,6 +295,34 @@ package final class CustomerRouter {
 
     // MARK: Erasure
 
+    /// Returns true if the current record was first read before the erasure, and a restore or a recount reads it again.
+    /// Whatever its date, it then belongs to the erased person.
+    private func precedes(_ erasure: ErasedList.Erasure) -> Bool {
+        guard let (topic, partition, offset, timestamp) = position else { return false }
+        guard let offsets = erasure.offsets[topic] else {
+            return timestamp > CivilTime.millisecondsPerDay && timestamp < erasure.cutoff
+        }
+        // A topic that was recreated uses its offsets again, but later than any producer's clock is ahead.
+        return offset < offsets.dropFirst(partition).first ?? 0
+            && timestamp <= max(erasure.cutoff, erasure.erasedAt) + 60_000
+    }
+
+    /// Returns true if an erasure covers an event of the current record.
+    func drops(_ erasure: ErasedList.Erasure?, at time: Int64, isOrder: Bool = false) -> Bool {
+        guard let erasure else { return false }
+        // Without offsets the order of reading is a guess, which must not cost a returning customer their orders.
+        let isReturn = time >= erasure.returnedAt ?? .max && erasure.offsets[position?.topic ?? ""] == nil
+        return erasure.drops(at: time, isOrder: isOrder) || !isReturn && precedes(erasure)
+    }
+
+    /// Returns true if the first reading moved this order to an id that was erased afterwards.
+    func hasMoved(_ order: UnsafeRawBufferPointer, before erasure: ErasedList.Erasure) -> Bool {
+        guard let position else { return false }
+        let move = Digest(of: order, seed: UInt64(bitPattern: position.timestamp))
+        if !precedes(erasure) { decline(move, nil) }
+        return erased.declined[move] == nil
+    }
+
     private func erase(
         _ event: RecordMapper.Event, _ request: Digest?, receivedAt: Int64, now: Int64, _ emit: (Output) -> Void
     )
@@ -301,7 +338,7 @@ package final class CustomerRouter {
         let survivors = withOtherSpellings(named.map(aliases.survivor) + event.also.filter { aliases[$0] == nil })
         let cutoff = max(event.time ?? .min, receivedAt)
         let isRepeated = survivors.allSatisfy { id in
-            erased[id].map { $0.returnedAt == nil || cutoff <= $0.cutoff } == true
+            erased[id].map { $0.returnedAt == nil || cutoff <= $0.cutoff || precedes($0) } == true
         }
         if !isRepeated { try countErasure(request, at: now) }
         erase(survivors, cutoff: cutoff, time: event.time, now: now, emit)
@@ -344,9 +381,11 @@ package final class CustomerRouter {
     private func erase(_ survivors: [[UInt8]], cutoff: Int64, time: Int64?, now: Int64, _ emit: (Output) -> Void) {
         var isNew = false
         var addresses: [[UInt8]] = []
+        var offsets = sourceOffsets()
+        if let position { offsets[position.topic]?[position.partition] = position.offset + 1 }
         for survivor in survivors {
             // Skip a request that was already carried out. The id may belong to a returning customer by now.
-            if let earlier = erased[exactly: survivor], cutoff <= earlier.cutoff { continue }
+            if let earlier = erased[exactly: survivor], cutoff <= earlier.cutoff || precedes(earlier) { continue }
             let removed = aliases.removeAliases(of: survivor)
             // Each id keeps the person's refusals, because they may return under any of them.
             var kept = ContactHistory(erasedAt: cutoff)
@@ -356,11 +395,11 @@ package final class CustomerRouter {
                 let earlier = erased[exactly: id]
                 var record = ControlRecord(.erase, time: time)
                 record.announcesUnknown = earlier == nil || earlier?.returnedAt != nil
-                if record.announcesUnknown || cutoff > earlier?.cutoff ?? .min {
-                    let erasedAt = record.announcesUnknown ? now : earlier?.erasedAt ?? now
-                    let erasure = ErasedList.Erasure(cutoff: max(cutoff, earlier?.cutoff ?? .min), erasedAt: erasedAt)
-                    changes.erasedRecords += erased.set(erasure, for: id)
-                }
+                let new = ErasedList.Erasure(
+                    cutoff: cutoff, erasedAt: now, count: (earlier?.count ?? 0) + 1, offsets: offsets)
+                var erasure = record.announcesUnknown ? new : earlier ?? new
+                erasure.cutoff = max(cutoff, earlier?.cutoff ?? .min)
+                if erasure != earlier { changes.erasedRecords += erased.set(erasure, for: id) }
                 isNew = isNew || record.announcesUnknown
                 changes.erasedIDs.append(id)
                 setBookEntry(nil, for: id)

@@ -13,6 +13,10 @@ package struct ErasedList: Sendable {
         package var erasedAt: Int64
         /// The time of the first order after the cutoff, if any. That order starts a new customer with the same id.
         package var returnedAt: Int64?
+        /// How often the id has been erased. A repeated request counts only if the id had returned.
+        package var count = 1
+        /// The next offset in each partition of each source when the erasure was carried out.
+        var offsets: [String: [Int64]] = [:]
 
         /// Returns true if an event dated `time` must be dropped. `isOrder` is true for a purchase or a paid order.
         /// After the cutoff, only such an event can bring the customer back.
@@ -28,15 +32,16 @@ package struct ErasedList: Sendable {
         package func covers(_ time: Int64) -> Bool { time <= coveredUntil }
 
         fileprivate func newer(_ other: Erasure?) -> Erasure {
-            guard let other, (other.cutoff, returnedAt ?? .max) > (cutoff, other.returnedAt ?? .max) else {
-                return self
-            }
-            return other
+            guard let other else { return self }
+            return (other.cutoff, other.count, returnedAt ?? .max) > (cutoff, count, other.returnedAt ?? .max)
+                ? other : self
         }
 
         fileprivate func record(_ digest: Digest) -> Record {
-            let times = [cutoff, erasedAt, returnedAt].compactMap { $0?.description }
-            return (Array(digest.description.utf8), Array(times.joined(separator: " ").utf8))
+            var words = [cutoff, erasedAt, returnedAt].compactMap { $0?.description }
+            if count > 1 { words.append("#=\(count)") }
+            words += offsets.map { "\($0)=\($1.map(\.description).joined(separator: ","))" }.sorted()
+            return (Array(digest.description.utf8), Array(words.joined(separator: " ").utf8))
         }
     }
 
@@ -46,7 +51,7 @@ package struct ErasedList: Sendable {
     /// The salts of the lists that a restore has added to this one.
     private var formerSalts: [[UInt8]] = []
     private var erasures: [Digest: Erasure] = [:]
-    /// Why each merge or erase request was declined, by the request's digest. The reason is nil if it was dropped.
+    /// Why each merge, erasure or move of an order was declined, by its digest. The reason is nil if it was dropped.
     private(set) var declined: [Digest: RejectionReason?] = [:]
     private static let saltKey = Array("salt".utf8)
 
@@ -63,7 +68,7 @@ package struct ErasedList: Sendable {
         isEmpty ? nil : find(id) ?? id.respelledAddress.flatMap { self[exactly: $0] }
     }
 
-    subscript(exactly id: [UInt8]) -> Erasure? { id.withUnsafeBytes(find) }
+    package subscript(exactly id: [UInt8]) -> Erasure? { id.withUnsafeBytes(find) }
 
     private func find(_ id: UnsafeRawBufferPointer) -> Erasure? {
         formerSalts.reduce(erasures[digest(id)]) { found, salt in
@@ -86,11 +91,21 @@ package struct ErasedList: Sendable {
         {
             declined[request] = .some(RejectionReason.allCases.first { $0.name.utf8.elementsEqual(value) })
         }
+        let words = String(decoding: value, as: UTF8.self).split(separator: " ")
         // A damaged time is clamped, so that the id stays erased and no deadline overflows.
-        let times = String(decoding: value, as: UTF8.self).split(separator: " ").compactMap { Int64($0) }
-            .map { min(max($0, Limits.earliestTime), Limits.latestTime) }
+        let times = words.compactMap { Int64($0) }.map { min(max($0, Limits.earliestTime), Limits.latestTime) }
         guard let digest = Digest(hex: String(decoding: key, as: UTF8.self)), times.count >= 2 else { return }
-        erasures[digest] = Erasure(cutoff: times[0], erasedAt: times[1], returnedAt: times.dropFirst(2).first)
+        var erasure = Erasure(cutoff: times[0], erasedAt: times[1], returnedAt: times.dropFirst(2).first)
+        for pair in words.map({ $0.split(separator: "=") }) where pair.count == 2 {
+            erasure.offsets[String(pair[0])] = pair[1].split(separator: ",").map { Int64($0) ?? 0 }
+        }
+        erasure.count = Int(UInt16(clamping: erasure.offsets.removeValue(forKey: "#")?.first ?? 1))
+        erasures[digest] = erasure
+    }
+
+    /// Forgets the offsets in all other topics, whose records have been numbered anew.
+    package mutating func keepOffsets(in topics: [String]) {
+        for (id, erasure) in erasures { erasures[id]?.offsets = erasure.offsets.filter { topics.contains($0.key) } }
     }
 
     /// Stores an erasure, and returns the records to write.

@@ -111,28 +111,6 @@ extension RecordMapper {
         return json.array
     }
 
-    /// Returns true if the record was written before the request to erase, so that it is being read again.
-    func precedesErasure(of customer: Range<Int>) -> Bool {
-        let timestamp = view.record.timestamp
-        return timestamp > CivilTime.millisecondsPerDay
-            && timestamp < router?.erased[fields.bytes(customer)]?.cutoff ?? 0
-    }
-
-    /// Takes an order from its former owner although its new owner was erased later, as the first reading did.
-    func addRemoval(
-        of order: Range<Int>, from former: Range<Int>, _ rule: MappingRule, _ index: Int, occurredAt: Int64,
-        updatedAt: Int64?
-    ) {
-        let (start, currency) = (json.count, (try? fields.amounts(rule))?.currency.code)
-        json.append(
-            contentsOf: removal(
-                of: order, from: former, currency: currency, occurredAt: occurredAt, updatedAt: updatedAt))
-        var event = Event(.order, index: index, isBackfill: isBackfill)
-        event.time = occurredAt
-        event.isUndated = updatedAt != (try? fields.time(rule, .updatedAt))
-        pendingEvents.append(PendingEvent(event: event, customer: former, json: start..<json.count, item: fields.item))
-    }
-
     /// Returns true if a record that is about to be rejected names an erased customer. Such a record must be skipped,
     /// because its dead letter would store the id again.
     func namesErasedCustomer(_ rule: MappingRule) -> Bool {

@@ -326,15 +326,18 @@ package final class RecordMapper {
         let statedUpdateTime = rule.kind == .order ? try fields.time(rule, .updatedAt) : nil
         let updatedAt = try updateTime(rule, order, status, stated: statedUpdateTime, occurredAt: occurredAt)
         let isOrder = rule.kind == .purchase || status == "counts"
-        // The router drops a profile itself, after it has kept its refusals.
-        if rule.kind != .profile,
-            router?.erased[fields.bytes(customer)]?.drops(at: occurredAt, isOrder: isOrder) == true
+        var isErased = false
+        // The router drops a profile after it has kept its refusals, and a moved order after it has sent the removal.
+        if rule.kind != .profile, let router, let erasure = router.erased[fields.bytes(customer)],
+            router.drops(erasure, at: occurredAt, isOrder: isOrder)
         {
-            if let order, let former = latest?.former, precedesErasure(of: customer) {
-                addRemoval(of: order, from: former, rule, index, occurredAt: occurredAt, updatedAt: updatedAt)
+            guard let order, latest?.former != nil, router.hasMoved(fields.bytes(order), before: erasure) else {
+                ignoreRefunds(of: order)
+                return .erased
             }
-            ignoreRefunds(of: order)
-            return .erased
+            isErased = true
+            newOwners.append(
+                NewOwner(order: order, customer: anonymousOwner(), isProvisional: false, updatedAt: updatedAt))
         }
         var status = status
         let amounts = rule.concernsOrder ? try fields.amounts(rule) : nil
@@ -407,7 +410,7 @@ package final class RecordMapper {
             PendingEvent(
                 event: event, customer: customer, json: start..<json.count, item: fields.item,
                 portraitRule: status == "pending" || isOverruled ? nil : rule))
-        if let order { addOwner(customer, of: order, rule, status, updatedAt: updatedAt) }
+        if let order, !isErased { addOwner(customer, of: order, rule, status, updatedAt: updatedAt) }
         return nil
     }
 

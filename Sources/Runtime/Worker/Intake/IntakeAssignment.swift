@@ -113,6 +113,7 @@ final class IntakeAssignment {
         hasStoredPartitioner = state.partitioner != nil
         readUntil = state.readUntil
         sourceOffsets = state.positions
+        identity?.router.sourceOffsets = { [unowned self] in records.offsets }
         do throws(WorkerFailure) { try refreshPartitions() } catch {
             committer.stop()
             throw error

@@ -70,6 +70,7 @@ final class IntakeMapper {
                 used += 1
                 continue
             }
+            identity?.router.position = (partition.topic, Int(partition.partition), record.offset, timestamp)
             var outcome = read(record, of: partition, headers, now.wallTime, mapper)
             if case .events = outcome {
                 let isReimported =
@@ -90,7 +91,10 @@ final class IntakeMapper {
             switch outcome {
             case .events: used += 1
             case .skipped(let reason):
-                if reason == .erased { identity?.router.counts.droppedEvents += 1 }
+                if reason == .erased {
+                    identity?.router.counts.droppedEvents += 1
+                    identity?.addChanges(to: &batch)
+                }
                 unused[partition.topic, default: TopicRecordCounts()].records.count(.skipped)
                 reporter.countSkipped(partition.topic)
             case .rejected(let rejection):
@@ -191,7 +195,10 @@ final class IntakeMapper {
         let time = usesWallClock ? min(timestamp, wallTime) : events.lazy.compactMap(\.time).max()
         if let time { identity.advanceClock(to: time, &batch) }
         var attempt: [UInt8] { headers.last { $0.name == SourceRecord.replayHeader }?.value ?? [] }
-        return identity.router.route(events, receivedAt: timestamp, now: wallTime, attempt: attempt) {
+        // A request that a restore has copied keeps its first timestamp, unless it was replayed since.
+        let copy = headers.last?.name == SourceRecord.copyHeader ? headers.last?.value : nil
+        let receivedAt = copy.flatMap { Int64(String(decoding: $0, as: UTF8.self)) }.map { min(max($0, 0), timestamp) }
+        return identity.router.route(events, receivedAt: receivedAt ?? timestamp, now: wallTime, attempt: attempt) {
             add($0, timestamp, isReimported: isReimported, to: &batch)
         }
     }

@@ -24,6 +24,11 @@ struct SourceRecords {
     /// The index in `inputs` of the first relay partition that has buffered records.
     var nextRelayInput: Int? { inputs[sourceCount...].firstIndex { $0.bufferedCount > 0 } }
 
+    /// The next offset in each partition of each source.
+    var offsets: [String: [Int64]] {
+        inputs[..<sourceCount].reduce(into: [:]) { $0[$1.partition.topic, default: []].append($1.nextOffset) }
+    }
+
     var hasBufferedRecords: Bool { inputs.contains { $0.bufferedCount > 0 } }
 
     /// The timestamp of the oldest buffered record, in ms.

@@ -9,7 +9,7 @@ struct LastingRecords {
     private var versions: [[UInt8]: [UInt8]] = [:]
     /// The keys of the fits, oldest first. Their order decides which one is in force.
     private var fitKeys: [[UInt8]] = []
-    private(set) var erased = ErasedList()
+    var erased = ErasedList()
     private let group: String
 
     init(group: String) { self.group = group }

@@ -84,7 +84,9 @@ extension Restore {
             var record = BackupRecord(key: id, value: erase.encoded)
             // A later time would fire the timers of the gap early.
             record.timestamp = backup.shards.compactMap(\.record.clock).min().map { max($0, 1) }
-            try writer.add(record, to: topics.events, id.withUnsafeBytes(plan.partitioning.shard))
+            for _ in 0..<max(1, (erased[exactly: id]?.count ?? 0) - (erasedInBackup[exactly: id]?.count ?? 0)) {
+                try writer.add(record, to: topics.events, id.withUnsafeBytes(plan.partitioning.shard))
+            }
         }
     }
 
@@ -95,9 +97,10 @@ extension Restore {
         let start = try sameOffsets(name).map { zip($0, first).map(max) } ?? cluster.offsets(in: name, at: backup.time)
         var present: Set<Digest> = []
         try cluster.scan(name, from: start) { record, _ in present.insert(record.digest) }
-        // A copy gets a new timestamp, with which a finished erasure would also erase the customer who has returned.
         func add(_ record: BackupRecord, _: Int32) throws {
-            if !isErasedSince(record) && present.insert(record.digest).inserted { try writer.add(record, to: name) }
+            if !isErasedSince(record) && present.insert(record.digest).inserted {
+                try writer.add(record.dated(), to: name)
+            }
         }
         try forEachSaved(.requests, add)
         if let old = former("requests", name) { try origin.scan(old, from: plan.originOffsets[old] ?? [], add) }

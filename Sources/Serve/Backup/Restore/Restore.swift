@@ -112,6 +112,10 @@ package final class Restore {
             )
         }
         all.unite(with: lasting)
+        let kept = options.sources.filter {
+            $0 == topics.requests ? sameOffsets($0) != nil : !plan.renumbered.contains($0)
+        }
+        if !options.isRecount { all.erased.keepOffsets(in: kept) }
         lasting = all
         return stored
     }
@@ -195,7 +199,9 @@ package final class Restore {
     func isErased(_ id: UnsafeRawBufferPointer) -> Bool {
         guard let erasure = erased[id] else { return false }
         noteIfNewlyErased(id)
-        return erasedInBackup[id].map { $0.returnedAt == nil || $0.cutoff < erasure.cutoff } ?? true
+        return erasedInBackup[id].map {
+            $0.returnedAt == nil || ($0.cutoff, $0.count) < (erasure.cutoff, erasure.count)
+        } ?? true
     }
 
     private func buildShards(

@@ -27,6 +27,8 @@ final class IdentityModel {
         var cutoff: Int64
         /// The time of the purchase that brought the id back as a new customer, if there was one.
         var returnedAt: Int64?
+        /// How often the id was erased, without repeated requests.
+        var count: Int
     }
 
     private struct Person {
@@ -51,8 +53,6 @@ final class IdentityModel {
     private(set) var openMerges: [String: Int64] = [:]
     /// The aliases that come from a merge request instead of a link.
     private var explicitAliases: Set<String> = []
-    /// The times of the orders whose updates name an erased id. A former owner may have them or not.
-    private var erasedOrders: Set<Int64> = []
     private var persons: [String: Person] = [:]
     /// Orders that can change owner, keyed by order id. Each belongs to the customer named in its latest update.
     private var movable: [String: (owner: String, order: CustomerAction.Order)] = [:]
@@ -100,12 +100,11 @@ final class IdentityModel {
     /// Describes the first customer whose orders differ from the model's.
     func difference(from actual: [String: [[Int64]]]) -> String? {
         let modelled = orders
-        func isCertain(_ order: [Int64]) -> Bool { !erasedOrders.contains(order[0]) }
         for id in Set(actual.keys).union(modelled.keys).sorted() {
             count(.comparedCustomer)
             let found = (actual[id] ?? []).sorted { $0.lexicographicallyPrecedes($1) }
             let wanted = (modelled[id] ?? []).sorted { $0.lexicographicallyPrecedes($1) }
-            if found.filter(isCertain) != wanted.filter(isCertain) {
+            if found != wanted {
                 return "\(id) ends with the orders \(found) instead of \(wanted)"
             }
         }
@@ -153,12 +152,6 @@ final class IdentityModel {
     }
 
     private func event(_ action: CustomerAction, _ timestamp: Int64) {
-        if action.kind == .order, let order = action.order, let erasure = erasures[action.customer] {
-            // An update that was written before the erasure still takes the order from its former owner.
-            let former = timestamp < erasure.cutoff ? movable[order.id]?.owner : nil
-            if let former { steps.append(Step(customer: survivor(former), timestamp: timestamp)) }
-            if former != nil || world.options.hasRestores { erasedOrders.insert(order.placedAt) }
-        }
         guard admits(action.customer, action) else { return count(.eventOfErasedID) }
         let person = survivor(action.customer)
         if person != action.customer { count(.eventOfAlias) }
@@ -249,14 +242,12 @@ final class IdentityModel {
         count(ids.count > 1 ? .erasureWithAliases : .erasure)
         if hasOpenMerge(survivor) { count(.erasureDuringMerge) }
         persons[survivor] = nil
-        if world.options.hasRestores {
-            erasedOrders.formUnion(movable.values.filter { ids.contains($0.owner) }.map(\.order.placedAt))
-        }
         movable = movable.filter { !ids.contains($0.value.owner) }
         for id in ids {
             (survivors[id], openMerges[id]) = (nil, nil)
             explicitAliases.remove(id)
-            erasures[id] = Erasure(cutoff: max(cutoff, erasures[id]?.cutoff ?? .min))
+            let count = erasures[id].map { $0.count + ($0.returnedAt == nil ? 0 : 1) } ?? 1
+            erasures[id] = Erasure(cutoff: max(cutoff, erasures[id]?.cutoff ?? .min), count: count)
             steps.append(Step(kind: .erase, customer: id, timestamp: timestamp))
         }
     }

@@ -84,9 +84,10 @@ struct RestoreAudit {
         try checkVisitorsAndDeadLetters(engines)
         for id in model.erasures.keys.sorted() {
             let count = subscriber.erasures[id] ?? 0
-            let expected = model.steps.count { $0.kind == .erase && $0.customer == id }
+            let expected = model.erasures[id]?.count ?? 0
             let isNeeded = subscriber.knownSince[id] ?? .max < model.erasures[id]?.returnedAt ?? .max
-            if count == 0 && isNeeded || count > expected && subscriber.isComplete && world.rebuildTimes.isEmpty {
+            let isExact = subscriber.isComplete && world.rebuildTimes.isEmpty
+            if count < (isExact ? expected : 1) && isNeeded || count > expected && isExact {
                 throw Violation("the erasure of \(id) was announced \(count) times instead of \(expected)")
             }
         }

@@ -32,7 +32,6 @@ final class RestoreDrill {
         // A restore refuses a configuration that has dropped the intake.
         if options.hasIntake && options.topics(0).last != World.outputs.events { options.variesInputs = false }
         options.records = options.hasIdentity ? 200 : 120
-        if options.hasIdentity { options.hasCreateTime = false }
         options.disasters = (0..<random.pick([1, 2, 3])).map { _ in random.pick(Disaster.allCases) }
         (options.rebuilds, options.hasVisitors) = (random.one(in: 4), random.one(in: 3))
         (options.hasBackfill, options.hasImports) = (random.one(in: 5), random.one(in: 2))
