@@ -158,6 +158,16 @@ import Testing
         try check(shop, against: nil, 0)
     }
 
+    @Test func aMergeBeforeAnErasureDoesNotHideTheNextOne() throws {
+        let shop = try shop(failure: 3)
+        for step: CatchUpShop.Step in [.leave("ann", into: "bob"), .erase("ann")] { shop.run(step, on: 3.1) }
+        try shop.restore(on: 4)
+        for step: CatchUpShop.Step in [.erase("ann"), .order("ann"), .leave("ann", into: "cy")] {
+            shop.run(step, on: 3.2)
+        }
+        #expect(shop.news.contains { $0.hasPrefix("ann customerMerged") })
+    }
+
     @Test func aSnapshotHoldsNoErasedIDAndNeedsAllItsChunks() throws {
         let shop = try shop(failure: 6)
         shop.run(.erase("ann"), on: 6)

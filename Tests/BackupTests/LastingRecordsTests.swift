@@ -32,6 +32,12 @@ import Worker
         #expect(united.records(missingFrom: stored).isEmpty)
     }
 
+    @Test func aSecondErasureWithTheSameCutoffWinsOverTheReturn() {
+        var united = list(salt: "same", ["a": "5 5 6"])
+        united.unite(with: list(salt: "same", ["a": "5 7 #=2 shop=4,7"]))
+        #expect(united.records(missingFrom: ErasedList()).last?.value == Array("5 7 #=2 shop=4,7".utf8))
+    }
+
     @Test(arguments: [false, true]) func refusalsAndPausesMoveToAnotherGroup(isReversed: Bool) throws {
         let id = Array("a".utf8)
         var copies = try [("mail", "1"), ("sms", "2")].map { consent, pauses in

@@ -1,0 +1,77 @@
+// Tests where a restore resumes an input on another cluster, and what it says may be missing.
+import Codec
+import Engine
+import Model
+import Testing
+import Worker
+
+@testable import Backup
+
+/// A cluster with one input, whose records consist of a timestamp in seconds.
+private final class InputCluster: RestoreCluster, LogReader {
+    let (id, clock) = ("new", TrustedClock())
+    var reader: any LogReader { self }
+    private let times: [[Int64]]
+    private let start: Int64
+
+    init(_ times: [[Int64]], start: Int64 = 0) { (self.times, self.start) = (times, start) }
+
+    private func records(_ partition: TopicPartition) -> [RawRecord] {
+        zip(start..., times[Int(partition.partition)]).map {
+            RawRecord(offset: $0, timestamp: $1 * 1_000, key: nil, value: nil, message: nil)
+        }
+    }
+
+    func topics() -> [String: Int32] { ["shop": Int32(times.count)] }
+    func offset(in partition: TopicPartition, at time: Int64) -> Int64? {
+        records(partition).first { $0.timestamp ?? 0 >= time }?.offset
+    }
+    func range(of partition: TopicPartition) -> (first: Int64, end: Int64) {
+        (start, start + Int64(records(partition).count))
+    }
+    func read(
+        _ partition: TopicPartition, from: Int64, end: Int64, progress: () throws(TransportFailure) -> Void,
+        body: (RawRecord) throws(TransportFailure) -> Void
+    ) throws(TransportFailure) {
+        for record in records(partition) where record.offset >= from && record.offset < end { try body(record) }
+    }
+    func headers(of record: RawRecord) -> [RecordHeader] { [] }
+    func openTransactions(in partitions: [TopicPartition]) -> [TopicPartition] { [] }
+    func close() {}
+
+    /// Plans for a backup that had read nothing in partition 0, and up to the second 500 at offset 1 in partition 1.
+    func plan(knowsInput: Bool = true) throws -> RestorePlan {
+        let last = BackupRecord(
+            RawRecord(offset: 1, timestamp: 500_000, key: nil, value: nil, message: nil), headers: [])
+        var backup = BackupManifest()
+        if knowsInput { backup.sources["shop"] = [.init(offset: 0), .init(offset: 2, previous: .init(last))] }
+        let names = OutputTopics(ladders: [:], warnings: "w", deadLetters: "d", journal: "j", versions: "v")
+        let version = Version(
+            engineNumber: Engine.revision, ladders: [], warnings: [], halfLives: [], zone: .utc, clockMode: .event,
+            maxFuture: 0, money: MoneyRules(currency: "EUR", exponent: 2), mappings: [.native(topic: names.events)])
+        var options = RestoreOptions(group: "g", topics: names, version: version, sources: ["shop"])
+        options.partitions = 1
+        return try RestorePlan(backup, ShardSurvey(), placement: nil, options, self, origin: self)
+    }
+}
+
+@Suite struct ResumptionTests {
+    @Test func aMirrorThatHasGrownResumesExactly() throws {
+        let plan = try InputCluster([[100], [499, 500, 200], [300]]).plan()
+        #expect(plan.offsets["shop"] == [0, 2, 0] && plan.renumbered.isEmpty)
+    }
+
+    @Test func aMirrorWithOtherOffsetsIsRenumbered() throws {
+        let plan = try InputCluster([[100], [500, 200]]).plan()
+        #expect(plan.offsets["shop"] == [0, 1] && plan.renumbered == ["shop"])
+    }
+
+    @Test func resumingByTimeAllowsForSlowClocksAndUnreadPartitions() throws {
+        #expect(try InputCluster([[100, 501], [300, 497, 502], [300, 500]]).plan().offsets["shop"] == [0, 1, 1])
+    }
+
+    @Test(arguments: [0, 5] as [Int64]) func deletedRecordsOfAnUnreadInputAreReported(start: Int64) throws {
+        let plan = try InputCluster([[100]], start: start).plan(knowsInput: false)
+        #expect(plan.doubts.contains { $0.hasPrefix("shop") } == (start > 0))
+    }
+}

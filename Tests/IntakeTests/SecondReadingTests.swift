@@ -1,0 +1,117 @@
+// Tests that records which a restore reads again, knowing the later erasures, have the result of their first reading.
+import Codec
+import Model
+import Testing
+
+@testable import Config
+@testable import Intake
+@testable import Worker
+
+private let start: Int64 = 1_750_000_000_000
+
+/// A record whose times are in seconds after `start`.
+private struct Input {
+    var json: String
+    var timestamp: Int64
+    var partition = 0
+    var headers: [RecordHeader] = []
+
+    init(_ type: String, _ id: String, at second: Int64, placed: Int64? = nil, partition: Int = 0) {
+        timestamp = start + second * 1_000
+        self.partition = partition
+        json = """
+            {"type":"\(type)","event_id":"e\(second)","customer_id":"\(id)","order_id":"o\(placed ?? second)","amount":"5",\
+            "status":"counts","occurred_at":"\(CivilTime.text(start + (placed ?? second) * 1_000))"}
+            """
+    }
+}
+
+@Suite final class SecondReadingTests {
+    private var erased = ErasedList()
+
+    /// Reads from offset 0 with no state but the erased list. Returns what the shards get, and the rejections.
+    private func read(_ inputs: [Input], perHour: Int = 9) throws -> [String] {
+        let text = """
+            preset: none
+            money: { currency: EUR }
+            identity: {}
+            erasure: { within: 30d, max_per_hour: \(perHour) }
+            inputs: [{ topic: shop, intake: true }]
+            """
+        let configuration = try Configuration.load(text: Array(text.utf8), file: "test", isForKafka: false)
+        var options = IntakeOptions(
+            sources: configuration.sources, group: "g", directInputs: [], maxFuture: 86_400_000,
+            topics: OutputTopics(ladders: [:], warnings: "w", deadLetters: "d", journal: "j", versions: "v"),
+            partitions: 1, allowsRebuild: false)
+        (options.identity, options.erasure) = (configuration.identity, configuration.erasure)
+        let state = IntakeState()
+        let identity = try IntakeIdentity(options, state, erased, isRebuild: false)
+        let mapper = IntakeMapper(options, state.owners, nil, .murmur2, identity: identity)
+        let clock = IntakeMapper.ClockReading(TrustedClock(sources: { (real: start + 20_000, monotonic: 0) }))
+        var (batch, offsets) = (IntakeBatch(), [Int64(0), 0])
+        identity?.router.sourceOffsets = { ["shop": offsets] }
+        for input in inputs {
+            Array(input.json.utf8).withUnsafeBytes {
+                let record = RawRecord(
+                    offset: offsets[input.partition], timestamp: input.timestamp, key: nil, value: $0, message: nil)
+                let source = TopicPartition(topic: "shop", partition: Int32(input.partition))
+                _ = mapper.map([record], of: source, clock, headers: { _ in input.headers }, into: &batch)
+            }
+            offsets[input.partition] += 1
+        }
+        for (key, value) in batch.erasedRecords {
+            key.withUnsafeBytes { key in value.withUnsafeBytes { erased.load(key: key, value: $0) } }
+        }
+        let bytes = batch.bytes.array
+        let events: [String] = batch.events.map { event in
+            let value = bytes[event.valueStart..<event.end]
+            let control = value.withUnsafeBytes { ControlRecord($0).map { "\($0.kind)" } }
+            let kind = control ?? (value.contains("gone".utf8) ? "gone" : "\((event.timestamp - start) / 1_000)")
+            return "\(String(decoding: bytes[event.keyStart..<event.valueStart], as: UTF8.self)) \(kind)"
+        }
+        return events + batch.deadLetters.map(\.rejection.reason.name)
+    }
+
+    @Test(arguments: [0, 1]) func anOrderThatWasReadBeforeTheRequestStaysErased(partition: Int) throws {
+        let inputs = [Input("purchase", "a", at: 9, partition: partition), Input("erase", "a", at: 5)]
+        #expect(try read(inputs) == ["a 9", "a erase"])
+        #expect(try read(inputs) == [])
+        for _ in 1...2 { #expect(try read(inputs + [Input("purchase", "a", at: 7, partition: partition)]) == ["a 7"]) }
+    }
+
+    @Test func aRecreatedTopicLetsTheCustomerReturn() throws {
+        _ = try read([Input("erase", "a", at: 5)])
+        #expect(try read([Input("purchase", "a", at: 90)]) == ["a 90"])
+    }
+
+    @Test func withNewOffsetsTheTimestampDecidesAndAReturnIsKept() throws {
+        let inputs = [
+            Input("purchase", "a", at: 3, placed: 6), Input("erase", "a", at: 5),
+            Input("purchase", "a", at: 4, placed: 7),
+        ]
+        _ = try read([Input("purchase", "b", at: 1)] + inputs)
+        erased.keepOffsets(in: [])
+        #expect(try read(inputs) == ["a 4"])
+    }
+
+    @Test func onlyAMoveBeforeTheFirstErasureTakesTheOrder() throws {
+        let inputs = [
+            Input("order", "b", at: 1), Input("order", "c", at: 2), Input("order", "a", at: 12, placed: 1),
+            Input("erase", "a", at: 5), Input("order", "a", at: 4, placed: 2), Input("purchase", "a", at: 7),
+            Input("erase", "a", at: 8),
+        ]
+        #expect(try read(inputs) == ["b 1", "c 2", "b gone", "a 12", "a erase", "a 7", "a erase"])
+        #expect(try read(inputs) == ["b 1", "c 2", "b gone"])
+        #expect(erased[Array("a".utf8)]?.count == 2)
+    }
+
+    @Test func aCopyOfARejectedRequestIsRejected() throws {
+        var request = Input("erase", "b", at: 2)
+        #expect(try read([Input("erase", "a", at: 1), request], perHour: 1) == ["a erase", "limit_erasures"])
+        request.headers = [RecordHeader(name: SourceRecord.copyHeader, value: Array("\(request.timestamp)".utf8))]
+        request.timestamp += 9_000
+        #expect(try read([request]) == ["limit_erasures"])
+        request.headers.append(RecordHeader(name: SourceRecord.replayHeader, value: [1]))
+        #expect(try read([request]) == ["b erase"])
+    }
+}
