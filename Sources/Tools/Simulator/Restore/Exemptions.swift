@@ -5,10 +5,10 @@ import Worker
 struct Exemptions {
     /// The ids with a record that was lost, that a limit refused, or that is in an input which some rules do not read.
     let incomplete: Set<String>
-    /// The ids that may change without an event: through a limit, such an input, backfill or `visitors.clear`.
+    /// The ids that may change without an event: through a limit, such an input, backfill or a change of `visitors`.
     let muted: Set<String>
 
-    init(_ world: World, lost: [String]) {
+    init(_ world: World, lost: [String], readsAllInputs: Bool) {
         let (options, actions) = (world.options, world.customerActions)
         /// Adds everyone whom merges or moved orders may connect with these ids.
         func connected(_ ids: [String]) -> Set<String> {
@@ -27,11 +27,12 @@ struct Exemptions {
         let refused = world.cluster.everCommitted(in: World.outputs.deadLetters).filter {
             options.hasLimits && $0.errorHeader("reason")?.hasPrefix("limit") == true
         }
-        let unread = refused.map(\.keyText) + actions.values.map(\.customer).filter { $0.hasPrefix("x") }
+        let unread =
+            refused.map(\.keyText) + actions.values.map(\.customer).filter { $0.hasPrefix("x") && !readsAllInputs }
         incomplete = connected(unread + lost)
         let journal = options.emitFrom == nil ? world.cluster.everCommitted(in: World.outputs.journal) : []
         let emitFrom = journal.compactMap { $0.value.flatMap { JournalRecord($0) }?.genesis.emitFrom }.max() ?? .min
-        let clears = options.hasVisitors && options.rules.contains(1) && Set(options.rules).count > 1
+        let clears = options.hasVisitors && Set(options.rules).count > 1
         let silent = actions.filter { $0 < emitFrom || $1.isBackfill || clears && $1.kind == .click }
         muted = connected(unread + silent.values.map(\.customer))
     }

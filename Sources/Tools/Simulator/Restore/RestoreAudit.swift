@@ -40,8 +40,7 @@ struct RestoreAudit {
     private let ledger = ContactLedger(group: World.group)
     private var erased = ErasedList()
 
-    init(_ world: World, _ restores: [RestoreAttempt], isRebuilt: Bool) throws(Violation) {
-        let exemptions = Exemptions(world, lost: restores.flatMap(\.lostIDs))
+    init(_ world: World, _ restores: [RestoreAttempt], _ exemptions: Exemptions, isRebuilt: Bool) throws(Violation) {
         (self.world, self.exemptions) = (world, exemptions)
         for entry in world.cluster.everCommitted(in: World.outputs.journal)
         where entry.timestamp > restores.first?.beganAt ?? .max && entry.timestamp < world.rebuildTimes.first ?? .max {

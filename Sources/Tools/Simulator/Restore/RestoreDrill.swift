@@ -38,6 +38,11 @@ final class RestoreDrill {
         if options.isEventClock { options.emitFrom = .min }
         if random.one(in: 2) { options.limits = options.limits.map { _ in StateLimits() } }
         if options.hasPortraits { options.rules[0] %= 2 }
+        // Some runs gain an input or the intake, and keep it.
+        guard options.topics.count > 1 && random.one(in: 3) else { return }
+        (options.variesInputs, options.rules, options.hasImports) = (true, [0, 1], false)
+        options.faults =
+            options.faults.filter { ![.newVersion, .takeOver, .unreadDeleted].contains($0) } + [.newVersion]
     }
 
     init(_ world: World, _ faults: FaultInjector, run: @escaping (Int64, () -> Bool) -> Bool) {
@@ -79,7 +84,9 @@ final class RestoreDrill {
     }
 
     func audit(isComplete: Bool) throws(Violation) {
-        let audit = try RestoreAudit(world, restores, isRebuilt: isRebuilt)
+        let readsAllInputs = world.options.rules == [0, 1] && faults.inputs == world.options.topics
+        let exemptions = Exemptions(world, lost: restores.flatMap(\.lostIDs), readsAllInputs: readsAllInputs)
+        let audit = try RestoreAudit(world, restores, exemptions, isRebuilt: isRebuilt)
         guard isComplete else { return }
         let count = world.options.shards
         let engines = try repeatCommand("audit", mayFail: faults.mayRefuseToStart) { command in

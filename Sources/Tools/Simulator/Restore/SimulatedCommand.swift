@@ -42,9 +42,10 @@ struct SimulatedCommand: RestoreCluster, RestorePorts {
     }
 
     func plan(_ file: [UInt8], former: SimulatedCluster?) throws -> Restore {
+        let hasIntake = world.options.topics(process.version).contains(World.outputs.events)
         var options = RestoreOptions(
             group: World.group, topics: World.outputs, version: world.versions[process.version],
-            sources: world.sourceOptions.topics.map(\.name))
+            sources: hasIntake ? world.sourceOptions.topics.map(\.name) : [])
         (options.partitions, options.acceptsLoss) = (world.options.shards, true)
         options.former = former.map { _ in (World.outputs, world.versions[process.version]) }
         return try Restore(options, self, formerCluster: former.map { SimulatedCommand(process, reading: $0) }) {
