@@ -113,10 +113,17 @@ package struct RestorePlan {
 
     private func lacksImports(_ events: String, in origin: any RestoreCluster) throws -> Bool {
         guard let from = originOffsets[events] else { return true }
-        if try origin.expired(in: events, from: from).isEmpty { return false }
         // An interrupted restore has trimmed the topic, but only after it had appended the imports again.
-        return try origin.partitions(of: options.topics.versions).isEmpty
-            || RestoreMarker.problem(group: options.group, in: options.topics.versions, origin.reader) == nil
+        func isInterrupted(on cluster: any RestoreCluster) throws -> Bool {
+            try !cluster.partitions(of: options.topics.versions).isEmpty
+                && RestoreMarker.problem(group: options.group, in: options.topics.versions, cluster.reader) != nil
+        }
+        if try !origin.expired(in: events, from: from).isEmpty && !isInterrupted(on: origin) { return true }
+        // After an earlier move, the gap continues in the restored cluster.
+        guard origin.id != cluster.id, try !cluster.partitions(of: options.topics.deadLetters).isEmpty else {
+            return false
+        }
+        return try cluster.offsets(in: options.topics.events, at: .min).max() != 0 && !isInterrupted(on: cluster)
     }
 
     private mutating func resume(_ topic: String, isOnOrigin: Bool) throws {
