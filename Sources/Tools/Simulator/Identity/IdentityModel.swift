@@ -29,6 +29,8 @@ final class IdentityModel {
         var returnedAt: Int64?
         /// How often the id was erased, without repeated requests.
         var count: Int
+        /// The time of the latest link or refund that was dropped.
+        var lastDropped = Int64.min
     }
 
     private struct Person {
@@ -53,6 +55,8 @@ final class IdentityModel {
     private(set) var openMerges: [String: Int64] = [:]
     /// The aliases that come from a merge request instead of a link.
     private var explicitAliases: Set<String> = []
+    /// True if an id returned with an order that is older than a dropped link or refund, which a second reading keeps.
+    private(set) var hasLateReturn = false
     private var persons: [String: Person] = [:]
     /// Orders that can change owner, keyed by order id. Each belongs to the customer named in its latest update.
     private var movable: [String: (owner: String, order: CustomerAction.Order)] = [:]
@@ -145,7 +149,14 @@ final class IdentityModel {
 
     private func admits(_ id: String, _ action: CustomerAction) -> Bool {
         if !isBlocked(id, at: action.occurredAt) { return true }
-        guard action.kind == .purchase, let erasure = erasures[id], action.time > erasure.cutoff else { return false }
+        guard let erasure = erasures[id], action.time > erasure.cutoff else { return false }
+        guard action.kind == .purchase else {
+            if action.kind == .refund || !action.also.isEmpty {
+                erasures[id]?.lastDropped = max(erasure.lastDropped, action.time)
+            }
+            return false
+        }
+        if erasure.lastDropped >= action.time { hasLateReturn = true }
         count(.returningCustomer)
         erasures[id]?.returnedAt = action.time
         return true
@@ -247,7 +258,9 @@ final class IdentityModel {
             (survivors[id], openMerges[id]) = (nil, nil)
             explicitAliases.remove(id)
             let count = erasures[id].map { $0.count + ($0.returnedAt == nil ? 0 : 1) } ?? 1
-            erasures[id] = Erasure(cutoff: max(cutoff, erasures[id]?.cutoff ?? .min), count: count)
+            let lastDropped = erasures[id]?.lastDropped ?? .min
+            erasures[id] = Erasure(
+                cutoff: max(cutoff, erasures[id]?.cutoff ?? .min), count: count, lastDropped: lastDropped)
             steps.append(Step(kind: .erase, customer: id, timestamp: timestamp))
         }
     }

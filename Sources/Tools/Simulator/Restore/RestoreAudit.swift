@@ -51,7 +51,8 @@ struct RestoreAudit {
         records = (world.producedLogs.flatMap { $0.everCommitted().map(\.entry) } + world.imports).filter {
             !exemptions.incomplete.contains(world.customer(of: $0))
         }
-        model = isRebuilt ? nil : IdentityModel(world, reading: records)
+        let model = isRebuilt ? nil : IdentityModel(world, reading: records)
+        self.model = model?.hasLateReturn == true ? nil : model
         for (_, entry) in world.cluster.committed(in: World.outputs.versions) {
             ledger.load(key: entry.key, value: entry.value)
         }
@@ -86,7 +87,9 @@ struct RestoreAudit {
             let expected = model.erasures[id]?.count ?? 0
             let isNeeded = subscriber.knownSince[id] ?? .max < model.erasures[id]?.returnedAt ?? .max
             let isExact = subscriber.isComplete && world.rebuildTimes.isEmpty
-            if count < (isExact ? expected : 1) && isNeeded || count > expected && isExact {
+            // Only the intake's events name an erased id that no shard has seen.
+            let least = isExact && !world.options.disasters.contains(.stateTopics) ? expected : 1
+            if count < least && isNeeded || count > expected && isExact {
                 throw Violation("the erasure of \(id) was announced \(count) times instead of \(expected)")
             }
         }
