@@ -48,7 +48,8 @@ package enum StreamFile {
         guard let file = Descriptor(opened: path == "-" ? dup(1) : open(written, flags, 0o600), .system) else {
             throw failure("cannot be written", path)
         }
-        defer { if !isStream { unlink(written) } }
+        let temporary = isStream ? nil : TemporaryPath(written)
+        defer { withExtendedLifetime(temporary) { if !isStream { unlink(written) } } }
         let result = try body { (bytes) throws(TextFailure) in
             do throws(SnapshotFailure) { try FileCalls.system.writeAll(file.rawValue, bytes, of: path) } catch {
                 throw TextFailure(text: error.text)
