@@ -71,6 +71,18 @@ extension SenderSimulation {
         #expect(simulation.bodies.joined().contains(#""c1""#) != kind.isMarketing)
     }
 
+    @Test(arguments: [false, true]) func aMissingACLHoldsMessagesOnlyWithBackups(isRequired: Bool) throws {
+        let simulation = try SenderSimulation(kind: .klaviyo)
+        let known = try simulation.watchRefusals()
+        known.markRead(at: simulation.now, isDenied: true)
+        known.isRequired = isRequired
+        try simulation.add(0..<1, customers: 1)
+        try simulation.run(for: 2_000)
+        #expect(simulation.bodies.isEmpty == isRequired)
+        try simulation.runReadingRefusals(seconds: 3)
+        #expect(try simulation.queue.counts().done == 1)
+    }
+
     @Test func aGrantThatHasNotBeenReadYetIsAwaited() throws {
         let simulation = try SenderSimulation(kind: .klaviyo)
         let known = try simulation.watchRefusals(of: "mail")

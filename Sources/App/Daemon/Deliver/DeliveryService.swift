@@ -44,6 +44,7 @@ package final class DeliveryService: Sendable {
     /// Follows the topic of erased customer ids. It is set only if erasure is configured.
     private let watch: ErasureWatch?
     private let refusalWatch: RefusalWatch
+    private let hasBackups: Bool
     private let slots = Mutex<[Slot]>([])
 
     /// `reopeningDelay` is the wait between attempts to open a queue. `stopTimeout` limits how long `stop` waits. Both
@@ -70,6 +71,7 @@ package final class DeliveryService: Sendable {
         (self.client, self.logger) = (client, logger)
         startupKeys = DeliveryService.startupKeys(configuration)
         watch = configuration.erasure.map { ErasureWatch($0, folder: folder, logger) }
+        hasBackups = configuration.settings.backup.folder != nil
         refusalWatch = RefusalWatch(client, topic: configuration.outputs.versions, logger)
         apply(destinations)
         watch?.start(client, topic: configuration.outputs.erased)
@@ -153,10 +155,12 @@ package final class DeliveryService: Sendable {
         var erasures: (@Sendable () -> KnownErasures)?
         if let watch { erasures = { watch.known } }
         do throws(DatabaseFailure) {
+            let queue = try DeliveryQueue(path, overwritesDeleted: watch != nil)
+            let mayBePaused = try queue.wasRestored() || hasBackups
             slot.running = RunningDestination(
-                destination, slot.configured.topics, try DeliveryQueue(path, overwritesDeleted: watch != nil),
+                destination, slot.configured.topics, queue,
                 FeedPorts(client, destination: slot.name), erasures: erasures,
-                refusals: destination.readsContactLedger ? refusalWatch.start() : nil
+                refusals: destination.readsContactLedger ? refusalWatch.start(isRequired: mayBePaused) : nil
             ) { log.record($0) }
             slot.openingProblem = nil
             logger.notice(

@@ -20,7 +20,8 @@ final class RefusalWatch: Sendable {
     }
 
     /// Starts the thread unless it is running, and returns the copy that it keeps up to date.
-    func start() -> KnownRefusals {
+    func start(isRequired: Bool) -> KnownRefusals {
+        if isRequired { known.isRequired = true }
         thread.start("refusals") { [self] in run() }
         return known
     }
@@ -35,16 +36,19 @@ final class RefusalWatch: Sendable {
                 next = try reader.use { reader throws(TransportFailure) in try load(from: next, reader) }
             } catch {
                 next = 0
-                var effect = "actions and marketing events wait"
-                // A sender whose own Kafka user lacks the ACL must keep working.
+                defer { clock.sleep(2_500) }
                 if case .denied = error {
-                    known.markRead(at: clock.now())
-                    effect = "queued messages miss later refusals"
+                    known.markRead(at: clock.now(), isDenied: true)
+                    if !known.isRequired { return }
                 }
                 logger.log(
                     .warning, .contactsUnavailable, "contacts cannot be looked up",
-                    [("reason", "\(effect) while \(partition.topic) cannot be read: \(error.text)")], id: "refusals")
-                clock.sleep(2_500)
+                    [
+                        (
+                            "reason",
+                            "actions and marketing events wait while \(partition.topic) cannot be read: \(error.text)"
+                        )
+                    ], id: "refusals")
             }
         }
     }

@@ -8,7 +8,7 @@ import Worker
 package final class KnownRefusals: Sendable {
     private let ledger: Mutex<ContactLedger>
     private let pause: Mutex<ActionPause>
-    private let readAt = Mutex<Int64?>(nil)
+    private let access = Mutex<(readAt: Int64?, isDenied: Bool, isRequired: Bool)>((nil, false, false))
 
     /// Messages wait while the copy is older than this, in ms.
     private static let maxAge: Int64 = 10_000
@@ -29,8 +29,16 @@ package final class KnownRefusals: Sendable {
         }
     }
 
-    /// Records that everything committed before `time` has been loaded.
-    package func markRead(at time: Int64) { readAt.withLock { $0 = time } }
+    /// Records that everything committed before `time` has been loaded, or that the topic may not be read.
+    package func markRead(at time: Int64, isDenied: Bool = false) {
+        access.withLock { $0 = (time, isDenied, $0.isRequired) }
+    }
+
+    /// Whether backups are in use. Until then, a sender that may not read the topic works without it.
+    package var isRequired: Bool {
+        get { access.withLock { $0.isRequired } }
+        set { access.withLock { $0.isRequired = newValue } }
+    }
 
     /// Decides by the event's consents, and by what its customer has refused since.
     func allows(_ event: OutputEvent, to destination: Destination) -> Bool {
@@ -46,7 +54,8 @@ package final class KnownRefusals: Sendable {
         let wait = DeliveryOutcome.later(
             due: now + min(max((now - claim.queuedAt) / 4, 250), 2_000), attempts: claim.attempts,
             reason: "the latest refusals have not been read")
-        guard let readAt = readAt.withLock({ $0 }), now - readAt <= Self.maxAge || destination.watchedConsents.isEmpty
+        guard let readAt = access.withLock({ $0.isDenied && $0.isRequired ? nil : $0.readAt }),
+            now - readAt <= Self.maxAge || destination.watchedConsents.isEmpty
         else { return wait }
         if pause.withLock({ $0.holdsMarketing }) {
             return .later(

@@ -11,6 +11,8 @@ extension DeliveryQueue {
         try writing { database, _ throws(DatabaseFailure) in try database.store(ends, in: "restored_offsets") }
     }
 
+    package func wasRestored() throws(DatabaseFailure) -> Bool { try !offsets(in: "restored_offsets").isEmpty }
+
     /// Records that this file is an old copy, so that the receiver may already have any event from before `now`.
     package func noteRestore(deduplicates: Bool, now: Int64) throws(DatabaseFailure) {
         if !deduplicates { try set(.inDoubtUntil, to: now) }
