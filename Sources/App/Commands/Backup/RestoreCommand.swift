@@ -48,7 +48,10 @@ enum RestoreCommand {
             if isMove { try former?.deletion.awaitEmptyGroup() }
             restore.readerOffsets = try files.positions(isMove: isMove)
             printOut("Restoring. If this is interrupted, run the same command again.\n")
-            try ports.run(restore) { try finish(restore, files, ports, isMove: isMove) }
+            try ports.run(restore) {
+                try finish(restore, files, ports, isMove: isMove)
+                if let former { try ports.moveDeadLetters(from: former, restore) }
+            }
         }
         printOut("The backup is restored. On its next start, rfmd catches up with the inputs.\n")
         if restore.plan.pausesActions {

@@ -8,6 +8,7 @@ import Model
 package struct DeadLetter {
     /// The prefix of the headers that rfmd adds to a dead letter, modelled on Kafka Connect's `__connect.errors.`.
     package static let headerPrefix = "__rfmd.errors."
+    package static let movedHeader = headerPrefix + "moved"
 
     var source: TopicPartition
     var offset: Int64

@@ -68,14 +68,14 @@ package protocol RestorePorts {
 }
 
 /// Writes any number of records, in transactions of a bounded size.
-final class RecordWriter {
+package final class RecordWriter {
     private let sink: any TransactionSink
     private var pending: [(topic: String, partition: Int32, record: BackupRecord)] = []
     private var bytes = 0
 
-    init(_ sink: any TransactionSink) { self.sink = sink }
+    package init(_ sink: any TransactionSink) { self.sink = sink }
 
-    func add(_ record: BackupRecord, to topic: String, _ partition: Int32 = 0) throws {
+    package func add(_ record: BackupRecord, to topic: String, _ partition: Int32 = 0) throws {
         pending.append((topic, partition, record))
         bytes += 200 + (record.value?.count ?? 0)
         if bytes > 8 << 20 { try commit() }
@@ -85,7 +85,7 @@ final class RecordWriter {
         try add(BackupRecord(key: record.key, value: record.value), to: topic)
     }
 
-    func commit() throws {
+    package func commit() throws {
         while !pending.isEmpty {
             let writer = MessageWriter(sink)
             for (topic, partition, record) in pending {

@@ -149,8 +149,9 @@ package final class HistoryFeed: Sendable {
     ) {
         let timestamp = record.timestamp ?? clock.now()
         if partition.topic == options.deadLetters {
-            // A record without a reason header is just a marker that a dead letter was replayed.
-            if let reason = tail.headers(of: record).value(HistoryFeed.reasonHeader) {
+            // A record without a reason header is just a marker that a dead letter was replayed. A moved one was counted before.
+            let headers = tail.headers(of: record)
+            if let reason = headers.value(HistoryFeed.reasonHeader), headers.value(DeadLetter.movedHeader) == nil {
                 pending.count(String(decoding: reason, as: UTF8.self), isDeadLetterReason: true, at: timestamp)
             }
             return

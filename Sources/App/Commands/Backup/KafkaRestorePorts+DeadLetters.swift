@@ -1,0 +1,48 @@
+// Moves the dead letters that still await a replay, for `rfmd restore --old-config`. The topic cannot be copied as it
+// is, because its markers name offsets.
+import Backup
+import Codec
+import Config
+import KafkaTransport
+import Model
+import TextIO
+import Worker
+
+extension KafkaRestorePorts {
+    /// Call this after the restore's marker, which would compare the copies' offsets with those of the new inputs.
+    func moveDeadLetters(from former: KafkaRestorePorts, _ restore: Restore) throws {
+        let (old, topic, backup) = (former.configuration, configuration.outputs.deadLetters, restore.plan.backup)
+        if former.id == id && old.outputs.deadLetters == topic { return }
+        var read = backup.sources.mapValues { $0.map(\.offset) }
+        read[old.outputs.events] = backup.shards.map { $0.record.offsets[old.outputs.events] ?? 0 }
+        let erased = ErasedDeadLetters(restore.erased, old.outputs, sources: old.sources)
+        let sink = try sink("dlq")
+        defer { sink.close() }
+        let writer = RecordWriter(sink)
+        var present: Set<String> = []
+        try forEachCurrentDeadLetter { _, origin in present.insert(origin) }
+        try former.forEachCurrentDeadLetter { letter, origin in
+            // The daemon reads the records of the gap again.
+            guard let end = read[letter.source.topic]?.dropFirst(Int(letter.source.partition)).first,
+                letter.offset < end, !letter.isReplayed, !erased.contains(letter), !present.contains(origin)
+            else { return }
+            var copy = BackupRecord(key: letter.record.key, value: letter.record.value)
+            copy.headers =
+                letter.record.headers + [RecordHeader(name: DeadLetter.movedHeader, value: Array("true".utf8))]
+            try writer.add(copy, to: topic, letter.id.partition % restore.plan.partitions)
+        }
+        try writer.commit()
+    }
+
+    private func forEachCurrentDeadLetter(_ body: (StoredDeadLetter, _ origin: String) throws -> Void) throws {
+        let queue = try DeadLetterQueue(deletion.client, configuration.outputs, topics: topics()) {
+            printError("\($0)\n")
+        }
+        defer { queue.close() }
+        try queue.forEachDeadLetter { letter throws(TransportFailure) in
+            let origin = "\(letter.source) \(letter.offset) \(letter.timestamp ?? 0)"
+            do { if letter.supersededBy == nil { try body(letter, origin) } } catch { throw .fatal(failureText(error)) }
+            return true
+        }
+    }
+}
