@@ -13,6 +13,7 @@ extension BrokerTests {
         private var isCorrected = false
         private var hasBackupFolder = true
         private var maxErasures = 1
+        private var deadLetterSuffix = ""
         private let time = ISO8601DateFormatter().string(from: Date().addingTimeInterval(-86_400))
 
         init() throws {
@@ -22,6 +23,7 @@ extension BrokerTests {
 
         private func configure(_ options: inout DaemonFixture.Options) {
             (options.clock, options.emitFrom, options.snapshotEvery) = ("wall", "first-start", "1h")
+            options.properties[0...1] = [("session.timeout.ms", "3000"), ("heartbeat.interval.ms", "300")]
             options.inputYAML = """
                   - topic: \(fixture.inputs[0])
                     format: mapped
@@ -29,6 +31,7 @@ extension BrokerTests {
                       - type: purchase
                         when: { /kind: [sale\(isCorrected ? "" : ", test")] }
                         fields: { customer_id: /who, also: /also, order_id: /no, amount: /\(isCorrected ? "total" : "tax"), occurred_at: /at, attributes: { marketing: /mail } }
+                      - { type: merge, when: { /kind: \(isCorrected ? "merge" : "gift") }, fields: { customer_id: /who, into: /to } }
                       - { type: erase, when: { /kind: erase }, fields: { customer_id: /who } }
                       - { type: refund, when: { /kind: refund }, fields: { customer_id: { of: order }, order_id: /no, event_id: /no, amount: /tax, occurred_at: /at } }
                 """
@@ -44,7 +47,9 @@ extension BrokerTests {
         }
 
         @discardableResult private func rfmd(_ arguments: String..., status: Int32 = 0) throws -> String {
-            let path = try files.write(fixture.yaml(configure), to: "rfmd.yaml")
+            let topic = fixture.outputs.deadLetters
+            let path = try files.write(
+                fixture.yaml(configure).replacing(topic, with: topic + deadLetterSuffix), to: "rfmd.yaml")
             let result = try Command.run(try Repository.binary(), arguments + ["--config", path])
             try #require(result.status == status, "\(result.errorText)")
             return result.outputText + result.errorText
@@ -57,12 +62,16 @@ extension BrokerTests {
         }
 
         /// Runs the daemon until it has applied everything, and returns its log.
-        @discardableResult private func run(_ arguments: String..., kills: Bool = false, _ body: () throws -> Void = {})
+        @discardableResult private func run(
+            _ arguments: String..., kills: Bool = false, _ body: (() throws -> Void)? = nil
+        )
             throws -> String
         {
             let daemon = try fixture.startDaemon(configure, arguments: arguments).awaitReady()
-            try drain()
-            try body()
+            if let body {
+                try drain()
+                try body()
+            }
             try drain()
             if kills { try daemon.kill9() } else { try daemon.stop() }
             return daemon.log
@@ -105,10 +114,24 @@ extension BrokerTests {
                 .map { $0.matches(of: fields).map(\.1).filter { $0 != "null" }.joined(separator: ",") }.sorted()
         }
 
+        /// The running daemon makes the restore wait, with its files staged.
+        private func expectNoCopiesAfterAKilledRestore() throws {
+            let script = """
+                cd "$1" && mkdir "$2" || exit
+                TMPDIR="$1/$2" "$0" restore now --config rfmd.yaml --yes > log 2>&1 &
+                while kill -0 $! && ! grep -qs 'waiting for' log; do sleep 0.1; done
+                ls "$2"; kill -9 $!; cat log
+                """
+            let result = try Command.run("/bin/sh", ["-c", script, Repository.binary(), files.url.path, "it's $x"])
+            #expect(result.outputText.hasPrefix("rfmd-"), "\(result.outputText)")
+            try wait(for: "the copies to be removed") { rmdir(files.url("it's $x").path) == 0 || errno == ENOENT }
+        }
+
         @Test(arguments: [false, true]) func aRebuildContinuesFromTheNewestState(isBackup: Bool) throws {
-            try run { for (number, id) in ["erased", "old", "new", "refuses"].enumerated() { try send(number, id) } }
+            for (number, id) in ["erased", "old", "new", "refuses"].enumerated() { try send(number, id) }
+            try run()
             if isBackup { try rfmd("backup") }
-            try run(kills: true) {
+            try run(kills: true) { [self] in
                 try send(10, "refuses", "sale", #","mail":false"#)
                 try rfmd("erase", "erased", "--yes")
                 try rfmd("merge", "old", "new", "--yes")
@@ -127,8 +150,9 @@ extension BrokerTests {
             #expect(try fixture.events().count == events)
         }
 
-        @Test func aRebuildWithoutAnyRecordPointsToTheBackup() throws {
-            try run(kills: true) { try send(1, "ann") }
+        @Test func aStartWithoutAnyRecordPointsToTheBackup() throws {
+            try send(1, "ann")
+            try run(kills: true)
             try rfmd("backup")
             try expire(fixture.outputs.journal)
             try deleteSnapshots()
@@ -136,31 +160,49 @@ extension BrokerTests {
             let refused = try fixture.startDaemon(configure, arguments: ["--rebuild"])
             #expect(try refused.waitForExit() == 1)
             #expect(refused.log.contains(/rfmd restore \S+rfmbackup/), "\(refused.log)")
+            #expect(try !rfmd("recount", "--keep-orders", status: 1).contains("deleted: "))
+            #expect(try rfmd("recount").contains("nothing is saved first"))
+            try FileManager.default.removeItem(at: fixture.folder.url(".\(fixture.group)-last-recount"))
+            let empty = try fixture.startDaemon(configure)
+            #expect(try empty.waitForExit() == 1 && empty.log.contains("but a backup"), "\(empty.log)")
         }
 
         @Test func aRejectedErasureNeedsAReplayEvenAfterARecount() throws {
             for (number, id) in ["ann", "bo", "cy"].enumerated() { try send(number, id) }
-            try run { for id in ["ann", "bo"] { try send(0, id, "erase") } }
+            for id in ["ann", "bo"] { try send(0, id, "erase") }
+            try send(9, "", "sale")
+            try run()
             maxErasures = 9
             try rfmd("recount")
-            try run()
-            #expect(try customers("orders_total") == ["bo,1", "cy,1"])
-            try run { try rfmd("dlq", "replay", "--all") }
+            try run { [self] in
+                #expect(try customers("orders_total") == ["bo,1", "cy,1"])
+                try expectNoCopiesAfterAKilledRestore()
+                try rfmd("dlq", "replay", "--reason", "limit_erasures")
+            }
             #expect(try customers("orders_total") == ["cy,1"])
+            // Of the four dead letters, two are superseded and one is replayed. Only the fourth moves.
+            let old = try files.write(fixture.yaml(configure), to: "old.yaml")
+            deadLetterSuffix = "-moved"
+            try rfmd("restore", files.url("now").path, "--old-config", old, "--yes")
+            #expect(try fixture.read(fixture.outputs.deadLetters + deadLetterSuffix).count == 1)
+            try rfmd("dlq", "replay", "--all")
+            #expect(try fixture.read(fixture.inputs[0]).count == 8)
         }
 
         @Test func aRepeatedRecountKeepsManualMerges() throws {
             hasBackupFolder = false
             try send(1, "old")
             try send(2, "new")
-            try run { try rfmd("merge", "old", "new", "--yes") }
+            try send(3, "giver")
+            try send(4, "giver", "gift", #","to":"new""#)
+            try run { [self] in try rfmd("merge", "old", "new", "--yes") }
             let events = try fixture.events().count
             try expire(fixture.outputs.requests)
             isCorrected = true
             #expect(try rfmd("recount", "--keep-merges").contains("backup.folder"))
             #expect(try rfmd("recount", "--keep-merges").contains("kept: 1 merge\n  \"old\" into \"new\"\n"))
             try run()
-            #expect(try customers("spend_total") == ["new,20.00"])
+            #expect(try customers("spend_total") == ["giver,10.00", "new,20.00"])
             #expect(try fixture.events().count == events)
         }
 
@@ -168,7 +210,7 @@ extension BrokerTests {
             try send(1, "ann", "sale", #","also":"cookie""#)
             try send(2, "ann")
             try send(3, "old")
-            try run {
+            try run { [self] in
                 let rows = try files.write(
                     "order_id,customer_id,date,total\n90,imported,\(time),5.00\n", to: "old.csv")
                 try rfmd("import", rows, "--zone", "UTC", "--currency", "USD", "--send")
@@ -188,9 +230,12 @@ extension BrokerTests {
             #expect(killed.log.contains(/saved: .*rfmbackup/) && killed.log.contains("kept: 3 orders"), "\(killed.log)")
             #expect(try rfmd("recount", "--accept-loss", status: 1).contains("--keep-orders"))
             try rfmd("recount", "--keep-orders", "--keep-merges")
-            try run()
-            #expect(try fixture.events().count == events)
-            try run { try send(90, "", "refund") }
+            try run { [self] in
+                #expect(try fixture.events().count == events)
+                try send(90, "", "refund")
+            }
+            let left = try FileManager.default.contentsOfDirectory(atPath: fixture.folder.url.path)
+            #expect(!left.contains { $0.hasPrefix("recount-") })
             #expect(try customers("orders_total|spend_total") == ["ann,3,21.00", "imported,1,4.00", "new,2,11.00"])
         }
     }

@@ -9,8 +9,9 @@ import Testing
     private typealias Order = (customer: String, id: String, day: Int64, amount: Int64)
 
     /// Returns the total of all orders after `old` has aged until `day`, and a recount has read `inputs`.
+    /// Returns nil if the recount would refuse.
     private func total(old orders: [Order], until day: Int64 = 30, inputs: [Order], isBackfill: Bool = false) throws
-        -> Int64
+        -> Int64?
     {
         func forEach(_ orders: [Order], _ body: (EngineInput) -> Void) {
             for order in orders {
@@ -34,7 +35,8 @@ import Testing
         #expect((old.latestRolledUpAt != .min) == (day > 400))
         var held = HeldOrders()
         forEach(inputs) { held.add($0, of: Array($0.customer)) }
-        new.keepOrders(of: old, except: held) { _, _, _ in [] }
+        new.keepOrders(of: old, except: &held) { _, _, _ in [] }
+        if held.possibleDoubles > 0 { return nil }
         #expect(new.effectCount == 0)
         forEach(inputs) { _ = new.apply($0, at: $0.occurredAt) }
         return (0..<new.customerCount).compactMap { MovedCustomer($0, of: new).body }.reduce(0) { sum, body in
@@ -49,6 +51,11 @@ import Testing
         #expect(try total(old: old, inputs: [("b", "2", 2, 100)]) == 101)
         #expect(try total(old: old, inputs: [("a", "#2", 2, 10)]) == 11)
         #expect(try total(old: old, inputs: [("b", "2", 5, 100)]) == 111)
+    }
+
+    @Test func aRolledUpOrderUnderAnotherCustomerIsDetected() throws {
+        #expect(try total(old: old, until: 500, inputs: [("b", "2", 2, 10)]) == nil)
+        #expect(try total(old: old, until: 500, inputs: [("b", "3", 450, 100)]) == 111)
     }
 
     @Test(arguments: [false, true]) func rolledUpOrdersCountOnce(isBackfill: Bool) throws {

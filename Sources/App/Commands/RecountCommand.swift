@@ -3,12 +3,14 @@
 import Backup
 import Codec
 import Config
+import Daemon
 import Glibc
 import KafkaTransport
 import Model
 import Offline
 import Options
 import Settings
+import SnapshotStore
 import TextIO
 import Worker
 
@@ -17,6 +19,7 @@ struct RecountCommand {
     private let acceptsLoss: Bool
     private let client: any Brokers
     private let outputs: OutputTopics
+    private var deletion: StateDeletion { StateDeletion(configuration: configuration, client: client) }
 
     static func run(_ invocation: Invocation) throws {
         let configuration = try invocation.configuration()
@@ -43,7 +46,7 @@ struct RecountCommand {
         let losses = try RecountLosses(configuration)
         try losses.check(acceptsLoss: acceptsLoss)
         let keepsOrders = invocation.flags.contains("keep-orders")
-        let keepsMerges = invocation.flags.contains("keep-merges") && !losses.merges.isEmpty
+        let keepsMerges = invocation.flags.contains("keep-merges") && !losses.manualMerges.isEmpty
         if keepsMerges && configuration.identity == nil { throw TextFailure(text: "--keep-merges needs 'identity'") }
         try checkInputs(acceptsLoss: acceptsLoss || keepsOrders)
         let versions = try VersionsTopic(configuration)
@@ -52,13 +55,16 @@ struct RecountCommand {
         if isResumed && !keepsOrders {
             throw TextFailure(text: "an interrupted recount has kept orders: add --keep-orders, or delete \(keptPath)")
         }
-        // Delete the groups first: Kafka refuses to delete a group that has members, which protects a running
-        // daemon. If a later step fails, the command can safely be run again.
-        let deletion = StateDeletion(configuration: configuration, client: client)
-        try client.ask(deletion.deleteConsumerGroups())
-        printOut("deleted: the committed offsets of the group '\(client.group)'\n")
+        try client.ask(deletion.awaitEmptyGroup())
+        let kept = isResumed ? nil : TemporaryPath(keptPath)
         if !isResumed { try save(keepsOrders: keepsOrders) }
         let restoreOrders = keepsOrders ? try planRestore() : nil
+        // Nothing has changed so far. Kafka refuses to delete a group that has members, which protects a daemon that
+        // has just started. If a later step fails, the command can safely be run again.
+        try client.ask(deletion.deleteConsumerGroups())
+        printOut("deleted: the committed offsets of the group '\(client.group)'\n")
+        kept?.keep()
+        try BackupFolder(configuration.settings).noteRecount()
         if keepsOrders { try versions?.write([RestoreMarker.record(group: client.group, isSet: true)]) }
         if !losses.aliases.isEmpty || configuration.version.keepsContacts {
             try versions?.prepareRecount(configuration, aliases: losses.aliases)
@@ -72,7 +78,7 @@ struct RecountCommand {
         try client.ask(deletion.supersedeDeadLetters())
         try restoreOrders?()
         if isRestoring { try versions?.write([RestoreMarker.record(group: client.group, isSet: false)]) }
-        unlink(keptPath)
+        deletion.deleteKeptFiles()
         printOut(
             "On its next start, rfmd rebuilds the state from the inputs without emitting events for past records.\n"
                 + (configuration.version.playbooks.isEmpty
@@ -85,9 +91,7 @@ struct RecountCommand {
     }
 
     /// The file with the orders to keep. It is valid only while the `RestoreMarker` keeps the daemon out.
-    private var keptPath: String {
-        "\(configuration.settings.snapshots.folder.value)/recount-\(Digest(of: Array(client.group.utf8)).short)"
-    }
+    private var keptPath: String { deletion.keptPath(of: "recount") }
 
     /// Saves what can be read of the state, and writes the orders to keep.
     private func save(keepsOrders: Bool) throws {
@@ -95,21 +99,22 @@ struct RecountCommand {
         var saved: (path: String, manifest: BackupManifest)?
         var warnings = ["nothing is saved first, because backup.folder is not set"]
         if configuration.settings.backup.folder != nil {
-            do { saved = try BackupCommand.save(configuration, isLenient: true) } catch {
-                // A state of which nothing is left is a reason for a recount, but a full disk is none.
-                guard ["there is no state", "shard 0 cannot be read"].contains(where: error.text.hasPrefix) else {
-                    throw TextFailure(
-                        text: "the state cannot be saved: \(error.text). Fix that, or unset backup.folder")
-                }
-                warnings = ["nothing is saved first: \(error.text)"]
+            do { saved = try BackupCommand.save(configuration, isLenient: true) } catch let error
+                as BackupCommand.NoState
+            {
+                warnings = ["nothing is saved first: \(error)"]
+            } catch {
+                throw TextFailure(
+                    text: "the state cannot be saved: \(failureText(error)). Fix that, or unset backup.folder")
             }
         }
         if let saved { printOut("saved: \(saved.path)\n") }
         for warning in saved?.manifest.omissions ?? warnings { printError("rfmd recount: warning: \(warning)\n") }
         guard keepsOrders else { return }
-        let scratch = keptPath + ".all"
-        defer { unlink(scratch) }
-        let (path, manifest) = try saved ?? (scratch, BackupCommand.write(scratch, configuration, isLenient: true))
+        let scratch = TemporaryPath(keptPath + ".all")
+        defer { withExtendedLifetime(scratch) {} }
+        let (path, manifest) =
+            try saved ?? (scratch.path, BackupCommand.write(scratch.path, configuration, isLenient: true))
         try KeptOrders(configuration, manifest).reduce(path, to: keptPath, acceptsLoss: acceptsLoss)
     }
 

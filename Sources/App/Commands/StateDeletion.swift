@@ -103,6 +103,20 @@ struct StateDeletion {
         }
     }
 
+    /// The file from which an interrupted command resumes.
+    func keptPath(of command: String) -> String {
+        "\(configuration.settings.snapshots.folder.value)/\(command)-\(Digest(of: Array(client.group.utf8)).short)"
+    }
+
+    /// Either command can end what the other began. A power cut can also leave temporary files with these prefixes.
+    func deleteKeptFiles() {
+        let folder = configuration.settings.snapshots.folder.value
+        for path in (Files.names(inFolder: folder) ?? []).map({ "\(folder)/\($0)" })
+        where ["recount", "restore"].map(keptPath).contains(where: path.hasPrefix) && !path.hasSuffix(".snapshot") {
+            unlink(path)
+        }
+    }
+
     func deleteSnapshots() throws(TextFailure) {
         let folder = configuration.settings.snapshots.folder.value
         if access(folder, F_OK) != 0 { return }

@@ -43,7 +43,7 @@ extension OptionTable {
             Option(
                 "accept-loss",
                 help: "continue even if the inputs' oldest records have been deleted and cannot be counted again"),
-            Option("keep-merges", help: "keep the merges of 'rfmd merge' and of events"),
+            Option("keep-merges", help: "keep the merges of 'rfmd merge'"),
             Option("keep-orders", help: "keep the orders that the inputs no longer hold, such as imported ones"),
         ])
 }

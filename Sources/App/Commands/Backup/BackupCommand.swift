@@ -16,6 +16,9 @@ import Worker
 extension PartitionReader: BackupLogReader {}
 
 enum BackupCommand {
+    /// A lenient backup has found nothing to save.
+    struct NoState: Error, CustomStringConvertible { let description: String }
+
     static func run(_ invocation: Invocation) throws {
         let (file, isScheduled) = (invocation.operands.first, invocation.flags.contains("scheduled"))
         if isScheduled && file != nil { throw invocation.usageError("--scheduled takes no FILE") }
@@ -55,7 +58,7 @@ enum BackupCommand {
     }
 
     /// Writes a backup into `backup.folder`. With `isLenient`, it saves what is left of a damaged state.
-    static func save(_ configuration: Configuration, isLenient: Bool) throws(TextFailure) -> (
+    static func save(_ configuration: Configuration, isLenient: Bool) throws -> (
         path: String, manifest: BackupManifest
     ) {
         let (folder, now) = (BackupFolder(configuration.settings), TrustedClock().now())
@@ -70,9 +73,7 @@ enum BackupCommand {
         return path == "-" || (stat(path, &status) == 0 && status.st_mode & S_IFMT != S_IFREG)
     }
 
-    static func write(_ path: String, _ configuration: Configuration, isLenient: Bool) throws(TextFailure)
-        -> BackupManifest
-    {
+    static func write(_ path: String, _ configuration: Configuration, isLenient: Bool) throws -> BackupManifest {
         var status = stat()
         if !isStream(path), stat(path, &status) == 0, status.st_size > 0, !BackupReader.isBackup(path) {
             throw TextFailure(text: "'\(path)' exists and is not a backup: choose another name")
@@ -81,7 +82,7 @@ enum BackupCommand {
         // What has gone into a pipe cannot be taken back.
         var attempts = isStream(path) ? 1 : 5
         while true {
-            var isOvertaken = false
+            var (isOvertaken, isEmpty) = (false, false)
             do {
                 return try StreamFile.write(path) { (sink) throws(TextFailure) in
                     let writer = try BackupWriter(time: TrustedClock().now(), group: client.group, sink)
@@ -92,6 +93,8 @@ enum BackupCommand {
                         isOvertaken = true
                         throw TextFailure(text: "\(error.text). If this keeps happening, raise snapshots.every")
                     }
+                    isEmpty = writer.manifest.shards.isEmpty
+                    if isEmpty { throw TextFailure(text: writer.manifest.omissions.joined(separator: "; ")) }
                     // The files come last, so that they have seen the events of the saved batches.
                     let problems = try ServiceFile.backUp(configuration.settings, to: writer)
                     writer.manifest.omissions += problems
@@ -99,6 +102,7 @@ enum BackupCommand {
                     return writer.manifest
                 }
             } catch {
+                if isEmpty && isLenient { throw NoState(description: failureText(error)) }
                 attempts -= 1
                 if !isOvertaken || attempts == 0 { throw error }
             }
@@ -124,7 +128,7 @@ enum BackupCommand {
             while !storage.list(group: client.group, shard: options.shards).usable.isEmpty { options.shards += 1 }
         }
         if options.shards == 0 || partitions[topics.versions] == nil {
-            throw .denied(
+            return writer.manifest.omissions.append(
                 "there is no state to save: '\(topics.journal)' or '\(topics.versions)' does not exist, or may not be read"
             )
         }

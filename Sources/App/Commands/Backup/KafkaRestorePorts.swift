@@ -19,7 +19,7 @@ final class KafkaRestorePorts: RestoreCluster, RestorePorts {
     private var partitionReader: PartitionReader
     var configuration: Configuration { deletion.configuration }
     var folder: String { configuration.settings.snapshots.folder.value }
-    private var keptPath: String { "\(folder)/restore-\(Digest(of: Array(deletion.client.group.utf8)).short)" }
+    private var keptPath: String { deletion.keptPath(of: "restore") }
 
     init(_ configuration: Configuration) throws(TransportFailure) {
         let client = ClientOptions(configuration, instance: "restore")
@@ -98,6 +98,6 @@ final class KafkaRestorePorts: RestoreCluster, RestorePorts {
             }
             try beforeFinish()
         }
-        unlink(keptPath)
+        deletion.deleteKeptFiles()
     }
 }

@@ -68,15 +68,26 @@ final class KeptOrders {
             }
             try writer.finish()
         }
+        if held.possibleDoubles > 0 && !acceptsLoss {
+            throw TextFailure(
+                text:
+                    "\(held.possibleDoubles.counted("old order")) in the inputs may count twice, because other customers' rolled-up totals may include them. "
+                    + "If customer ids were mapped wrongly, recount without --keep-orders and import again. Otherwise add --accept-loss"
+            )
+        }
         printOut("kept: \(count.counted("order")) that the inputs no longer hold\n")
     }
 
     /// The old mapping's results count too, because the new one may skip an order that should never have counted.
     private func findHeldOrders() throws(TextFailure) {
+        var isReread = true
+        let erased = try live.erased()
         let collector = EventCollector(
             backdatesImportedOrders: false,
             receive: { event, _ in
-                self.held.add(event, of: self.aliases.survivor(of: Array(event.customer)))
+                let isErased = erased[event.customer]?.covers(event.occurredAt) == true
+                self.held.add(
+                    event, of: self.aliases.survivor(of: Array(event.customer)), isReread: isReread && !isErased)
             })
         let inputs = configuration.inputTopics
         let plan = try ReplayPlan(configuration, command: "recount", config: nil, paths: []) {
@@ -85,6 +96,7 @@ final class KeptOrders {
         let replayer = Replayer(configuration, plan)
         replayer.collector = collector
         try replayer.run(until: nil)
+        isReread = false
         guard let old = manifest.shards.first?.version else { return }
         let applier = RecordApplier(engine: replayer.engine, version: old)
         for (index, mapping) in old.mappings.enumerated() {
@@ -132,7 +144,7 @@ final class KeptOrders {
             let (old, engine) = (
                 try reader.engine(of: shard), record.genesis.makeEngine(rules: rules, limits: version.limits)
             )
-            engine.keepOrders(of: old, except: held) { id, orders, count in
+            engine.keepOrders(of: old, except: &held) { id, orders, count in
                 if id.withUnsafeBytes({ erased.covers($0, in: old) }) { return nil }
                 let links = aliases.aliases(of: id).filter {
                     aliases[$0]?.isExplicit == false && configuration.identity?.ignores($0) == false

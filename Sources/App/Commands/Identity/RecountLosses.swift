@@ -14,7 +14,9 @@ import Worker
 struct RecountLosses {
     /// The erase requests that have not been carried out, according to the topic of erased ids.
     private var erasures: [(id: String, offset: Int64)] = []
-    private(set) var merges: [[String]] = []
+    private(set) var manualMerges: [[String]] = []
+    /// These are never kept, because a wrong mapping may have made them.
+    private var inputMerges: [[String]] = []
     /// True if an erase request was rejected because its id is an alias. A recount may lose the merge that created the
     /// alias, and would then accept the request on reading it again.
     private var mayEraseAlias = false
@@ -34,7 +36,7 @@ struct RecountLosses {
         ownsTopics = ownsTopics || !aliases.isEmpty
         guard ownsTopics else { return }
         let (erased, table, document) = (try topics.erased(), AliasTable(aliases), Document())
-        var pairs = aliases.filter(\.isExplicit).map { [$0.id, $0.into] }
+        var pairs = aliases.filter { $0.isExplicit && !$0.isFromInput }.map { [$0.id, $0.into] }
         var pending: [(id: String, offset: Int64)] = []
         try topics.forEachRecord(of: topics.outputs.requests) { record, _ in
             guard let root = record.value.flatMap({ document.read($0) }), root.isObject,
@@ -53,10 +55,10 @@ struct RecountLosses {
         }
         erasures = pending
         var seen: Set<[[UInt8]]> = []
-        merges = pairs.filter { seen.insert($0).inserted }.map { pair in
-            pair.map { String(decoding: $0, as: UTF8.self) }
-        }
-        if !merges.isEmpty { mayEraseAlias = try topics.hasDeadLetter(.erasesAlias) }
+        func text(_ pair: [[UInt8]]) -> [String] { pair.map { String(decoding: $0, as: UTF8.self) } }
+        manualMerges = pairs.filter { seen.insert($0).inserted }.map(text)
+        inputMerges = aliases.filter(\.isFromInput).map { text([$0.id, $0.into]) }
+        if !(manualMerges + inputMerges).isEmpty { mayEraseAlias = try topics.hasDeadLetter(.erasesAlias) }
     }
 
     func check(acceptsLoss: Bool) throws(TextFailure) {
@@ -81,20 +83,19 @@ struct RecountLosses {
     func requestMergesAgain(_ client: any Brokers, in topic: String) throws(TransportFailure) {
         let partition = TopicPartition(topic: topic, partition: 0)
         let end = try client.reader().range(of: partition).end
-        let requests = merges.map { ids in
+        let requests = manualMerges.map { ids in
             let members = "\"customer_id\":\(ids[0].quotedJSON),\"into\":\(ids[1].quotedJSON)"
             return (Array(ids[0].utf8), Array("{\"type\":\"merge\",\"event_id\":\"rfmd-recount\",\(members)}".utf8))
         }
         try client.write(requests, to: topic, header: ("rfm-backfill", "true"))
         try client.admin().deleteRecords(before: [(partition, end)])
-        printOut("kept: \(merges.count.counted("merge"))\n")
-        for ids in merges { printOut("  \(ids[0].quotedJSON) into \(ids[1].quotedJSON)\n") }
-        printOut("Those of 'merge' events are included. If one is wrong, recount without --keep-merges.\n")
+        printOut("kept: \(manualMerges.count.counted("merge"))\n")
+        for ids in manualMerges { printOut("  \(ids[0].quotedJSON) into \(ids[1].quotedJSON)\n") }
     }
 
     /// Returns the commands that restore what is lost.
     func commands(_ invocation: Invocation) -> String {
-        let merges = invocation.flags.contains("keep-merges") ? [] : merges
+        let merges = inputMerges + (invocation.flags.contains("keep-merges") ? [] : manualMerges)
         var lines: [String] = []
         if !erasures.isEmpty { lines.append("These erasures are lost. Repeat them after the next start:") }
         lines += erasures.map { "  " + invocation.suggestedCommand(["erase", "--yes"], operands: [$0.id]) }

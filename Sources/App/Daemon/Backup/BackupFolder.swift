@@ -14,13 +14,17 @@ package struct BackupFolder: Sendable {
     private let within: Int64?
     /// An empty file whose modification time is that of the last backup to a file or pipe of the operator's choice.
     private let marker: String
+    /// The same for the last recount, which makes an empty start deliberate.
+    private var recountMarker: String { "\(snapshots)/.\(prefix)last-recount" }
+    private let snapshots: String
 
     private static let day = CivilTime.millisecondsPerDay
 
     package init(_ settings: Settings) {
         (path, keep, within) = (settings.backup.folder, settings.backup.keep, settings.erasure?.within)
         prefix = "\(settings.kafka.group.percentEncoded)-"
-        marker = "\(settings.snapshots.folder.value)/.\(prefix)last-backup"
+        snapshots = settings.snapshots.folder.value
+        marker = "\(snapshots)/.\(prefix)last-backup"
     }
 
     /// Creates the folder, and returns the path for a backup. A backup with a `label` of small letters, such as an
@@ -61,7 +65,21 @@ package struct BackupFolder: Sendable {
     }
 
     /// Records a good backup outside the folder, if this user may write to the snapshot folder.
-    package func noteBackupElsewhere() {
+    package func noteBackupElsewhere() { touch(marker) }
+
+    package func noteRecount() throws(TextFailure) {
+        if files.isEmpty { return }
+        try ServiceFile.createFolder(snapshots)
+        touch(recountMarker)
+    }
+
+    /// The newest backup, if there is no snapshot and no recount has followed it.
+    var onlyState: String? {
+        if Files.names(inFolder: snapshots)?.contains(where: { $0.hasSuffix(".snapshot") }) == true { return nil }
+        return files.first { $0.kind.isEmpty && $0.time > Self.modified(recountMarker) ?? .min }?.path
+    }
+
+    private func touch(_ marker: String) {
         unlink(marker)
         close(open(marker, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600))
     }

@@ -64,8 +64,8 @@ package struct TopicPreparation: Sendable {
     var checkUpgrade: @Sendable (Int32) -> Problem? = { _ in nil }
     /// Runs before any topic is created. It receives the partition counts of the existing topics.
     package var checkIdentity: @Sendable ([String: Int32]) -> Problem? = { _ in nil }
-    /// Runs first if the journal is missing, which it is for a moment during a restore.
-    var checkRestore: @Sendable () throws(TransportFailure) -> String? = { nil }
+    /// Runs first, with the existing topics. Returns the reason if a restore is unfinished, or is needed.
+    var checkRestore: @Sendable ([String: Int32]) throws(TransportFailure) -> String? = { _ in nil }
     var retention: ErasureRetention?
     /// If this is false, the existing topics are only checked.
     package var createsTopics = true
@@ -79,7 +79,7 @@ package struct TopicPreparation: Sendable {
         do throws(TransportFailure) {
             let cluster = try admin.clusterID()
             let existing = try admin.topics()
-            if existing[outputs.journal] == nil, existing[outputs.versions] != nil, let problem = try checkRestore() {
+            if let problem = try checkRestore(existing) {
                 return .failure(.upgradeRefused(problem, exitCode: ExitCode.failure))
             }
             return try check(existing).map { ($0, cluster) }
@@ -334,10 +334,20 @@ extension TopicPreparation {
             ladders: configuration.version.ladders, optionalOutputs: configuration.optionalOutputs,
             snapshotIntervalMilliseconds: configuration.settings.snapshots.interval, admin: admin)
         retention = ErasureRetention(configuration)
-        let (client, versions) = (ClientOptions(configuration, instance: configuration.instance), outputs.versions)
-        checkRestore = { () throws(TransportFailure) in
-            try RestoreMarker.problem(
-                group: client.group, in: versions, client.reader("marker", endsAtLastStableOffset: true))
+        let client = ClientOptions(configuration, instance: configuration.instance)
+        checkRestore = { [outputs, folder = BackupFolder(configuration.settings)] existing throws(TransportFailure) in
+            let (journal, backup) = (existing.partitions(of: outputs.journal), folder.onlyState)
+            let hasVersions = existing[outputs.versions] != nil
+            // The journal is missing for a moment during a restore.
+            guard journal.isEmpty && hasVersions || backup != nil else { return nil }
+            let reader = try client.reader("marker", endsAtLastStableOffset: true)
+            if hasVersions, let problem = try RestoreMarker.problem(group: client.group, in: outputs.versions, reader) {
+                return problem
+            }
+            for partition in journal where try reader.range(of: partition).end > 0 { return nil }
+            return backup.map {
+                "there is no journal and no snapshot, but a backup: run 'rfmd restore \($0)', or 'rfmd recount' to start from the inputs alone"
+            }
         }
     }
 }

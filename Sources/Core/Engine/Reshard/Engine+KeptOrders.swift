@@ -5,9 +5,17 @@ import Model
 /// The orders that the inputs still hold. A corrected mapping may change an order's customer, its time or its id, so
 /// any two of the three identify it.
 package struct HeldOrders {
-    fileprivate var byCustomer: [[UInt8]: [(key: UInt64, time: Int64, amount: Int64, isBackfill: Bool)]] = [:]
+    fileprivate var byCustomer:
+        [[UInt8]: [(key: UInt64, time: Int64, amount: Int64, isBackfill: Bool, isReread: Bool)]] = [:]
     /// Each order's key plus its UTC day.
     fileprivate var datedKeys: Set<UInt64> = []
+    /// The times of the held orders that count, by key, until the old state turns out to know them.
+    private var unmatched: [UInt64: Int64] = [:]
+    /// The period that the kept totals of rolled-up orders cover.
+    private var keptTotals = (first: Int64.max, last: Int64.min)
+
+    /// After `keepOrders`, the number of held orders that another customer's totals may include. Totals have no order ids.
+    package var possibleDoubles: Int { unmatched.values.count { keptTotals.first <= $0 && $0 <= keptTotals.last } }
 
     package init() {}
 
@@ -16,15 +24,17 @@ package struct HeldOrders {
         rfmd_hash64(order.baseAddress, order.count, 0)
     }
 
-    /// `customer` is the id under which the old state knows the event's customer.
-    package mutating func add(_ event: EngineInput, of customer: [UInt8]) {
+    /// `customer` is the id under which the old state knows the event's customer. The new mapping's events come first,
+    /// and only they are `isReread`.
+    package mutating func add(_ event: EngineInput, of customer: [UInt8], isReread: Bool = true) {
         guard event.kind == .purchase || event.kind == .order else { return }
         let key = HeldOrders.key(event.order)
-        byCustomer[customer, default: []].append((key, event.occurredAt, event.amount ?? 0, event.isBackfill))
+        byCustomer[customer, default: []].append((key, event.occurredAt, event.amount ?? 0, event.isBackfill, isReread))
+        if isReread { unmatched[key] = event.orderState?.pointee.isVoided == true ? nil : event.occurredAt }
         datedKeys.insert(key &+ UInt64(truncatingIfNeeded: event.occurredAt / CivilTime.millisecondsPerDay))
     }
 
-    fileprivate func remove(from body: inout MovedCustomer.Body, of id: [UInt8]) {
+    fileprivate mutating func remove(from body: inout MovedCustomer.Body, of id: [UInt8]) {
         let (held, orders) = (byCustomer[id] ?? [], body.entries.filter { $0.kind == .order })
         let heldKeys = Set(held.map(\.key))
         var seen = Set(orders.map(\.key))
@@ -35,6 +45,7 @@ package struct HeldOrders {
                     $0.time == order.time && ($0.amount == order.sum || order.flags.contains(.refunded))
                 }
         }
+        for order in orders { unmatched[order.key] = nil }
         let tags = Set(kept.map(\.orderTag))
         body.entries.removeAll { !($0.kind == .order || $0.isAttachedToOrder) || !tags.contains($0.orderTag) }
         guard var totals = body.rolledUp else { return }
@@ -47,6 +58,8 @@ package struct HeldOrders {
         }
         totals.days = min(totals.days, totals.count)
         body.rolledUp = isAllHeld ? nil : totals
+        for order in inside where isAllHeld || order.isReread { unmatched[order.key] = nil }
+        if !isAllHeld { keptTotals = (min(keptTotals.first, totals.first), max(keptTotals.last, totals.last)) }
     }
 }
 
@@ -54,7 +67,7 @@ extension Engine {
     /// Adds the orders of `old` that are not held, with their customers' attributes, and emits nothing. `admit` receives
     /// each such customer with the keys and the number of their orders. It returns their former ids, or nil to skip them.
     package func keepOrders(
-        of old: Engine, except held: HeldOrders, admit: ([UInt8], _ keys: [UInt64], _ count: Int) -> [[UInt8]]?
+        of old: Engine, except held: inout HeldOrders, admit: ([UInt8], _ keys: [UInt64], _ count: Int) -> [[UInt8]]?
     ) {
         for source in 0..<old.table.count {
             old.catchUpVersion(source, old.table.row(source))

@@ -10,6 +10,8 @@ package struct AliasTable: Sendable {
         /// True for an explicitly requested merge, and false for a link. A link is a merge that rfmd inferred because
         /// an event listed both ids.
         package var isExplicit: Bool
+        /// True if an input's event asked for the merge, rather than `rfmd merge`. Release 0.3.0 did not record this.
+        package var isFromInput = false
         /// The merge number while the merge is open, or nil once it is closed.
         package var openMerge: Int64?
 

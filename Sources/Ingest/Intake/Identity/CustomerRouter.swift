@@ -54,6 +54,7 @@ package final class CustomerRouter {
     package var position: (topic: String, partition: Int, offset: Int64, timestamp: Int64)?
     /// Returns the next offset in each partition of each source. That of `position`'s partition may lag.
     package var sourceOffsets: () -> [String: [Int64]] = { [:] }
+    package var requestsTopic: String?
     var book: AddressBook
     var changes = Changes()
     /// The latest merge number. Merge numbers always increase, and are at least 1,000 times the merge's start time in
@@ -259,7 +260,8 @@ package final class CustomerRouter {
         // The number is based on the clock, so that a process that takes over the routing does not reuse a merge
         // number.
         lastMerge = max(lastMerge + 1, now * 1_000)
-        let alias = AliasTable.Alias(id: id, into: survivor, isExplicit: event.kind == .merge, openMerge: lastMerge)
+        var alias = AliasTable.Alias(id: id, into: survivor, isExplicit: event.kind == .merge, openMerge: lastMerge)
+        alias.isFromInput = alias.isExplicit && position?.topic != requestsTopic
         aliases.add(alias)
         changes.aliases.append((id, alias))
         var leave = ControlRecord(.leave, time: event.time)

@@ -52,6 +52,7 @@ final class IntakeIdentity {
         router = CustomerRouter(
             identity: options.identity, erasure: options.erasure, aliases: AliasTable(state.aliases.values),
             erased: erased, book: AddressBook(state.book.values))
+        router.requestsTopic = options.topics.requests
         (topics, owners, clock) = (options.topics, state.owners, state.clock)
         (needsFormat, hasStoredErasure, repeatsOpenMerges) = (state.format < 2, state.hasErased, isRebuild)
     }

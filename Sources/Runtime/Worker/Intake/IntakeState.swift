@@ -83,7 +83,8 @@ package enum IntakeStateRecord: Equatable {
         case .owner(_, _, let customer, let time?): customer.map { $0 + [Self.separator] + String(time).utf8 }
         case .alias(_, let alias):
             alias.map {
-                let words = [$0.isExplicit ? "merge" : "link"] + ($0.openMerge.map { [String($0)] } ?? [])
+                var words = [$0.isExplicit ? "merge" : "link"] + ($0.openMerge.map { [String($0)] } ?? [])
+                if $0.isFromInput { words.append("input") }
                 return Array(([$0.id, $0.into] + words.map { Array($0.utf8) }).joined(separator: [Self.separator]))
             }
         case .addresses(_, let entry):
@@ -122,12 +123,13 @@ package enum IntakeStateRecord: Equatable {
             guard let digest = Digest(hex: String(decoding: key.dropFirst("alias/".count), as: UTF8.self)),
                 value == nil || parts.count >= 3
             else { return nil }
-            let alias = value.map { _ in
+            var alias = value.map { _ in
                 AliasTable.Alias(
                     id: parts[0], into: parts[1], isExplicit: parts[2].elementsEqual("merge".utf8),
                     // The router counts on from this number, so a damaged one must not overflow.
                     openMerge: number(at: 3).map { (0..<1 << 62).contains($0) ? $0 : 0 })
             }
+            alias?.isFromInput = parts.last == Array("input".utf8)
             self = .alias(key: digest, alias)
             return
         }

@@ -65,6 +65,7 @@ package final class BackupCut {
             try copier.copy(to: reader.lastStableOffsets(of: copier.partitions))
             copiedAt = clock.elapsed()
         }
+        if options.shards > 0 && writer.manifest.shards.isEmpty { return }
         try cutIntake()
         progress("the offsets")
         try notePositions(outputEnds.merging(copier.offsets) { $1 })
@@ -93,7 +94,6 @@ package final class BackupCut {
                 throw .denied("\(error.text). A backup needs the snapshots of all instances in snapshots.folder")
             }
             guard let rest = shards.salvage(index) else {
-                if index == 0 { throw error }
                 try copier.omit("\(error.text). It and all later shards are missing")
                 return false
             }
