@@ -43,15 +43,9 @@ package final class AlertStore {
     }
 
     package func openAlerts() throws(DatabaseFailure) -> [OpenAlert] {
-        var alerts: [OpenAlert] = []
-        try database.run("SELECT name, raised_at, ladder, rung FROM open_alerts ORDER BY name") { row in
-            let (ladder, rung) = (row.text(2), row.text(3))
-            alerts.append(
-                OpenAlert(
-                    name: row.text(0), raisedAt: row.number(1), ladder: ladder.isEmpty ? nil : ladder,
-                    rung: rung.isEmpty ? nil : rung))
+        try database.rows("SELECT name, raised_at, ladder, rung FROM open_alerts ORDER BY name") {
+            OpenAlert(name: $0.text(0), raisedAt: $0.number(1), ladder: $0.nonEmptyText(2), rung: $0.nonEmptyText(3))
         }
-        return alerts
     }
 
     /// Replaces the open alerts and appends to the outbox, in one transaction.
@@ -72,11 +66,9 @@ package final class AlertStore {
 
     /// Returns the oldest record that the brokers have not acknowledged yet.
     package func oldestUnconfirmed() throws(DatabaseFailure) -> AlertRecord? {
-        var record: AlertRecord?
-        try database.run("SELECT key, value FROM outbox ORDER BY number LIMIT 1") {
-            record = AlertRecord(key: $0.text(0), value: $0.bytes(1))
-        }
-        return record
+        try database.rows("SELECT key, value FROM outbox ORDER BY number LIMIT 1") {
+            AlertRecord(key: $0.text(0), value: $0.bytes(1))
+        }.first
     }
 
     package func confirmOldest() throws(DatabaseFailure) {

@@ -13,16 +13,12 @@ extension CampaignStore {
 
     /// Returns the distinct customer ids in the store.
     package func customerIDs() throws(DatabaseFailure) -> [[UInt8]] {
-        var ids: [[UInt8]] = []
-        try read { database throws(DatabaseFailure) in
-            try database.run(
-                """
-                SELECT customer FROM (SELECT customer FROM members UNION SELECT customer FROM marks
-                    UNION SELECT customer FROM skips) WHERE typeof(customer) = 'blob'
-                """
-            ) { ids.append($0.bytes(0)) }
-        }
-        return ids
+        try rows(
+            """
+            SELECT customer FROM (SELECT customer FROM members UNION SELECT customer FROM marks
+                UNION SELECT customer FROM skips) WHERE typeof(customer) = 'blob'
+            """
+        ) { $0.bytes(0) }
     }
 
     /// Moves each former id's rows to its survivor. In each campaign, the person keeps their earliest entry. An

@@ -17,16 +17,11 @@ extension CampaignStore {
 
     /// Returns up to `limit` unmeasured members whose window had ended by `time`.
     package func unmeasured(endedBy time: Int64, limit: Int) throws(DatabaseFailure) -> [MemberMeasurement] {
-        var due: [MemberMeasurement] = []
-        try read { database throws(DatabaseFailure) in
-            try database.run(
-                """
-                \(CampaignStore.measurementColumns) FROM campaigns c CROSS JOIN members m INDEXED BY unmeasured
-                WHERE m.campaign = c.id AND m.measured_at IS NULL AND m.entered_at <= ? - c.span LIMIT ?
-                """, .number(time), .number(Int64(limit))
-            ) { due.append(CampaignStore.measurement($0)) }
-        }
-        return due
+        try rows(
+            """
+            \(CampaignStore.measurementColumns) FROM campaigns c CROSS JOIN members m INDEXED BY unmeasured
+            WHERE m.campaign = c.id AND m.measured_at IS NULL AND m.entered_at <= ? - c.span LIMIT ?
+            """, .number(time), .number(Int64(limit)), read: CampaignStore.measurement)
     }
 
     /// Pages through the members who were first measured at or after `time`. Returns up to `limit` of them, starting
@@ -34,19 +29,14 @@ extension CampaignStore {
     package func measured(since time: Int64, after previous: MemberMeasurement?, limit: Int) throws(DatabaseFailure)
         -> [MemberMeasurement]
     {
-        var recent: [MemberMeasurement] = []
-        try read { database throws(DatabaseFailure) in
-            try database.run(
-                """
-                \(CampaignStore.measurementColumns) FROM members m CROSS JOIN campaigns c
-                WHERE c.id = m.campaign AND (m.campaign, m.customer) > (?, ?) AND m.measured_at >= ?
-                    AND typeof(m.customer) = 'blob'
-                ORDER BY m.campaign, m.customer LIMIT ?
-                """, .number(previous?.campaign ?? 0), .bytes(previous?.customer ?? [0]), .number(time),
-                .number(Int64(limit))
-            ) { recent.append(CampaignStore.measurement($0)) }
-        }
-        return recent
+        try rows(
+            """
+            \(CampaignStore.measurementColumns) FROM members m CROSS JOIN campaigns c
+            WHERE c.id = m.campaign AND (m.campaign, m.customer) > (?, ?) AND m.measured_at >= ?
+                AND typeof(m.customer) = 'blob'
+            ORDER BY m.campaign, m.customer LIMIT ?
+            """, .number(previous?.campaign ?? 0), .bytes(previous?.customer ?? [0]), .number(time),
+            .number(Int64(limit)), read: CampaignStore.measurement)
     }
 
     /// Stores outcomes. A member is skipped if their entry time or window has changed since they were read.
@@ -80,26 +70,18 @@ extension CampaignStore {
     /// Returns how far back orders are needed to remeasure a campaign with a new window, as a timestamp. The campaign
     /// must have no phases. Returns nil if it has no results or the window is unchanged.
     package func startOfOrders(toMeasure name: String, for window: Int64) throws(DatabaseFailure) -> Int64? {
-        var start: Int64?
-        try read { database throws(DatabaseFailure) in
-            // Without a holdout (a control group), the window before the entry is needed too.
-            start = try database.number(
-                """
-                SELECT min(m.entered_at) - ?2 * (1 - max(m.arm = 'holdout')) FROM campaigns c CROSS JOIN members m
-                WHERE c.name = ?1 AND c.phase = '' AND c.span != ?2 AND m.campaign = c.id AND m.orders IS NOT NULL
-                """, .text(name), .number(window))
-        }
-        return start
+        // Without a holdout (a control group), the window before the entry is needed too.
+        try number(
+            """
+            SELECT min(m.entered_at) - ?2 * (1 - max(m.arm = 'holdout')) FROM campaigns c CROSS JOIN members m
+            WHERE c.name = ?1 AND c.phase = '' AND c.span != ?2 AND m.campaign = c.id AND m.orders IS NOT NULL
+            """, .text(name), .number(window))
     }
 
     // MARK: Reports
 
     /// Returns a number that changes whenever the store is modified.
-    package func revision() throws(DatabaseFailure) -> Int64 {
-        var revision: Int64 = 0
-        try read { database throws(DatabaseFailure) in revision = try database.number("SELECT total_changes()") ?? 0 }
-        return revision
-    }
+    package func revision() throws(DatabaseFailure) -> Int64 { try number("SELECT total_changes()") ?? 0 }
 
     package func campaigns() throws(DatabaseFailure) -> [CampaignRecord] {
         var campaigns: [Int64: CampaignRecord] = [:]
@@ -165,12 +147,10 @@ extension CampaignStore {
     /// Returns how many times a playbook skipped a customer during `span`, keyed by reason.
     package func skips(of playbook: String, in span: Range<Int64>) throws(DatabaseFailure) -> [String: Int] {
         var counts: [String: Int] = [:]
-        try read { database throws(DatabaseFailure) in
-            try database.run(
-                "SELECT reason, count(*) FROM skips WHERE name = ? AND at >= ? AND at < ? GROUP BY reason",
-                .text(playbook), .number(span.lowerBound), .number(span.upperBound)
-            ) { counts[$0.text(0)] = Int($0.number(1)) }
-        }
+        try run(
+            "SELECT reason, count(*) FROM skips WHERE name = ? AND at >= ? AND at < ? GROUP BY reason",
+            .text(playbook), .number(span.lowerBound), .number(span.upperBound)
+        ) { counts[$0.text(0)] = Int($0.number(1)) }
         return counts
     }
 

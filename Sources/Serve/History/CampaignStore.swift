@@ -6,7 +6,7 @@
 import Glibc
 import Synchronization
 
-package final class CampaignStore: Sendable {
+package final class CampaignStore: StatementRunner, Sendable {
     package let path: String
     /// The connection. It is nil until the file is first written, so no file is created for a shop without campaigns.
     private let database: Mutex<Database?>
@@ -73,6 +73,12 @@ package final class CampaignStore: Sendable {
         if exists { try withDatabase(body) }
     }
 
+    /// Runs the statement only if the file exists.
+    package func run(_ sql: String, all values: [Database.Value], body: (Database.Row) -> Void) throws(DatabaseFailure)
+    {
+        try read { database throws(DatabaseFailure) in try database.run(sql, all: values, body: body) }
+    }
+
     /// Runs `body` in a transaction, and creates the file if necessary.
     func write(_ body: (Database) throws(DatabaseFailure) -> Void) throws(DatabaseFailure) {
         try withDatabase { database throws(DatabaseFailure) in
@@ -85,10 +91,8 @@ package final class CampaignStore: Sendable {
     /// Returns the next offset to read in each partition of a topic.
     package func offsets(of topic: String) throws(DatabaseFailure) -> [Int32: Int64] {
         var offsets: [Int32: Int64] = [:]
-        try read { database throws(DatabaseFailure) in
-            try database.run("SELECT partition, next FROM positions WHERE topic = ?", .text(topic)) {
-                offsets[Int32($0.number(0))] = $0.number(1)
-            }
+        try run("SELECT partition, next FROM positions WHERE topic = ?", .text(topic)) {
+            offsets[Int32($0.number(0))] = $0.number(1)
         }
         return offsets
     }
@@ -214,13 +218,11 @@ package final class CampaignStore: Sendable {
     /// Stores how many of an arm's requests to contact a customer the sender, `rfmd deliver`, has delivered. A lower
     /// count than the stored one is ignored, because the sender restarts from zero if it loses its file.
     package func setDelivered(_ count: Int, playbook: String, phase: String, arm: String) throws(DatabaseFailure) {
-        try read { database throws(DatabaseFailure) in
-            try database.run(
-                """
-                UPDATE arms SET delivered = ?4 WHERE campaign = (SELECT id FROM campaigns WHERE name = ?1 AND phase = ?2)
-                    AND arm = ?3 AND coalesce(delivered, -1) < ?4
-                """, .text(playbook), .text(phase), .text(arm), .number(Int64(count)))
-        }
+        try run(
+            """
+            UPDATE arms SET delivered = ?4 WHERE campaign = (SELECT id FROM campaigns WHERE name = ?1 AND phase = ?2)
+                AND arm = ?3 AND coalesce(delivered, -1) < ?4
+            """, .text(playbook), .text(phase), .text(arm), .number(Int64(count)))
     }
 }
 
@@ -233,11 +235,8 @@ extension Database {
     }
 
     fileprivate func kind(of name: String) throws(DatabaseFailure) -> CampaignRecord.Kind? {
-        var kind: CampaignRecord.Kind?
-        try run("SELECT kind FROM campaigns WHERE name = ? ORDER BY phase DESC LIMIT 1", .text(name)) {
-            kind = CampaignRecord.Kind(rawValue: $0.text(0))
-        }
-        return kind
+        try rows("SELECT kind FROM campaigns WHERE name = ? ORDER BY phase DESC LIMIT 1", .text(name)) { $0.text(0) }
+            .first.flatMap(CampaignRecord.Kind.init)
     }
 
     fileprivate func id(creating campaign: CampaignRecord) throws(DatabaseFailure) -> Int64 {

@@ -11,7 +11,7 @@ package struct DatabaseFailure: Error, Equatable, Sendable {
 }
 
 /// An SQLite connection. Only one thread may use it at a time.
-package final class Database {
+package final class Database: StatementRunner {
     package enum Value {
         case number(Int64)
         case real(Double)
@@ -31,6 +31,8 @@ package final class Database {
         package func isNull(_ column: Int32) -> Bool { sqlite3_column_type(statement, column) == SQLITE_NULL }
 
         package func text(_ column: Int32) -> String { String(decoding: bytes(column), as: UTF8.self) }
+
+        package func nonEmptyText(_ column: Int32) -> String? { bytes(column).isEmpty ? nil : text(column) }
 
         package func bytes(_ column: Int32) -> [UInt8] {
             let start = sqlite3_column_blob(statement, column)
@@ -125,8 +127,7 @@ package final class Database {
 
     /// Reads every page, and throws if one is damaged. Other statements notice damage only in the pages that they use.
     package func checkIntegrity() throws(DatabaseFailure) {
-        var result = ""
-        try run("PRAGMA integrity_check(1)") { result = $0.text(0) }
+        let result = try rows("PRAGMA integrity_check(1)") { $0.text(0) }.last
         if result != "ok" { throw DatabaseFailure(text: "database disk image is malformed", isCorrupt: true) }
     }
 
@@ -134,13 +135,6 @@ package final class Database {
     package func execute(_ sql: String) throws(DatabaseFailure) {
         let code = sqlite3_exec(pointer, sql, nil, nil, nil)
         if code != SQLITE_OK { throw failure(code) }
-    }
-
-    /// Runs one statement with `values` bound to its `?` parameters, and calls `body` for each result row.
-    package func run(
-        _ sql: String, _ values: Value..., body: (Row) -> Void = { _ in }
-    ) throws(DatabaseFailure) {
-        try run(sql, all: values, body: body)
     }
 
     package func run(
@@ -158,20 +152,6 @@ package final class Database {
             if code != SQLITE_ROW { throw failure(code) }
             body(Row(statement: statement))
         }
-    }
-
-    /// Runs a query and returns the first column of its first row. Returns nil if there is no row or the value is NULL.
-    package func number(_ sql: String, _ values: Value...) throws(DatabaseFailure) -> Int64? {
-        let statement = try prepared(sql)
-        defer {
-            sqlite3_reset(statement)
-            sqlite3_clear_bindings(statement)
-        }
-        for (index, value) in values.enumerated() { bind(value, at: Int32(index + 1), of: statement) }
-        let code = sqlite3_step(statement)
-        if code == SQLITE_DONE { return nil }
-        if code != SQLITE_ROW { throw failure(code) }
-        return sqlite3_column_type(statement, 0) == SQLITE_NULL ? nil : sqlite3_column_int64(statement, 0)
     }
 
     /// The number of rows that the latest statement inserted, updated or deleted.

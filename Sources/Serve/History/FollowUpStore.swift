@@ -78,11 +78,10 @@ package final class FollowUpStore: Sendable {
             FROM ticks LEFT JOIN outcomes USING (customer, reason, episode) ORDER BY at
             """
         try database.run(query) { row in
-            let (by, note) = (row.text(3), row.text(6))
             marks[row.bytes(0), default: []].append(
                 FollowUpMark(
-                    reason: row.text(1), episode: row.number(2), by: by.isEmpty ? nil : by, at: row.number(4),
-                    outcome: FollowUpMark.Outcome(rawValue: row.text(5)), note: note.isEmpty ? nil : note))
+                    reason: row.text(1), episode: row.number(2), by: row.nonEmptyText(3), at: row.number(4),
+                    outcome: FollowUpMark.Outcome(rawValue: row.text(5)), note: row.nonEmptyText(6)))
         }
         state = Mutex(State(database: database, marks: marks))
     }

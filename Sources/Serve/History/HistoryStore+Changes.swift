@@ -54,11 +54,10 @@ extension HistoryStore {
         return try state.withLock { state throws(DatabaseFailure) in
             var found: [StoredChange] = []
             try state.database.run(sql, all: values) { row in
-                let (from, to) = (row.text(4), row.text(5))
                 found.append(
                     StoredChange(
                         at: row.number(0), customer: row.bytes(1), kind: Change.Kind(rawValue: row.number(2)) ?? .rung,
-                        subject: row.text(3), from: from.isEmpty ? nil : from, to: to.isEmpty ? nil : to,
+                        subject: row.text(3), from: row.nonEmptyText(4), to: row.nonEmptyText(5),
                         cause: Change.Cause(rawValue: row.number(6)) ?? .event, isReconstructed: row.number(7) < 0))
             }
             let findErasure = state.findErasure
@@ -82,23 +81,17 @@ extension HistoryStore {
     package func raisedWarnings(
         from first: Int64, to last: Int64, limit: Int
     ) throws(DatabaseFailure) -> [(customer: [UInt8], at: Int64)] {
-        try state.withLock { state throws(DatabaseFailure) in
-            var found: [(customer: [UInt8], at: Int64)] = []
-            try state.database.run(
-                """
-                SELECT name, at FROM changes JOIN customers ON customers.id = customer
-                WHERE at BETWEEN ? AND ? AND kind = 1 AND number >= 0 ORDER BY at DESC LIMIT ?
-                """, .number(first), .number(last), .number(Int64(limit))
-            ) { found.append(($0.bytes(0), $0.number(1))) }
-            return found
-        }
+        try rows(
+            """
+            SELECT name, at FROM changes JOIN customers ON customers.id = customer
+            WHERE at BETWEEN ? AND ? AND kind = 1 AND number >= 0 ORDER BY at DESC LIMIT ?
+            """, .number(first), .number(last), .number(Int64(limit))
+        ) { ($0.bytes(0), $0.number(1)) }
     }
 
     /// Returns the time of the oldest stored change, in milliseconds.
     package func oldestChangeTime() throws(DatabaseFailure) -> Int64? {
-        try state.withLock { state throws(DatabaseFailure) in
-            try state.database.number("SELECT at FROM changes ORDER BY at LIMIT 1")
-        }
+        try number("SELECT at FROM changes ORDER BY at LIMIT 1")
     }
 
     /// A net move from one rung to another over a period, ignoring the rungs in between. `from` is nil for new
@@ -135,11 +128,7 @@ extension HistoryStore {
             let names = try state.database.names()
             var rungs: [[UInt8]: String?] = [:]
             for (customer, net) in try state.netMoves(ladder, after: time, until: .max) where net.from != net.to {
-                try state.database.run(
-                    "SELECT name FROM customers WHERE id = ? AND name IS NOT NULL", .number(customer)
-                ) {
-                    rungs[$0.bytes(0)] = .some(names[net.from])
-                }
+                if let id = try state.database.name(ofCustomer: customer) { rungs[id] = .some(names[net.from]) }
             }
             return rungs
         }
@@ -179,11 +168,7 @@ extension HistoryStore {
                 guard matchesOrigin, to.isEmpty || toRungIDs.contains(net.to) && !toRungIDs.contains(net.from) else {
                     continue
                 }
-                try state.database.run(
-                    "SELECT name FROM customers WHERE id = ? AND name IS NOT NULL", .number(customer)
-                ) {
-                    found.append($0.bytes(0))
-                }
+                if let id = try state.database.name(ofCustomer: customer) { found.append(id) }
             }
             return found.sorted { $0.lexicographicallyPrecedes($1) }
         }
@@ -337,6 +322,11 @@ extension HistoryStore.State {
 }
 
 extension Database {
+    /// Returns nil for an erased customer.
+    fileprivate func name(ofCustomer id: Int64) throws(DatabaseFailure) -> [UInt8]? {
+        try rows("SELECT name FROM customers WHERE id = ? AND name IS NOT NULL", .number(id)) { $0.bytes(0) }.first
+    }
+
     /// Returns the `words` table, which maps ids to names.
     func names() throws(DatabaseFailure) -> [Int64: String] {
         var names: [Int64: String] = [:]

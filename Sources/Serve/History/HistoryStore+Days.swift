@@ -87,13 +87,10 @@ extension HistoryStore {
     }
 
     private func setDailyValues(_ values: [(name: String, day: Int64, value: Int64)]) throws(DatabaseFailure) {
-        try state.withLock { state throws(DatabaseFailure) in
-            let database = state.database
-            try database.transaction { () throws(DatabaseFailure) in
-                for (name, day, value) in values {
-                    try database.run(
-                        "INSERT OR REPLACE INTO figures VALUES (?, ?, ?)", .text(name), .number(day), .number(value))
-                }
+        try transaction { state throws(DatabaseFailure) in
+            for (name, day, value) in values {
+                try state.database.run(
+                    "INSERT OR REPLACE INTO figures VALUES (?, ?, ?)", .text(name), .number(day), .number(value))
             }
         }
     }
@@ -101,27 +98,21 @@ extension HistoryStore {
     package func dailyValues(_ name: String, from first: Int64, to last: Int64) throws(DatabaseFailure) -> [Int64:
         Int64]
     {
-        try state.withLock { state throws(DatabaseFailure) in
-            var found: [Int64: Int64] = [:]
-            try state.database.run(
-                "SELECT day, value FROM figures WHERE name = ? AND day BETWEEN ? AND ?", .text(name), .number(first),
-                .number(last)
-            ) { found[$0.number(0)] = $0.number(1) }
-            return found
-        }
+        var found: [Int64: Int64] = [:]
+        try run(
+            "SELECT day, value FROM figures WHERE name = ? AND day BETWEEN ? AND ?", .text(name), .number(first),
+            .number(last)
+        ) { found[$0.number(0)] = $0.number(1) }
+        return found
     }
 
     /// Returns a named value that is not tied to a day.
     package func metadataValue(_ name: String) throws(DatabaseFailure) -> Int64? {
-        try state.withLock { state throws(DatabaseFailure) in
-            try state.database.number("SELECT value FROM facts WHERE name = ?", .text(name))
-        }
+        try number("SELECT value FROM facts WHERE name = ?", .text(name))
     }
 
     package func setMetadataValue(_ name: String, _ value: Int64) throws(DatabaseFailure) {
-        try state.withLock { state throws(DatabaseFailure) in
-            try state.database.run("INSERT OR REPLACE INTO facts VALUES (?, ?)", .text(name), .number(value))
-        }
+        try run("INSERT OR REPLACE INTO facts VALUES (?, ?)", .text(name), .number(value))
     }
 
     package struct Version: Sendable, Equatable {
@@ -133,12 +124,8 @@ extension HistoryStore {
 
     /// Returns the rules versions that appear in changes, newest first.
     package func versions() throws(DatabaseFailure) -> [Version] {
-        try state.withLock { state throws(DatabaseFailure) in
-            var found: [Version] = []
-            try state.database.run("SELECT version, at, customers FROM versions ORDER BY at DESC") {
-                found.append(Version(name: $0.text(0), at: $0.number(1), customers: $0.number(2)))
-            }
-            return found
+        try rows("SELECT version, at, customers FROM versions ORDER BY at DESC") {
+            Version(name: $0.text(0), at: $0.number(1), customers: $0.number(2))
         }
     }
 
@@ -155,16 +142,12 @@ extension HistoryStore {
     package func traffic(
         byDeadLetterReason: Bool, since time: Int64, until: Int64 = .max
     ) throws(DatabaseFailure) -> [Traffic] {
-        try state.withLock { state throws(DatabaseFailure) in
-            var found: [Traffic] = []
-            try state.database.run(
-                """
-                SELECT name, sum(count), max(last) FROM hours WHERE is_reason = ? AND hour >= ? AND hour < ? GROUP BY name
-                ORDER BY sum(count) DESC
-                """, .number(byDeadLetterReason ? 1 : 0), .number(time / 3_600_000), .number(until / 3_600_000)
-            ) { found.append(Traffic(name: $0.text(0), count: $0.number(1), last: $0.number(2))) }
-            return found
-        }
+        try rows(
+            """
+            SELECT name, sum(count), max(last) FROM hours WHERE is_reason = ? AND hour >= ? AND hour < ? GROUP BY name
+            ORDER BY sum(count) DESC
+            """, .number(byDeadLetterReason ? 1 : 0), .number(time / 3_600_000), .number(until / 3_600_000)
+        ) { Traffic(name: $0.text(0), count: $0.number(1), last: $0.number(2)) }
     }
 }
 

@@ -17,11 +17,10 @@ extension HistoryStore {
         var next: Int64? = .min
         while let first = next {
             try transaction { state throws(DatabaseFailure) in
-                var customers: [(id: Int64, name: [UInt8])] = []
-                try state.database.run(
+                let customers = try state.database.rows(
                     "SELECT id, name FROM customers WHERE id >= ? AND name IS NOT NULL ORDER BY id LIMIT 10000",
                     .number(first)
-                ) { customers.append(($0.number(0), $0.bytes(1))) }
+                ) { (id: $0.number(0), name: $0.bytes(1)) }
                 for (id, name) in customers {
                     if let erasure = state.findErasure(name) { try state.anonymise(id, name, erasure) }
                 }
@@ -60,9 +59,8 @@ extension HistoryStore.State {
         let (customer, through) = (Database.Value.number(id), Database.Value.number(erasure.through))
         try database.run(
             "DELETE FROM changes INDEXED BY trails WHERE \(erasedRowsClause) AND kind > 0", customer, through)
-        if try database.number("SELECT 1 FROM changes INDEXED BY trails WHERE \(erasedRowsClause)", customer, through)
-            != nil
-        {
+        let anyErasedRow = "SELECT 1 FROM changes INDEXED BY trails WHERE \(erasedRowsClause) LIMIT 1"
+        if try database.number(anyErasedRow, customer, through) != nil {
             let anonymous = try anonymousID(of: name, erasure)
             try database.run(
                 "UPDATE changes INDEXED BY trails SET customer = ?3 WHERE \(erasedRowsClause)", customer, through,

@@ -37,15 +37,12 @@ extension HistoryStore {
         let lastUnclassified = try metadataValue("unclassified") ?? 0
         var lastID: Int64 = 0
         while true {
-            var rows: [(id: Int64, name: [UInt8], until: Int64)] = []
-            try state.withLock { state throws(DatabaseFailure) in
-                try state.database.run(
-                    """
-                    SELECT id, name, coalesce(until, ?) FROM customers LEFT JOIN prospects USING (id)
-                    WHERE id > ? AND name IS NOT NULL ORDER BY id LIMIT 50000
-                    """, .number(Self.neverProspect), .number(lastID)
-                ) { rows.append(($0.number(0), $0.bytes(1), $0.number(2))) }
-            }
+            let rows = try rows(
+                """
+                SELECT id, name, coalesce(until, ?) FROM customers LEFT JOIN prospects USING (id)
+                WHERE id > ? AND name IS NOT NULL ORDER BY id LIMIT 50000
+                """, .number(Self.neverProspect), .number(lastID)
+            ) { (id: $0.number(0), name: $0.bytes(1), until: $0.number(2)) }
             guard let last = rows.last else { break }
             guard let found = lookUp(rows.map(\.name)) else { return false }
             try transaction { state throws(DatabaseFailure) in
@@ -64,11 +61,8 @@ extension HistoryStore {
     }
 
     package func isProspect(_ customer: [UInt8]) throws(DatabaseFailure) -> Bool {
-        try state.withLock { state throws(DatabaseFailure) in
-            try state.database.number(
-                "SELECT until FROM customers JOIN prospects USING (id) WHERE name = ?", .bytes(customer))
-                == Self.stillProspect
-        }
+        try number("SELECT until FROM customers JOIN prospects USING (id) WHERE name = ?", .bytes(customer))
+            == Self.stillProspect
     }
 
     /// Returns whom the stored days of a ladder count, or nil if that has not been set.

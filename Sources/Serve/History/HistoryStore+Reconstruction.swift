@@ -101,15 +101,13 @@ extension HistoryStore {
     /// Returns an empty string if the customer was new at that change.
     package func rungBeforeRecording(of customer: [UInt8], on ladder: String) throws(DatabaseFailure) -> String? {
         try state.withLock { state throws(DatabaseFailure) in
-            var rung: String?
-            try state.database.run(
+            try state.database.rows(
                 """
                 SELECT word FROM changes INDEXED BY trails LEFT JOIN words ON words.id = "from"
                 WHERE customer = (SELECT id FROM customers WHERE name = ?) AND subject = ? AND kind = 0 AND number >= 0
                 ORDER BY at, number LIMIT 1
                 """, .bytes(customer), .number(try state.id(of: ladder))
-            ) { rung = $0.text(0) }
-            return rung
+            ) { $0.text(0) }.first
         }
     }
 
@@ -207,9 +205,8 @@ extension Database {
     /// Deletes the saved arrival and departure counts for periods that start no later than the end of `day`. Each
     /// series name ends with its period length, as in `to tier/lost 30d`.
     fileprivate func deleteMoveCounts(startingBy day: Int64) throws(DatabaseFailure) {
-        var names: [String] = []
-        try run("SELECT DISTINCT name FROM figures WHERE name LIKE 'to %' OR name LIKE 'from %'") {
-            names.append($0.text(0))
+        let names = try rows("SELECT DISTINCT name FROM figures WHERE name LIKE 'to %' OR name LIKE 'from %'") {
+            $0.text(0)
         }
         for name in names {
             guard let length = name.split(separator: " ").last.flatMap({ Int64($0.dropLast()) }) else { continue }

@@ -3,7 +3,7 @@
 import Glibc
 import Synchronization
 
-package final class HistoryStore: Sendable {
+package final class HistoryStore: StatementRunner, Sendable {
     package struct Limits: Sendable {
         package var days: Int64
         package var bytes: Int64
@@ -96,6 +96,15 @@ package final class HistoryStore: Sendable {
         try database.run("INSERT OR IGNORE INTO facts VALUES ('retained from', ?)", .number(oldest / 86_400_000 + 1))
     }
 
+    package func run(_ sql: String, all values: [Database.Value], body: (Database.Row) -> Void) throws(DatabaseFailure)
+    {
+        try withDatabase { database throws(DatabaseFailure) in try database.run(sql, all: values, body: body) }
+    }
+
+    private func withDatabase(_ body: (Database) throws(DatabaseFailure) -> Void) throws(DatabaseFailure) {
+        try state.withLock { state throws(DatabaseFailure) in try body(state.database) }
+    }
+
     // MARK: Damage
 
     /// A description of any damage that a statement or `checkIntegrity` has found. Reading it never blocks, and yields
@@ -128,13 +137,11 @@ package final class HistoryStore: Sendable {
 
     /// Returns the next offset to read in each partition.
     package func offsets() throws(DatabaseFailure) -> [HistoryBatch.Partition: Int64] {
-        try state.withLock { state throws(DatabaseFailure) in
-            var offsets: [HistoryBatch.Partition: Int64] = [:]
-            try state.database.run("SELECT topic, partition, next FROM positions") {
-                offsets[HistoryBatch.Partition($0.text(0), Int32($0.number(1)))] = $0.number(2)
-            }
-            return offsets
+        var offsets: [HistoryBatch.Partition: Int64] = [:]
+        try run("SELECT topic, partition, next FROM positions") {
+            offsets[HistoryBatch.Partition($0.text(0), Int32($0.number(1)))] = $0.number(2)
         }
+        return offsets
     }
 
     package func write(_ batch: HistoryBatch) throws(DatabaseFailure) {

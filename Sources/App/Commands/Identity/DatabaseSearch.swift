@@ -26,14 +26,12 @@ struct DatabaseSearch {
     /// text.
     mutating func rows(in path: String) throws(DatabaseFailure) -> Int {
         let database = try Database(path)
-        var tables: [String] = []
-        try database.run("SELECT name FROM sqlite_master WHERE type = 'table'") { tables.append($0.text(0)) }
+        let tables = try database.rows("SELECT name FROM sqlite_master WHERE type = 'table'") { $0.text(0) }
         var (count, values) = (0, Set<Surroundings>())
         for table in tables {
-            var columns: [String] = []
-            try database.run("SELECT name FROM pragma_table_info(?)", .text(table)) { row in
+            let columns = try database.rows("SELECT name FROM pragma_table_info(?)", .text(table)) { row in
                 let name = DatabaseSearch.identifier(row.text(0))
-                columns.append("CASE WHEN typeof(\(name)) IN ('text', 'blob') THEN CAST(\(name) AS BLOB) END")
+                return "CASE WHEN typeof(\(name)) IN ('text', 'blob') THEN CAST(\(name) AS BLOB) END"
             }
             let condition = columns.map { "instr(\($0), ?1) OR instr(\($0), ?2)" }.joined(separator: " OR ")
             let query =

@@ -28,29 +28,19 @@ extension DeliveryQueue {
     private static let maxRemovedPerCall = 5_000
 
     package func deliveredActions() throws(DatabaseFailure) -> [DeliveredActions] {
-        try reading { database throws(DatabaseFailure) in
-            var all: [DeliveredActions] = []
-            try database.run("SELECT playbook, phase, arm, count FROM delivered ORDER BY playbook, phase, arm") {
-                all.append(
-                    DeliveredActions(playbook: $0.text(0), phase: $0.text(1), arm: $0.text(2), count: $0.number(3)))
-            }
-            return all
+        try rows("SELECT playbook, phase, arm, count FROM delivered ORDER BY playbook, phase, arm") {
+            DeliveredActions(playbook: $0.text(0), phase: $0.text(1), arm: $0.text(2), count: $0.number(3))
         }
     }
 
     /// Returns the oldest `limit` actions that are due. The caller must ensure that no message is in the `sending`
     /// state.
     func dueActions(now: Int64, limit: Int) throws(DatabaseFailure) -> [Claimed] {
-        try reading { database throws(DatabaseFailure) in
-            var found: [Claimed] = []
-            try database.run(
-                """
-                SELECT \(DeliveryQueue.claimColumns) FROM actions CROSS JOIN messages USING (number)
-                WHERE state < 3 AND due <= ? ORDER BY number LIMIT ?
-                """, .number(now), .number(Int64(limit))
-            ) { found.append(DeliveryQueue.claimed($0)) }
-            return found
-        }
+        try rows(
+            """
+            SELECT \(DeliveryQueue.claimColumns) FROM actions CROSS JOIN messages USING (number)
+            WHERE state < 3 AND due <= ? ORDER BY number LIMIT ?
+            """, .number(now), .number(Int64(limit)), read: DeliveryQueue.claimed)
     }
 
     /// Records that a request with these messages is about to start. If any of them is a stale action, records nothing
@@ -76,20 +66,17 @@ extension DeliveryQueue {
     }
 
     func hasStaleActions(at time: Int64) throws(DatabaseFailure) -> Bool {
-        try reading { database throws(DatabaseFailure) in
-            try database.number("SELECT 1 FROM actions WHERE expires_at <= ? LIMIT 1", .number(time)) != nil
-        }
+        try number("SELECT 1 FROM actions WHERE expires_at <= ? LIMIT 1", .number(time)) != nil
     }
 
     /// Removes actions that have been withdrawn or have expired by `time`, and returns their message numbers. Only the
     /// sender may call this, and only after storing the outcomes of its finished requests.
     func removeStaleActions(at time: Int64, except inFlight: Set<Int64>) throws(DatabaseFailure) -> Set<Int64> {
         try writing { database, counts throws(DatabaseFailure) in
-            var stale: [(number: Int64, isWithdrawn: Bool)] = []
-            try database.run(
+            var stale = try database.rows(
                 "SELECT number, expires_at FROM actions WHERE expires_at <= ? ORDER BY expires_at LIMIT ?",
                 .number(time), .number(Int64(DeliveryQueue.maxRemovedPerCall + inFlight.count))
-            ) { stale.append(($0.number(0), $0.number(1) == DeliveryQueue.withdrawn)) }
+            ) { (number: $0.number(0), isWithdrawn: $0.number(1) == DeliveryQueue.withdrawn) }
             stale.removeAll { inFlight.contains($0.number) }
             var unblocked: [(customerHash: Int64, number: Int64)] = []
             for (number, isWithdrawn) in stale {
@@ -111,9 +98,7 @@ extension DeliveryQueue {
 
     /// Expires all actions. The topic's consumer calls this when it may have missed withdrawals.
     package func expireActions() throws(DatabaseFailure) {
-        try reading { database throws(DatabaseFailure) in
-            try database.run("UPDATE actions SET expires_at = 1 WHERE expires_at > 1")
-        }
+        try run("UPDATE actions SET expires_at = 1 WHERE expires_at > 1")
     }
 
     /// Returns when the first and the last record were read in the most recent run of late records. A record on the

@@ -26,21 +26,16 @@ extension DeliveryQueue {
         while true {
             // A slow reader must not hold a transaction open, so the messages are read in pages. The query's redundant
             // `state > 1` lets SQLite use the partial index that has this condition.
-            let page = try reading { database throws(DatabaseFailure) in
-                var page: [StoredMessage] = []
-                try database.run(
-                    """
-                    SELECT number, state, id, type, customer, queued_at, due, attempts, reason, body FROM messages
-                    WHERE number > ? \(includesOpen ? "" : "AND state > 1 AND state > 2") ORDER BY number LIMIT 1000
-                    """, .number(last)
-                ) { row in
-                    page.append(
-                        StoredMessage(
-                            number: row.number(0), state: MessageState(rawValue: row.number(1)) ?? .refused,
-                            id: row.text(2), type: row.text(3), customer: row.text(4), queuedAt: row.number(5),
-                            due: row.number(6), attempts: row.number(7), reason: row.text(8), body: row.bytes(9)))
-                }
-                return page
+            let page = try rows(
+                """
+                SELECT number, state, id, type, customer, queued_at, due, attempts, reason, body FROM messages
+                WHERE number > ? \(includesOpen ? "" : "AND state > 1 AND state > 2") ORDER BY number LIMIT 1000
+                """, .number(last)
+            ) { row in
+                StoredMessage(
+                    number: row.number(0), state: MessageState(rawValue: row.number(1)) ?? .refused,
+                    id: row.text(2), type: row.text(3), customer: row.text(4), queuedAt: row.number(5),
+                    due: row.number(6), attempts: row.number(7), reason: row.text(8), body: row.bytes(9))
             }
             guard let end = page.last, page.allSatisfy(body) else { return }
             last = end.number

@@ -68,15 +68,12 @@ extension DeliveryQueue {
         -> [Claimed]
     {
         guard limit > 0 else { return [] }
-        return try reading { database throws(DatabaseFailure) in
-            var found: [Claimed] = []
-            try database.run(
-                "SELECT \(DeliveryQueue.claimColumns) FROM messages WHERE state = 0 AND due BETWEEN ? AND ? ORDER BY due, number LIMIT ?",
-                .number(due.lowerBound), .number(due.upperBound), .number(Int64(limit + held.count))
-            ) { row in if found.count < limit && held[row.number(0)] == nil { found.append(DeliveryQueue.claimed(row)) }
-            }
-            return found
-        }
+        var found: [Claimed] = []
+        try run(
+            "SELECT \(DeliveryQueue.claimColumns) FROM messages WHERE state = 0 AND due BETWEEN ? AND ? ORDER BY due, number LIMIT ?",
+            .number(due.lowerBound), .number(due.upperBound), .number(Int64(limit + held.count))
+        ) { row in if found.count < limit && held[row.number(0)] == nil { found.append(DeliveryQueue.claimed(row)) } }
+        return found
     }
 
     /// Scans the new messages in order. Returns each message that is first in line for its customer, and marks the
@@ -87,21 +84,19 @@ extension DeliveryQueue {
         while hasMore && found.count < limit && blocked.count < DeliveryQueue.maxBlockedPerCall {
             // The number of rows that the query may still return. If it reaches 0, there may be more messages.
             var remainingRows = max(limit - found.count + held.count, 64)
-            try reading { database throws(DatabaseFailure) in
-                try database.run(
-                    """
-                    SELECT \(DeliveryQueue.claimColumns), EXISTS (SELECT 1 FROM messages INDEXED BY customers
-                        WHERE customer_hash = m.customer_hash AND state >= 0 AND state < 3 AND number < m.number)
-                    FROM messages m INDEXED BY new WHERE state = -1 AND number > ? ORDER BY number LIMIT ?
-                    """, .number(last), .number(Int64(remainingRows))
-                ) { row in
-                    (last, remainingRows) = (row.number(0), remainingRows - 1)
-                    guard found.count < limit, held[last] == nil else { return }
-                    if row.number(10) == 0 && busyCustomers.insert(row.number(1)).inserted {
-                        found.append(DeliveryQueue.claimed(row))
-                    } else {
-                        blocked.append(last)
-                    }
+            try run(
+                """
+                SELECT \(DeliveryQueue.claimColumns), EXISTS (SELECT 1 FROM messages INDEXED BY customers
+                    WHERE customer_hash = m.customer_hash AND state >= 0 AND state < 3 AND number < m.number)
+                FROM messages m INDEXED BY new WHERE state = -1 AND number > ? ORDER BY number LIMIT ?
+                """, .number(last), .number(Int64(remainingRows))
+            ) { row in
+                (last, remainingRows) = (row.number(0), remainingRows - 1)
+                guard found.count < limit, held[last] == nil else { return }
+                if row.number(10) == 0 && busyCustomers.insert(row.number(1)).inserted {
+                    found.append(DeliveryQueue.claimed(row))
+                } else {
+                    blocked.append(last)
                 }
             }
             hasMore = remainingRows == 0
@@ -121,38 +116,32 @@ extension DeliveryQueue {
     func forEachWaiting(in numbers: ClosedRange<Int64>, limit: Int, _ body: ([UInt8]) -> Bool) throws(DatabaseFailure)
         -> [Claim]
     {
-        try reading { database throws(DatabaseFailure) in
-            var claims: [Claim] = []
-            try database.run(
-                "SELECT number, customer_hash, attempts, body FROM messages INDEXED BY open WHERE state < 3 AND type != ? AND number BETWEEN ? AND ? ORDER BY number LIMIT ?",
-                .text(EventType.actionDue.rawValue), .number(numbers.lowerBound), .number(numbers.upperBound),
-                .number(Int64(limit))
-            ) { row in
-                guard body(row.bytes(3)) else { return }
-                claims.append(
-                    Claim(number: row.number(0), customerHash: row.number(1), attempts: row.number(2), state: .ready))
-            }
-            return claims
+        var claims: [Claim] = []
+        try run(
+            "SELECT number, customer_hash, attempts, body FROM messages INDEXED BY open WHERE state < 3 AND type != ? AND number BETWEEN ? AND ? ORDER BY number LIMIT ?",
+            .text(EventType.actionDue.rawValue), .number(numbers.lowerBound), .number(numbers.upperBound),
+            .number(Int64(limit))
+        ) { row in
+            guard body(row.bytes(3)) else { return }
+            claims.append(
+                Claim(number: row.number(0), customerHash: row.number(1), attempts: row.number(2), state: .ready))
         }
+        return claims
     }
 
     /// Returns when the oldest open message was queued, in ms. An action that is waiting for quiet hours to end is not
     /// overdue, so it is left out.
     package func oldestQueuedAt(now: Int64) throws(DatabaseFailure) -> Int64? {
-        try reading { database throws(DatabaseFailure) in
-            try database.number(
-                "SELECT queued_at FROM messages INDEXED BY open WHERE state < 3 AND NOT (due > ? AND reason IS ?) ORDER BY number LIMIT 1",
-                .number(now), .text(ActionHold.quietReason))
-        }
+        try number(
+            "SELECT queued_at FROM messages INDEXED BY open WHERE state < 3 AND NOT (due > ? AND reason IS ?) ORDER BY number LIMIT 1",
+            .number(now), .text(ActionHold.quietReason))
     }
 
     /// Returns when the oldest open message was queued, in ms, ignoring actions.
     func oldestEventQueuedAt(in numbers: ClosedRange<Int64>) throws(DatabaseFailure) -> Int64? {
-        try reading { database throws(DatabaseFailure) in
-            try database.number(
-                "SELECT queued_at FROM messages INDEXED BY open WHERE state < 3 AND type != ? AND number BETWEEN ? AND ? ORDER BY number LIMIT 1",
-                .text(EventType.actionDue.rawValue), .number(numbers.lowerBound), .number(numbers.upperBound))
-        }
+        try number(
+            "SELECT queued_at FROM messages INDEXED BY open WHERE state < 3 AND type != ? AND number BETWEEN ? AND ? ORDER BY number LIMIT 1",
+            .text(EventType.actionDue.rawValue), .number(numbers.lowerBound), .number(numbers.upperBound))
     }
 
     /// Records on disk that these messages are about to be sent, so that a crash leaves them in doubt.
@@ -204,14 +193,9 @@ extension DeliveryQueue {
     /// Finds the messages that were in flight when the previous sender process ended, marks them as in doubt, and
     /// returns their count. Waiting messages become due immediately, because whatever delayed them may have been fixed.
     func recover() throws(DatabaseFailure) -> Int {
-        let claims = try reading { database throws(DatabaseFailure) in
-            var claims: [Claim] = []
-            // The redundant `state > 1` lets SQLite use the partial index that has this condition.
-            try database.run("SELECT number, customer_hash, attempts FROM messages WHERE state > 1 AND state = 2") {
-                claims.append(
-                    Claim(number: $0.number(0), customerHash: $0.number(1), attempts: $0.number(2), state: .sending))
-            }
-            return claims
+        // The redundant `state > 1` lets SQLite use the partial index that has this condition.
+        let claims = try rows("SELECT number, customer_hash, attempts FROM messages WHERE state > 1 AND state = 2") {
+            Claim(number: $0.number(0), customerHash: $0.number(1), attempts: $0.number(2), state: .sending)
         }
         try settle(claims.map { ($0, .inDoubt("the sender stopped before the response arrived")) })
         try makeAllDue()
@@ -227,8 +211,6 @@ extension DeliveryQueue {
     }
 
     func makeAllDue() throws(DatabaseFailure) {
-        try reading { database throws(DatabaseFailure) in
-            try database.run("UPDATE messages SET due = 1 WHERE state = 0 AND due > 1")
-        }
+        try run("UPDATE messages SET due = 1 WHERE state = 0 AND due > 1")
     }
 }

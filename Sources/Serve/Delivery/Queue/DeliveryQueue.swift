@@ -6,7 +6,7 @@ import Model
 import Synchronization
 import Worker
 
-package final class DeliveryQueue: Sendable {
+package final class DeliveryQueue: StatementRunner, Sendable {
     /// A message that is about to be queued.
     package struct Entry: Sendable {
         package var message: Message
@@ -98,6 +98,11 @@ package final class DeliveryQueue: Sendable {
         try database.withLock { database throws(DatabaseFailure) in try body(database) }
     }
 
+    package func run(_ sql: String, all values: [Database.Value], body: (Database.Row) -> Void) throws(DatabaseFailure)
+    {
+        try reading { database throws(DatabaseFailure) in try database.run(sql, all: values, body: body) }
+    }
+
     /// Runs `body` in a transaction, and then stores the updated counts. If `isDurable` is set, the transaction is on
     /// disk when this returns.
     func writing<Result: Sendable>(
@@ -147,13 +152,11 @@ package final class DeliveryQueue: Sendable {
     }
 
     func offsets(in table: String) throws(DatabaseFailure) -> [TopicPartition: Int64] {
-        try reading { database throws(DatabaseFailure) in
-            var offsets: [TopicPartition: Int64] = [:]
-            try database.run("SELECT topic, partition, next FROM \(table)") {
-                offsets[TopicPartition(topic: $0.text(0), partition: Int32($0.number(1)))] = $0.number(2)
-            }
-            return offsets
+        var offsets: [TopicPartition: Int64] = [:]
+        try run("SELECT topic, partition, next FROM \(table)") {
+            offsets[TopicPartition(topic: $0.text(0), partition: Int32($0.number(1)))] = $0.number(2)
         }
+        return offsets
     }
 
     /// Adds messages and advances the offsets in a single transaction. `skipped` is the number of records that produced
@@ -238,16 +241,11 @@ package final class DeliveryQueue: Sendable {
     }
 
     package func value(of fact: Fact) throws(DatabaseFailure) -> Int64? {
-        try reading { database throws(DatabaseFailure) in
-            try database.number("SELECT value FROM facts WHERE name = ?", .text(fact.rawValue))
-        }
+        try number("SELECT value FROM facts WHERE name = ?", .text(fact.rawValue))
     }
 
     package func set(_ fact: Fact, to value: Int64?) throws(DatabaseFailure) {
-        try reading { database throws(DatabaseFailure) in
-            try database.run(
-                "REPLACE INTO facts VALUES (?, ?)", .text(fact.rawValue), value.map { .number($0) } ?? .none)
-        }
+        try run("REPLACE INTO facts VALUES (?, ?)", .text(fact.rawValue), value.map { .number($0) } ?? .none)
     }
 
     /// Releases some of the file's free pages to the file system.
@@ -281,13 +279,10 @@ extension Database {
 
     /// Unblocks a customer's first open message, provided that its number is greater than `after`.
     func promoteNext(in customerHash: Int64, after: Int64 = 0) throws(DatabaseFailure) {
-        var first: (number: Int64, state: Int64)?
-        try run(
+        let first = try rows(
             "SELECT number, state FROM messages INDEXED BY customers WHERE customer_hash = ? AND state >= 0 AND state < 3 ORDER BY number LIMIT 1",
             .number(customerHash)
-        ) {
-            first = ($0.number(0), $0.number(1))
-        }
+        ) { (number: $0.number(0), state: $0.number(1)) }.first
         guard let first, first.number > after, first.state == MessageState.blocked.rawValue else { return }
         try run("UPDATE messages SET state = 0 WHERE number = ?", .number(first.number))
     }
