@@ -18,7 +18,7 @@ package enum DataSource: Sendable {
             case .demo: json.string("kind", "demo")
             case .files(let names, let until, let report, let reading):
                 json.string("kind", "files")
-                json.array("files") { for name in names { json.string(nil, name) } }
+                json.strings("files", names)
                 json.timestamp("until", until)
                 json.string("report", report)
                 if let reading { json.object("reading") { reading.write(to: json) } }

@@ -19,21 +19,18 @@ struct ExploredReading: FileReading {
     }
 
     func write(to json: JSONWriter) {
-        func objects<Element>(_ key: String, _ elements: [Element], _ members: (Element) -> Void) {
-            json.array(key) { for element in elements { json.object { members(element) } } }
-        }
         json.string("total", total)
-        json.array("warnings") { for doubt in doubts { json.string(nil, doubt) } }
-        objects("rivals", rivals) {
+        json.strings("warnings", doubts)
+        json.objects("rivals", rivals) {
             json.string("formula", $0.formula)
             json.string("options", $0.options)
             json.string("total", $0.total)
         }
-        objects("tables", tables) { table in
+        json.objects("tables", tables) { table in
             json.string("name", table.name)
-            objects("columns", table.columns) { column in
+            json.objects("columns", table.columns) { column in
                 json.string("name", column.name)
-                json.array("roles") { for role in column.roles { json.string(nil, role) } }
+                json.strings("roles", column.roles)
             }
         }
         guard let order else { return }
@@ -41,7 +38,7 @@ struct ExploredReading: FileReading {
             json.string("customer_id", order.customer)
             json.string("day", order.day)
             json.string("amount", order.amount)
-            objects("rows", order.rows) {
+            json.objects("rows", order.rows) {
                 json.number("number", Int64($0.number))
                 json.string("formula", $0.formula)
             }

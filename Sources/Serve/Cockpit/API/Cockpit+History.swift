@@ -51,17 +51,13 @@ extension Cockpit {
             past.write(to: json)
             json.string("ladder", ladder.name)
             json.string("since", since.map(dayText))
-            json.array("points") {
-                for day in days {
-                    json.object {
-                        json.string("day", dayText(day))
-                        past.writeMarks(day: day, to: json)
-                        json.bool("former_basis", archived[day] != nil)
-                        json.object("customers") {
-                            for rung in ladder.rungs {
-                                json.number(rung.name, (countsByDay[day] ?? archived[day]).map { $0[rung.name] ?? 0 })
-                            }
-                        }
+            json.objects("points", days) { day in
+                json.string("day", dayText(day))
+                past.writeMarks(day: day, to: json)
+                json.bool("former_basis", archived[day] != nil)
+                json.object("customers") {
+                    for rung in ladder.rungs {
+                        json.number(rung.name, (countsByDay[day] ?? archived[day]).map { $0[rung.name] ?? 0 })
                     }
                 }
             }
@@ -104,26 +100,22 @@ extension Cockpit {
             aggregates.metadata.write(to: json)
             past.write(to: json)
             json.timestamp("since", since)
-            json.array("rows") {
-                for change in changes {
-                    json.object {
-                        json.timestamp("at", change.at)
-                        past.writeMarks(change, aggregates.rules.zone, to: json)
-                        json.string("customer_id", String(decoding: change.customer, as: UTF8.self))
-                        if let names { json.string("display_name", names[change.customer]) }
-                        switch change.kind {
-                        case .rung:
-                            json.string("ladder", change.subject)
-                            json.string("from", change.from)
-                            json.string("to", change.to)
-                        case .raised, .resolved:
-                            json.string("warning", change.subject)
-                            json.string("severity", severities[change.subject])
-                            json.bool("resolved", change.kind == .resolved)
-                        }
-                        json.object("cause") { json.string("kind", change.cause.name) }
-                    }
+            json.objects("rows", changes) { change in
+                json.timestamp("at", change.at)
+                past.writeMarks(change, aggregates.rules.zone, to: json)
+                json.string("customer_id", String(decoding: change.customer, as: UTF8.self))
+                if let names { json.string("display_name", names[change.customer]) }
+                switch change.kind {
+                case .rung:
+                    json.string("ladder", change.subject)
+                    json.string("from", change.from)
+                    json.string("to", change.to)
+                case .raised, .resolved:
+                    json.string("warning", change.subject)
+                    json.string("severity", severities[change.subject])
+                    json.bool("resolved", change.kind == .resolved)
                 }
+                json.object("cause") { json.string("kind", change.cause.name) }
             }
         }
     }

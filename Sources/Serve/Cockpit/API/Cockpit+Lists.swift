@@ -47,10 +47,7 @@ extension Cockpit {
             return export(body, format, all.caveats, "customers")
         }
         return json { json in
-            list.metadata.write(to: json)
-            list.caveats.write(to: json)
-            json.number("total", Int64(list.total))
-            json.decimal("sum", list.sum, digits: list.sumDigits)
+            list.writeTotals(to: json)
             page.write(
                 total: list.total, list.rows, omitting: removedRows(on: page, list.rows, list.metadata), to: json)
         }
@@ -210,34 +207,33 @@ extension Cockpit {
             let sum = list.sum.map { "\t\(JSONWriter.decimal($0, digits: list.sumDigits))" } ?? ""
             return HTTPResponse(200, "\(list.total)\(sum)\n", headers: list.caveats.headers)
         }
-        return json { json in
-            list.metadata.write(to: json)
-            list.caveats.write(to: json)
-            json.number("total", Int64(list.total))
-            json.decimal("sum", list.sum, digits: list.sumDigits)
-        }
+        return json { list.writeTotals(to: $0) }
+    }
+}
+
+extension CustomerList {
+    fileprivate func writeTotals(to json: JSONWriter) {
+        metadata.write(to: json)
+        caveats.write(to: json)
+        json.number("total", Int64(total))
+        json.decimal("sum", sum, digits: sumDigits)
     }
 }
 
 /// The requested page of a list.
 private struct Page {
-    var number = 1
-    var limit = 20
+    let number: Int
+    let limit: Int
     private static let maxRows = 1_000
 
     init(_ parameters: [String: String]) throws(Problem) {
-        if let text = parameters["page"], !text.isEmpty {
-            guard let number = Int(text), number > 0 else {
-                throw .invalidParameter("page", text, "expected a positive integer")
-            }
-            self.number = number
+        func positive(_ name: String) throws(Problem) -> Int? {
+            guard let text = parameters[name], !text.isEmpty else { return nil }
+            if let value = Int(text), value > 0 { return value }
+            throw .invalidParameter(name, text, "expected a positive integer")
         }
-        if let text = parameters["limit"], !text.isEmpty {
-            guard let limit = Int(text), limit > 0 else {
-                throw .invalidParameter("limit", text, "expected a positive integer")
-            }
-            self.limit = min(limit, Page.maxRows)
-        }
+        number = try positive("page") ?? 1
+        limit = min(try positive("limit") ?? 20, Page.maxRows)
     }
 
     /// Returns the indices of this page's rows in a list of `count` rows.

@@ -21,11 +21,7 @@ extension Cockpit {
     func session(_ principal: Principal, hasUsers: Bool) -> HTTPResponse {
         json { json in
             json.string("name", principal.name)
-            json.array("may") {
-                for permission in principal.canEdit ? ["look", "tick", "export"] : ["look"] {
-                    json.string(nil, permission)
-                }
-            }
+            json.strings("may", principal.canEdit ? ["look", "tick", "export"] : ["look"])
             json.bool("people", hasUsers)
             json.bool("ticks", followUpStore != nil)
             json.bool("history", history != nil)
@@ -222,31 +218,23 @@ extension Cockpit {
                 json.string("delivery", nil)
             }
             for (name, nameKey, traffic) in [("rejected", "reason", reasons), ("outputs", "topic", topics)] {
-                json.array(name) {
-                    for entry in traffic {
-                        json.object {
-                            json.string(nameKey, entry.name)
-                            json.number("last_24h", entry.count)
-                            json.timestamp("last", entry.last)
-                        }
-                    }
+                json.objects(name, traffic) { entry in
+                    json.string(nameKey, entry.name)
+                    json.number("last_24h", entry.count)
+                    json.timestamp("last", entry.last)
                 }
             }
-            json.array("shards") {
-                for shard in followers.flatMap(\.shards).sorted(by: { $0.index < $1.index }) {
-                    let daemon = report.shards[shard.index]
-                    json.object {
-                        json.number("shard", Int64(shard.index))
-                        json.string("state", shard.problem == nil ? "following" : "away")
-                        json.string("reason", shard.problem)
-                        json.number("customers", Int64(shard.customers))
-                        json.timestamp("as_of", shard.asOf)
-                        json.measurement("behind_seconds", shard.lagMilliseconds.map { Double($0) / 1_000 })
-                        json.measurement("lag_records", daemon?.lagRecords)
-                        json.measurement("lag_seconds", daemon?.lagSeconds)
-                        json.measurement("snapshot_seconds", daemon?.snapshotAgeSeconds)
-                    }
-                }
+            json.objects("shards", followers.flatMap(\.shards).sorted(by: { $0.index < $1.index })) { shard in
+                let daemon = report.shards[shard.index]
+                json.number("shard", Int64(shard.index))
+                json.string("state", shard.problem == nil ? "following" : "away")
+                json.string("reason", shard.problem)
+                json.number("customers", Int64(shard.customers))
+                json.timestamp("as_of", shard.asOf)
+                json.measurement("behind_seconds", shard.lagMilliseconds.map { Double($0) / 1_000 })
+                json.measurement("lag_records", daemon?.lagRecords)
+                json.measurement("lag_seconds", daemon?.lagSeconds)
+                json.measurement("snapshot_seconds", daemon?.snapshotAgeSeconds)
             }
         }
     }

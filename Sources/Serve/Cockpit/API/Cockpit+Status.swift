@@ -20,49 +20,33 @@ extension Cockpit {
             return (0..<reader.customerCount).contains(where: reader.hasClicked)
         }
         return json { json in
-            json.array("ladders") {
-                for ladder in version.ladders {
-                    json.object {
-                        json.string("name", ladder.name)
-                        ladder.writeSettings(to: json)
-                        json.array("rungs") {
-                            for rung in ladder.rungs.indices { Cockpit.write(rung: rung, of: ladder, to: json) }
-                        }
-                    }
+            json.objects("ladders", version.ladders) { ladder in
+                json.string("name", ladder.name)
+                ladder.writeSettings(to: json)
+                json.array("rungs") {
+                    for rung in ladder.rungs.indices { Cockpit.write(rung: rung, of: ladder, to: json) }
                 }
             }
-            json.array("warnings") {
-                for warning in version.warnings {
-                    json.object {
-                        json.string("name", warning.name)
-                        json.string("severity", warning.severity.rawValue)
-                        json.string("rule", warning.rule)
-                    }
-                }
+            json.objects("warnings", version.warnings) { warning in
+                json.string("name", warning.name)
+                json.string("severity", warning.severity.rawValue)
+                json.string("rule", warning.rule)
             }
             if rules.declaresPortraits { Cockpit.writeDeclarations(version, to: json) }
             if !version.playbooks.isEmpty {
-                json.array("playbooks") {
-                    for playbook in version.playbooks {
-                        json.object {
-                            json.string("name", playbook.name)
-                            json.string("phase", playbook.phase)
-                        }
-                    }
+                json.objects("playbooks", version.playbooks) { playbook in
+                    json.string("name", playbook.name)
+                    json.string("phase", playbook.phase)
                 }
             }
-            json.array("features") {
-                for feature in Feature.standard {
-                    let descriptor = feature.descriptor
-                    json.object {
-                        json.string("name", descriptor.name)
-                        json.string("unit", descriptor.unit.rawValue)
-                        json.bool("window", descriptor.takesWindow)
-                    }
-                }
+            json.objects("features", Feature.standard) { feature in
+                let descriptor = feature.descriptor
+                json.string("name", descriptor.name)
+                json.string("unit", descriptor.unit.rawValue)
+                json.bool("window", descriptor.takesWindow)
             }
-            json.array("fit_values") { for name in RuleText.fitValueNames { json.string(nil, name) } }
-            json.array("statistics") { for statistic in rules.statistics { json.string(nil, statistic.name) } }
+            json.strings("fit_values", RuleText.fitValueNames)
+            json.strings("statistics", rules.statistics.map(\.name))
             json.object("fitted") {
                 json.number("horizon", rules.fit?.model?.horizon)
                 for statistic in rules.statistics {
@@ -81,23 +65,15 @@ extension Cockpit {
     }
 
     private static func writeDeclarations(_ version: Version, to json: JSONWriter) {
-        json.array("attributes") {
-            for attribute in version.schema.attributes {
-                json.object {
-                    json.string("name", attribute.name)
-                    json.string("type", attribute.type.rawValue)
-                }
-            }
+        json.objects("attributes", version.schema.attributes) { attribute in
+            json.string("name", attribute.name)
+            json.string("type", attribute.type.rawValue)
         }
-        json.array("dimensions") { for name in version.schema.dimensions { json.string(nil, name) } }
-        json.array("actions") { for name in version.schema.actions { json.string(nil, name) } }
-        json.array("tags") {
-            for tag in version.tags {
-                json.object {
-                    json.string("name", tag.name)
-                    json.string("rule", tag.rule)
-                }
-            }
+        json.strings("dimensions", version.schema.dimensions)
+        json.strings("actions", version.schema.actions)
+        json.objects("tags", version.tags) { tag in
+            json.string("name", tag.name)
+            json.string("rule", tag.rule)
         }
     }
 
@@ -129,18 +105,14 @@ extension Cockpit {
             json.decimal("behind_seconds", allShards.compactMap(\.lagMilliseconds).max().map { Int128($0) }, digits: 3)
             json.number("compared", Int64(followers.reduce(0) { $0 + $1.verifiedBatches }))
             json.number("defects", Int64(followers.reduce(0) { $0 + $1.mismatches }))
-            json.array("shards") {
-                for shard in allShards {
-                    json.object {
-                        json.number("shard", Int64(shard.index))
-                        json.string("state", shard.problem == nil ? "following" : "away")
-                        json.string("reason", shard.problem)
-                        json.number("customers", Int64(shard.customers))
-                        json.number("batch", Int64(shard.batch))
-                        json.timestamp("as_of", shard.asOf)
-                        json.decimal("behind_seconds", shard.lagMilliseconds.map { Int128($0) }, digits: 3)
-                    }
-                }
+            json.objects("shards", allShards) { shard in
+                json.number("shard", Int64(shard.index))
+                json.string("state", shard.problem == nil ? "following" : "away")
+                json.string("reason", shard.problem)
+                json.number("customers", Int64(shard.customers))
+                json.number("batch", Int64(shard.batch))
+                json.timestamp("as_of", shard.asOf)
+                json.decimal("behind_seconds", shard.lagMilliseconds.map { Int128($0) }, digits: 3)
             }
         }
     }

@@ -19,6 +19,15 @@ package final class JSONWriter {
 
     package func array(_ key: String? = nil, _ body: () -> Void) { enclose(key, "[", "]", body) }
 
+    /// Writes an array with one object for each element.
+    package func objects<Element>(_ key: String, _ elements: some Sequence<Element>, _ members: (Element) -> Void) {
+        array(key) { for element in elements { object { members(element) } } }
+    }
+
+    package func strings(_ key: String, _ values: some Sequence<String>) {
+        array(key) { for value in values { string(nil, value) } }
+    }
+
     private func enclose(_ key: String?, _ opening: StaticString, _ closing: StaticString, _ body: () -> Void) {
         startValue(key)
         out.append(contentsOf: opening)

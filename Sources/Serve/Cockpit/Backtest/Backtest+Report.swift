@@ -24,14 +24,10 @@ extension Backtest: HistoricalReportContent {
         json.decimal("expected_loss", loss?.expected, digits: currencyExponent)
         json.decimal("actual_loss", loss?.actual, digits: currencyExponent)
         writeWarnings(to: json)
-        json.array("ladders") {
-            for ladder in ladders {
-                json.object {
-                    json.string("name", ladder.name)
-                    json.separation(ladder.separation)
-                    json.gaps(ladder.gaps)
-                }
-            }
+        json.objects("ladders", ladders) { ladder in
+            json.string("name", ladder.name)
+            json.separation(ladder.separation)
+            json.gaps(ladder.gaps)
         }
     }
 
@@ -52,14 +48,10 @@ extension Backtest: HistoricalReportContent {
             json.string("warning_period", nil)
             json.string("any_warning", nil)
         }
-        json.array("warnings") {
-            for warning in warnings?.warnings ?? [] {
-                json.object {
-                    json.string("name", warning.name)
-                    warning.score.write(to: json)
-                    json.gaps(warning.gaps)
-                }
-            }
+        json.objects("warnings", warnings?.warnings ?? []) { warning in
+            json.string("name", warning.name)
+            warning.score.write(to: json)
+            json.gaps(warning.gaps)
         }
     }
 
@@ -160,16 +152,12 @@ extension RiskAccuracy {
         json.ratio("brier", calibration?.brier)
         json.ratio("constant_brier", constantBrier)
         json.ratio("calibration_error", calibration?.error)
-        json.array("calibration") {
-            for (index, bin) in (calibration?.bins ?? []).enumerated() {
-                json.object {
-                    json.ratio("from", Double(index) / 10)
-                    json.ratio("to", Double(index + 1) / 10)
-                    json.number("customers", Int64(bin.customers))
-                    json.ratio("predicted", bin.predicted)
-                    json.ratio("observed", bin.observed)
-                }
-            }
+        json.objects("calibration", (calibration?.bins ?? []).enumerated()) { index, bin in
+            json.ratio("from", Double(index) / 10)
+            json.ratio("to", Double(index + 1) / 10)
+            json.number("customers", Int64(bin.customers))
+            json.ratio("predicted", bin.predicted)
+            json.ratio("observed", bin.observed)
         }
     }
 

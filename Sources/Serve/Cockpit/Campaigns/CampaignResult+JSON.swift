@@ -35,13 +35,9 @@ extension CampaignResult {
                 for (reason, count) in campaign.skipped.sorted(by: { $0.key < $1.key }) { writer.count(reason, count) }
             }
             writer.write(baseline: baseline, arms: arms)
-            json.array("by_rung") {
-                for rung in byRung {
-                    json.object {
-                        json.string("rung", rung.name)
-                        writer.write(baseline: rung.baseline, arms: rung.arms)
-                    }
-                }
+            json.objects("by_rung", byRung) { rung in
+                json.string("rung", rung.name)
+                writer.write(baseline: rung.baseline, arms: rung.arms)
             }
         }
     }
@@ -55,7 +51,7 @@ private struct GroupWriter {
 
     func write(baseline: CampaignResult.Group, arms: [CampaignResult.Arm]) {
         json.object("baseline") { members(of: baseline) }
-        json.array("arms") { for arm in arms { json.object { members(of: arm) } } }
+        json.objects("arms", arms) { arm in members(of: arm) }
     }
 
     func count(_ key: String, _ value: Int?) { json.number(key, value.map { Int64($0) }) }

@@ -109,29 +109,21 @@ struct RevenueChange: Sendable {
                 json.number("orders", Int64(totals.orders))
             }
         }
-        json.array("customers") {
-            for (kind, change) in kinds {
-                json.object {
-                    json.string("kind", kind.rawValue)
-                    json.number("customers", Int64(change.customers))
-                    json.decimal("change", change.difference, digits: digits)
-                }
-            }
+        json.objects("customers", kinds) { kind, change in
+            json.string("kind", kind.rawValue)
+            json.number("customers", Int64(change.customers))
+            json.decimal("change", change.difference, digits: digits)
         }
         json.decimal("from_orders", fromOrders, digits: digits)
         json.decimal("from_order_size", fromOrderSize, digits: digits)
-        json.array("causes") {
-            for (index, cause) in causes.enumerated() {
-                json.object {
-                    json.string("field", cause.field)
-                    json.string("value", cause.value)
-                    json.string("measure", cause.measure.rawValue)
-                    json.decimal("now", cause.now, digits: cause.measure == .revenue ? digits : 0)
-                    json.decimal("before", cause.before, digits: cause.measure == .revenue ? digits : 0)
-                    json.bool("leading", index < leadingCauses.count)
-                    json.link(cause.link)
-                }
-            }
+        json.objects("causes", causes.enumerated()) { index, cause in
+            json.string("field", cause.field)
+            json.string("value", cause.value)
+            json.string("measure", cause.measure.rawValue)
+            json.decimal("now", cause.now, digits: cause.measure == .revenue ? digits : 0)
+            json.decimal("before", cause.before, digits: cause.measure == .revenue ? digits : 0)
+            json.bool("leading", index < leadingCauses.count)
+            json.link(cause.link)
         }
     }
 }

@@ -51,13 +51,9 @@ extension CustomerDetails {
         json.object("portrait") {
             json.object("favourites") {
                 for (dimension, name) in rules.schema.dimensions.enumerated() {
-                    json.array(name) {
-                        for (value, orders) in favourites(dimension) {
-                            json.object {
-                                json.string("value", value)
-                                json.number("orders", Int64(orders))
-                            }
-                        }
+                    json.objects(name, favourites(dimension)) { value, orders in
+                        json.string("value", value)
+                        json.number("orders", Int64(orders))
                     }
                 }
             }
@@ -79,14 +75,10 @@ extension CustomerDetails {
                     json.number(index.rawValue, distributions?.percentile(index, of: ordinal, reader))
                 }
             }
-            json.array("tag_rules") {
-                for (index, tag) in rules.tags.enumerated() {
-                    json.object {
-                        json.string("tag", tag.source.name)
-                        json.bool("active", portrait.tags >> index & 1 == 1)
-                        write(tag.source.rule, tag.compiled, features, to: json)
-                    }
-                }
+            json.objects("tag_rules", rules.tags.enumerated()) { index, tag in
+                json.string("tag", tag.source.name)
+                json.bool("active", portrait.tags >> index & 1 == 1)
+                write(tag.source.rule, tag.compiled, features, to: json)
             }
         }
     }

@@ -137,7 +137,7 @@ struct CustomerDetails {
     private func writeMerges(to json: JSONWriter) {
         guard shard.version.mergesCustomers || !formerIDs.isEmpty else { return }
         if !rules.hasLadder(named: "former_ids") {
-            json.array("former_ids") { for id in formerIDs { json.string(nil, id) } }
+            json.strings("former_ids", formerIDs)
         }
         if !rules.hasLadder(named: "being_merged") { json.bool("being_merged", reader.isBeingMerged(ordinal)) }
     }
@@ -183,14 +183,10 @@ struct CustomerDetails {
             json.string("rung", rungStringID < 0 ? nil : rules.texts[Int(rungStringID)])
             write(PendingDowngrade(ordinal, on: ladderIndex, reader, features), features, to: json)
             json.timestamp("held_until", holdEnd(on: ladderIndex, features))
-            json.array("rungs") {
-                for (index, rung) in ladder.source.rungs.enumerated() {
-                    json.object {
-                        json.string("rung", rung.name)
-                        ladder.source.writeRankAndLostFlag(of: index, to: json)
-                        write(rung.rule, ladder.rule(of: index), features, to: json)
-                    }
-                }
+            json.objects("rungs", ladder.source.rungs.enumerated()) { index, rung in
+                json.string("rung", rung.name)
+                ladder.source.writeRankAndLostFlag(of: index, to: json)
+                write(rung.rule, ladder.rule(of: index), features, to: json)
             }
         }
     }

@@ -73,7 +73,7 @@ struct CustomerSearch {
             let muted = isInitialLoad ? selection.reader.mutedWarnings(of: ordinal) : []
             if muted.isEmpty { return writer.append(ordinal, to: out) }
             writer.append(ordinal, to: out) { json in
-                json.array("muted_warnings") { for name in muted { json.string(nil, name) } }
+                json.strings("muted_warnings", muted)
             }
         }
     }

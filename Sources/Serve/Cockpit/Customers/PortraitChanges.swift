@@ -87,14 +87,10 @@ struct PortraitChanges: Sendable {
             }
         }
         if declarations.isEmpty { return }
-        json.array("declarations") {
-            for declaration in declarations {
-                json.object {
-                    json.string("kind", declaration.kind)
-                    json.string("name", declaration.name)
-                    json.string("change", declaration.change)
-                }
-            }
+        json.objects("declarations", declarations) { declaration in
+            json.string("kind", declaration.kind)
+            json.string("name", declaration.name)
+            json.string("change", declaration.change)
         }
     }
 

@@ -102,7 +102,7 @@ struct PortraitFields {
             case .contacts: json.object(key) { write([.contact], portrait, to: json) }
             case .attributes: json.object(key) { write([.text, .date, .number, .flag], portrait, to: json) }
             case .consents: json.object(key) { write([.consent], portrait, to: json) }
-            case .tags: json.array(key) { for tag in tags(portrait) { json.string(nil, tag) } }
+            case .tags: json.strings(key, tags(portrait))
             }
         }
     }

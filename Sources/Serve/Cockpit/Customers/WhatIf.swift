@@ -159,21 +159,17 @@ struct WhatIfSearch {
         if let cleared = total.cleared { json.number("cleared", Int64(cleared)) }
         json.number("incomplete_customers", Int64(total.incompleteCustomers))
         total.portraitChanges.write(to: json)
-        json.array("moves") {
-            for (move, count) in sortedMoves {
-                json.object {
-                    json.string("ladder", query.rules.ladders[move.ladder].source.name)
-                    json.string("from", move.before)
-                    json.string("to", move.after)
-                    json.number("customers", Int64(count))
-                    json.decimal("yearly_spend", total.yearlySpend[move] ?? 0, digits: query.rules.currencyExponent)
-                    if includesConditions {
-                        json.string("where", usesActiveModel || !query.rules.needsFit ? condition(move) : nil)
-                    }
-                    json.array("sample") {
-                        for id in total.samples[move] ?? [] { json.string(nil, String(decoding: id, as: UTF8.self)) }
-                    }
-                }
+        json.objects("moves", sortedMoves) { move, count in
+            json.string("ladder", query.rules.ladders[move.ladder].source.name)
+            json.string("from", move.before)
+            json.string("to", move.after)
+            json.number("customers", Int64(count))
+            json.decimal("yearly_spend", total.yearlySpend[move] ?? 0, digits: query.rules.currencyExponent)
+            if includesConditions {
+                json.string("where", usesActiveModel || !query.rules.needsFit ? condition(move) : nil)
+            }
+            json.array("sample") {
+                for id in total.samples[move] ?? [] { json.string(nil, String(decoding: id, as: UTF8.self)) }
             }
         }
     }

@@ -42,24 +42,16 @@ extension FitReport {
         json.number("customers", Int64(moves.customers))
         json.number("moved", Int64(moves.moved))
         json.number("silent_warnings", Int64(moves.warningsRaisedWithoutEvent))
-        json.array("ladders") {
-            for ladder in moves.ladders {
-                json.object {
-                    json.string("ladder", ladder.name)
-                    json.number("moved", Int64(ladder.moved))
-                    json.ratio("share", ladder.share)
-                }
-            }
+        json.objects("ladders", moves.ladders) { ladder in
+            json.string("ladder", ladder.name)
+            json.number("moved", Int64(ladder.moved))
+            json.ratio("share", ladder.share)
         }
-        json.array("moves") {
-            for (move, customers) in moves.sorted {
-                json.object {
-                    json.string("ladder", move.ladder)
-                    json.string("from", move.from)
-                    json.string("to", move.to)
-                    json.number("customers", Int64(customers))
-                }
-            }
+        json.objects("moves", moves.sorted) { move, customers in
+            json.string("ladder", move.ladder)
+            json.string("from", move.from)
+            json.string("to", move.to)
+            json.number("customers", Int64(customers))
         }
     }
 }

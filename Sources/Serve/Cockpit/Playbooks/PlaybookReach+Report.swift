@@ -12,7 +12,7 @@ extension PlaybookReach {
             json.timestamp("from", start)
             json.timestamp("to", end)
             json.bool("estimate", playbooks.contains { !$0.estimates.isEmpty })
-            json.array("playbooks") { for counts in playbooks { json.object { counts.write(to: json) } } }
+            json.objects("playbooks", playbooks) { counts in counts.write(to: json) }
         }
         return json.out.array
     }
@@ -39,7 +39,7 @@ extension PlaybookReach.Counts {
         json.decimal("holdout", Int128(playbook.holdout), digits: 4)
         json.ratio("detectable_lift", detectableLift(holdout: holdoutShare))
         json.ratio("detectable_lift_at_half", detectableLift(holdout: 0.5))
-        json.array("estimated") { for estimate in estimates { json.string(nil, estimate.rawValue) } }
+        json.strings("estimated", estimates.map(\.rawValue))
     }
 
     private var holdoutShare: Double { Double(playbook.holdout) / Double(Assignment.buckets) }

@@ -12,8 +12,8 @@ extension PlaybookSource {
             case .tag(let name): json.string("tag", name)
             case .ladder(let name, let from, let to):
                 json.string("ladder", name)
-                json.array("from") { for rung in from { json.string(nil, rung) } }
-                json.array("to") { for rung in to { json.string(nil, rung) } }
+                json.strings("from", from)
+                json.strings("to", to)
             }
         }
     }
@@ -23,6 +23,6 @@ extension PlaybookSource {
         json.measurement("wait_days", PlaybookSource.days(wait))
         json.measurement("again_days", PlaybookSource.days(again))
         json.decimal("holdout", Int128(holdout), digits: 4)
-        json.array("arms") { for arm in arms { json.string(nil, arm.name) } }
+        json.strings("arms", arms.map(\.name))
     }
 }

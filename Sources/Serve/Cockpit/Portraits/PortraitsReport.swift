@@ -27,30 +27,20 @@ struct PortraitsReport {
         } else {
             json.string("comparison", nil)
         }
-        json.array("attributes") { for attribute in counts.attributes { json.object { write(attribute, to: json) } } }
-        json.array("tags") {
-            for (name, customers) in zip(layout.tags, counts.tags) {
-                json.object {
-                    json.string("name", name)
-                    write(customers, where: "tagged(\"\(name)\")", to: json)
-                }
-            }
+        json.objects("attributes", counts.attributes) { attribute in write(attribute, to: json) }
+        json.objects("tags", zip(layout.tags, counts.tags)) { name, customers in
+            json.string("name", name)
+            write(customers, where: "tagged(\"\(name)\")", to: json)
         }
-        json.array("dimensions") {
-            for dimension in counts.dimensions.indices { json.object { write(dimension: dimension, to: json) } }
-        }
+        json.objects("dimensions", counts.dimensions.indices) { dimension in write(dimension: dimension, to: json) }
         writeHeatMap(to: json)
-        json.array("by_time") {
-            for (index, cell) in counts.hours.enumerated() {
-                let (weekday, hour) = (Int64(index / 24 + 1), Int64(index % 24))
-                json.object {
-                    json.number("weekday", weekday)
-                    json.number("hour", hour)
-                    json.number("untimed_orders", Int64(counts.untimedOrders[index]))
-                    json.number("orders", Int64(cell.orders))
-                    write(cell.customers, where: hasOrder("weekday == \(weekday) && hour == \(hour)"), to: json)
-                }
-            }
+        json.objects("by_time", counts.hours.enumerated()) { index, cell in
+            let (weekday, hour) = (Int64(index / 24 + 1), Int64(index % 24))
+            json.number("weekday", weekday)
+            json.number("hour", hour)
+            json.number("untimed_orders", Int64(counts.untimedOrders[index]))
+            json.number("orders", Int64(cell.orders))
+            write(cell.customers, where: hasOrder("weekday == \(weekday) && hour == \(hour)"), to: json)
         }
         writeRegions(to: json)
     }
@@ -119,14 +109,10 @@ struct PortraitsReport {
         let table = counts.dimensions[dimension]
         func writeTop(_ key: String, by rank: (PortraitCounts.Cell) -> Int) {
             let top = table.top(PortraitsReport.maxValues, by: rank)
-            json.array(key) {
-                for (text, cell) in top {
-                    json.object {
-                        write(value: text, to: json)
-                        json.number("orders", Int64(cell.orders))
-                        write(cell.customers, where: hasOrder(with: text, in: dimension), to: json)
-                    }
-                }
+            json.objects(key, top) { text, cell in
+                write(value: text, to: json)
+                json.number("orders", Int64(cell.orders))
+                write(cell.customers, where: hasOrder(with: text, in: dimension), to: json)
             }
         }
         json.string("name", layout.schema.dimensions[dimension])
@@ -171,15 +157,11 @@ struct PortraitsReport {
         json.object("by_rung") {
             json.string("dimension", layout.schema.dimensions[dimension])
             json.string("ladder", ladder.name)
-            json.array("rungs") {
-                for (index, rung) in ladder.rungs.enumerated() {
-                    json.object {
-                        json.string("rung", rung.name)
-                        write(counts.rungs[index], where: isOnRung[index], to: json)
-                    }
-                }
+            json.objects("rungs", ladder.rungs.enumerated()) { index, rung in
+                json.string("rung", rung.name)
+                write(counts.rungs[index], where: isOnRung[index], to: json)
             }
-            json.array("rows") { for (text, cell) in rows { json.object { writeRow(text, cell) } } }
+            json.objects("rows", rows) { text, cell in writeRow(text, cell) }
         }
     }
 
@@ -193,13 +175,9 @@ struct PortraitsReport {
         json.object("regions") {
             json.string("attribute", name)
             json.number("distinct", Int64(counts.regions.entries.count))
-            json.array("rows") {
-                for (text, region) in rows {
-                    json.object {
-                        write(region, text, where: RuleExpression.has(name, text), to: json)
-                        write(sales: counts.sales.regions.values[text], isCompared: counts.isCompared, to: json)
-                    }
-                }
+            json.objects("rows", rows) { text, region in
+                write(region, text, where: RuleExpression.has(name, text), to: json)
+                write(sales: counts.sales.regions.values[text], isCompared: counts.isCompared, to: json)
             }
             json.object("unknown") { write(counts.unknownRegion, nil, where: "!has(customer.\(name))", to: json) }
             json.object("all") { write(all, nil, where: "orders_total >= 0", to: json) }

@@ -42,7 +42,7 @@ package struct DaemonReport: Sendable {
             json.object("daemon") {
                 json.string("address", address)
                 json.bool("is_ready", failedChecks.isEmpty)
-                json.array("problems") { for check in failedChecks { json.string(nil, check) } }
+                json.strings("problems", failedChecks)
                 json.string("version", version)
                 for (name, value) in metrics { json.measurement(name, value) }
                 json.object("records") { for (result, count) in records { json.measurement(result, count) } }
@@ -50,14 +50,10 @@ package struct DaemonReport: Sendable {
         } else {
             json.string("daemon", nil)
         }
-        json.array("minutes") {
-            for minute in minutes {
-                json.object {
-                    json.timestamp("at", minute.at)
-                    json.measurement("records_per_second", minute.recordsPerSecond)
-                    json.measurement("lag_seconds", minute.lagSeconds)
-                }
-            }
+        json.objects("minutes", minutes) { minute in
+            json.timestamp("at", minute.at)
+            json.measurement("records_per_second", minute.recordsPerSecond)
+            json.measurement("lag_seconds", minute.lagSeconds)
         }
     }
 }

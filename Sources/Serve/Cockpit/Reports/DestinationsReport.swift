@@ -23,9 +23,7 @@ struct DestinationsReport {
                 case .success:
                     json.string("problem", destinations == nil ? "another program is listening at deliver.listen" : nil)
                 }
-                json.array("destinations") {
-                    for destination in destinations ?? [] { json.object { write(destination, to: json) } }
-                }
+                json.objects("destinations", destinations ?? []) { destination in write(destination, to: json) }
             }
         }
         withExtendedLifetime(document) {}

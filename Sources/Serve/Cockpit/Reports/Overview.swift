@@ -55,13 +55,9 @@ struct Overview {
             let before = isFilling ? nil : try daily.rungCounts(on: ladder, compared.upperBound)
             counts.append((before, try daily.rungCounts(on: ladder, daily.countingDay(period.days))))
         }
-        json.array("ladders") {
-            for (index, ladder) in aggregates.rules.ladders.enumerated() {
-                json.object {
-                    json.string("name", ladder.source.name)
-                    json.array("rungs") { write(index, counts[index].before, counts[index].atEnd, to: json) }
-                }
-            }
+        json.objects("ladders", aggregates.rules.ladders.enumerated()) { index, ladder in
+            json.string("name", ladder.source.name)
+            json.array("rungs") { write(index, counts[index].before, counts[index].atEnd, to: json) }
         }
         json.bool("former_basis", !daily.archivedLadders.isEmpty)
         aggregates.writeNonBuyers(to: json)

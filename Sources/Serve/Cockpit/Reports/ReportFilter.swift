@@ -30,7 +30,7 @@ extension CustomerAggregates {
         json.object("filter") {
             json.string("where", filter.condition)
             json.number("customers", Int64(customers))
-            json.array("omitted") { for omission in omissions { json.string(nil, omission.rawValue) } }
+            json.strings("omitted", omissions.map(\.rawValue))
             filter.caveats.write(to: json)
         }
     }

@@ -21,73 +21,49 @@ struct RulesReport {
         json.timestamp("since", versions.first { $0.name == name }?.at)
         json.bool("needs_fit", aggregates.rules.needsFit)
         json.number("incomplete_customers", Int64(aggregates.customersWithIncompleteYear))
-        json.array("history") {
-            for entry in versions {
-                json.object {
-                    json.string("version", entry.name)
-                    json.timestamp("at", entry.at)
-                    json.number("customers", entry.customers)
-                    json.bool("refit", refits.contains(entry.name))
-                }
+        json.objects("history", versions) { entry in
+            json.string("version", entry.name)
+            json.timestamp("at", entry.at)
+            json.number("customers", entry.customers)
+            json.bool("refit", refits.contains(entry.name))
+        }
+        json.objects("ladders", aggregates.rules.ladders.enumerated()) { index, ladder in
+            json.string("name", ladder.source.name)
+            ladder.source.writeSettings(to: json)
+            json.objects("rungs", aggregates.ladders[index].enumerated()) { rungIndex, totals in
+                let rung = ladder.source.rungs[rungIndex]
+                json.string("rung", rung.name)
+                ladder.source.writeRankAndLostFlag(of: rungIndex, to: json)
+                json.decimal("yearly_spend", totals.yearlySpend, digits: version.money.exponent)
+                write(rung.rule, to: json)
+                json.number("customers", Int64(totals.customers))
+                json.number("prospects", Int64(totals.prospects))
+                json.string("where", aggregates.members(of: rung.name, on: index))
             }
         }
-        json.array("ladders") {
-            for (index, ladder) in aggregates.rules.ladders.enumerated() {
-                json.object {
-                    json.string("name", ladder.source.name)
-                    ladder.source.writeSettings(to: json)
-                    json.array("rungs") {
-                        for (rungIndex, totals) in aggregates.ladders[index].enumerated() {
-                            let rung = ladder.source.rungs[rungIndex]
-                            json.object {
-                                json.string("rung", rung.name)
-                                ladder.source.writeRankAndLostFlag(of: rungIndex, to: json)
-                                json.decimal("yearly_spend", totals.yearlySpend, digits: version.money.exponent)
-                                write(rung.rule, to: json)
-                                json.number("customers", Int64(totals.customers))
-                                json.number("prospects", Int64(totals.prospects))
-                                json.string("where", aggregates.members(of: rung.name, on: index))
-                            }
-                        }
-                    }
-                }
-            }
-        }
-        json.array("warnings") {
-            for (warning, count) in zip(aggregates.rules.warnings, aggregates.warnings) {
-                json.object {
-                    json.string("warning", warning.source.name)
-                    json.string("severity", warning.source.severity.rawValue)
-                    write(warning.source.rule, to: json)
-                    json.number("customers", Int64(count))
-                    json.string("where", "warned(\"\(warning.source.name)\")")
-                }
-            }
+        json.objects("warnings", zip(aggregates.rules.warnings, aggregates.warnings)) { warning, count in
+            json.string("warning", warning.source.name)
+            json.string("severity", warning.source.severity.rawValue)
+            write(warning.source.rule, to: json)
+            json.number("customers", Int64(count))
+            json.string("where", "warned(\"\(warning.source.name)\")")
         }
         writePlaybooks(to: json)
         if version.tags.isEmpty { return }
-        json.array("tags") {
-            for tag in version.tags {
-                json.object {
-                    json.string("tag", tag.name)
-                    write(tag.rule, to: json)
-                    json.number("customers", Int64(tagCounts[tag.name] ?? 0))
-                    json.string("where", "tagged(\"\(tag.name)\")")
-                }
-            }
+        json.objects("tags", version.tags) { tag in
+            json.string("tag", tag.name)
+            write(tag.rule, to: json)
+            json.number("customers", Int64(tagCounts[tag.name] ?? 0))
+            json.string("where", "tagged(\"\(tag.name)\")")
         }
     }
 
     private func writePlaybooks(to json: JSONWriter) {
         if version.playbooks.isEmpty { return }
-        json.array("playbooks") {
-            for playbook in version.playbooks {
-                json.object {
-                    json.string("playbook", playbook.name)
-                    playbook.writeSettings(to: json)
-                    write(playbook.condition, to: json)
-                }
-            }
+        json.objects("playbooks", version.playbooks) { playbook in
+            json.string("playbook", playbook.name)
+            playbook.writeSettings(to: json)
+            write(playbook.condition, to: json)
         }
     }
 

@@ -54,30 +54,22 @@ struct TiersReport {
 
     private func writeRevenueAtStart(of source: LadderSource, to json: JSONWriter) {
         guard let atStart else { return json.string("at_start", nil) }
-        json.array("at_start") {
-            for (rung, row) in atStart.ranked(by: source) {
-                json.object {
-                    json.string("rung", rung)
-                    json.number("customers", Int64(row.customers))
-                    json.decimal("spend", row.totals.revenue, digits: digits)
-                    json.decimal("average_order", row.totals.averageOrder, digits: digits)
-                    json.ratio("orders_per_customer", row.totals.orders, of: row.customers)
-                }
-            }
+        json.objects("at_start", atStart.ranked(by: source)) { rung, row in
+            json.string("rung", rung)
+            json.number("customers", Int64(row.customers))
+            json.decimal("spend", row.totals.revenue, digits: digits)
+            json.decimal("average_order", row.totals.averageOrder, digits: digits)
+            json.ratio("orders_per_customer", row.totals.orders, of: row.customers)
         }
     }
 
     private func write(_ moves: [HistoryStore.Move: Int], on ladder: String, to json: JSONWriter) {
-        json.array("flows") {
-            for (move, count) in moves.largestFirst {
-                json.object {
-                    json.string("from", move.from)
-                    json.string("to", move.to)
-                    json.number("customers", Int64(count))
-                    let from: HistoryStore.Origin = move.from.map { .rung($0) } ?? .noRung
-                    json.link(MovementQuery(span: .range(period.days), ladder: ladder, from: from, to: [move.to]).link)
-                }
-            }
+        json.objects("flows", moves.largestFirst) { move, count in
+            json.string("from", move.from)
+            json.string("to", move.to)
+            json.number("customers", Int64(count))
+            let from: HistoryStore.Origin = move.from.map { .rung($0) } ?? .noRung
+            json.link(MovementQuery(span: .range(period.days), ladder: ladder, from: from, to: [move.to]).link)
         }
     }
 
