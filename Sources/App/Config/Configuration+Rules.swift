@@ -39,7 +39,7 @@ extension ScoreSettings {
             if written.cuts.count == 4 && cuts.count == 4 && cuts == cuts.sorted() && cuts[0] >= 0 && cuts[3] < limit {
                 dimension.cuts = cuts
             } else {
-                problems.add(first.location, first.key, "expected four \(example)")
+                problems.add(at: first, "expected four \(example)")
             }
             return dimension
         }

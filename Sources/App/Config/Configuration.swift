@@ -39,12 +39,8 @@ package struct Configuration {
         _ path: String, isForKafka: Bool = true, secrets: SecretReading = .all,
         adjusting adjust: (Settings) -> Settings = { $0 }
     ) throws(SettingsProblems) -> Configuration {
-        var configuration: Configuration?
-        _ = try SettingsLoader.load(path: path, secrets: isForKafka ? secrets : .none, needsKafka: isForKafka) {
-            configuration = Configuration(adjust($0), $1, isForKafka: isForKafka)
-        }
-        guard let configuration else { preconditionFailure("loading produced neither a configuration nor a problem") }
-        return configuration
+        let text = try SettingsLoader.contents(of: path)
+        return try load(text: text, file: path, isForKafka: isForKafka, secrets: secrets, adjusting: adjust)
     }
 
     package static func load(text: String, file: String) throws(SettingsProblems) -> Configuration {
@@ -52,11 +48,12 @@ package struct Configuration {
     }
 
     package static func load(
-        text: [UInt8], file: String, isForKafka: Bool = true, adjusting adjust: (Settings) -> Settings = { $0 }
+        text: [UInt8], file: String, isForKafka: Bool = true, secrets: SecretReading = .all,
+        adjusting adjust: (Settings) -> Settings = { $0 }
     ) throws(SettingsProblems) -> Configuration {
         var configuration: Configuration?
-        _ = try SettingsLoader.load(text: text, file: file, secrets: isForKafka ? .all : .none, needsKafka: isForKafka)
-        {
+        let secrets = isForKafka ? secrets : .none
+        _ = try SettingsLoader.load(text: text, file: file, secrets: secrets, needsKafka: isForKafka) {
             configuration = Configuration(adjust($0), $1, isForKafka: isForKafka)
         }
         guard let configuration else { preconditionFailure("loading produced neither a configuration nor a problem") }
@@ -74,7 +71,7 @@ package struct Configuration {
         validator.topics(settings, ladders)
         if let listen = settings.listen, ListenAddress(listen.value) == nil {
             problems.add(
-                listen.location, listen.key,
+                at: listen,
                 "'\(listen.value)' is not an address and port such as 127.0.0.1:9469 or \"[::1]:9469\"")
         }
         if ListenAddress(settings.cockpit.listen.value) == nil {

@@ -31,15 +31,15 @@ struct ConfigurationValidator {
         var money = MoneyRules(currency: currency.value, exponent: exponent ?? 2)
         for (name, text) in settings.rates {
             guard let foreign = Currencies.exponent(name.value) else {
-                add(
-                    name.location, name.key,
+                problems.add(
+                    at: name,
                     "'\(name.value)' is not an ISO 4217 currency code\(ConfigurationValidator.upperCaseHint(name.value))"
                 )
                 continue
             }
             if name.value == currency.value {
-                add(
-                    name.location, name.key,
+                problems.add(
+                    at: name,
                     "\(name.value) is the base currency (money.currency) and cannot have a rate: list only other currencies"
                 )
                 continue
@@ -130,7 +130,7 @@ struct ConfigurationValidator {
         }
         for ladder in settings.ladders
         where Ruleset.reservedNames.contains(ladder.name.value) || own.contains(ladder.name.value) {
-            add(ladder.name.location, ladder.name.key, "the name '\(ladder.name.value)' is taken")
+            problems.add(at: ladder.name, "the name '\(ladder.name.value)' is taken")
         }
         var topicUses: [String: String] = [:]
         // Topics that are not configured get default names, and other topics must not collide with those either.
@@ -140,7 +140,7 @@ struct ConfigurationValidator {
         }
         for input in settings.inputs {
             if let other = topicUses[input.topic.value], other != "an input" {
-                add(input.topic.location, input.topic.key, "'\(input.topic.value)' is already \(other)")
+                problems.add(at: input.topic, "'\(input.topic.value)' is already \(other)")
             }
             topicUses[input.topic.value] = "an input"
         }
@@ -166,7 +166,7 @@ struct ConfigurationValidator {
         if !rules.playbooks.isEmpty || rules.contact.readsFeedback { owners["trials"] = "the trials topic" }
         for name in settings.ladders.map(\.name) {
             guard let owner = owners[name.value] else { continue }
-            add(name.location, name.key, "the name '\(name.value)' is taken by \(owner): rename this ladder")
+            problems.add(at: name, "the name '\(name.value)' is taken by \(owner): rename this ladder")
         }
     }
 
@@ -175,33 +175,33 @@ struct ConfigurationValidator {
         let (ladderCount, warningCount) = (settings.ladders.count, settings.warnings.count)
         func reportDuplicates(_ names: [Located<String>], _ what: String) {
             for (index, name) in names.enumerated() where names[..<index].contains(where: { $0.value == name.value }) {
-                add(name.location, name.key, "there is already a \(what) '\(name.value)'")
+                problems.add(at: name, "there is already a \(what) '\(name.value)'")
             }
         }
         reportDuplicates(settings.ladders.map(\.name), "ladder")
         reportDuplicates(settings.warnings.map(\.name), "warning")
         reportDuplicates(settings.tags.map(\.name), "tag")
         if settings.tags.count > Limits.tags, let last = settings.tags.last {
-            add(
-                last.name.location, last.name.key,
+            problems.add(
+                at: last.name,
                 "there are \(settings.tags.count) tags, including the preset's; at most \(Limits.tags) are allowed")
         }
         // If every ladder comes from a preset, report the problem at the `preset` key.
         if ladderCount > Limits.ladders,
             let last = settings.ladders.last.flatMap({ $0.name.location.file == 0 ? $0.name : settings.preset })
         {
-            add(
-                last.location, last.key,
+            problems.add(
+                at: last,
                 "there are \(ladderCount) ladders, including the preset's; at most \(Limits.ladders) are allowed")
         }
         if warningCount > Limits.warnings, let last = settings.warnings.last {
-            add(
-                last.name.location, last.name.key,
+            problems.add(
+                at: last.name,
                 "there are \(warningCount) warnings, including the preset's; at most \(Limits.warnings) are allowed")
         }
         for ladder in settings.ladders where ladder.rungs.count > Limits.rungsPerLadder {
-            add(
-                ladder.name.location, ladder.name.key,
+            problems.add(
+                at: ladder.name,
                 "the ladder has \(ladder.rungs.count) rungs; at most \(Limits.rungsPerLadder) are allowed")
         }
     }

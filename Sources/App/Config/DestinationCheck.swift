@@ -90,7 +90,7 @@ struct DestinationCheck {
         }
     }
 
-    private func add(_ text: Located<String>, _ message: String) { problems.add(text.location, text.key, message) }
+    private func add(_ text: Located<String>, _ message: String) { problems.add(at: text, message) }
 
     /// Reports each value that is not in `known`. Returns true if all values are known.
     private func check(_ values: [Located<String>]?, are what: String, among known: [String]) -> Bool {

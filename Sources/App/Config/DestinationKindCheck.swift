@@ -17,7 +17,7 @@ extension DestinationSettings {
 enum DestinationKindCheck {
     static func run(_ destination: DestinationSettings, _ problems: Problems) {
         func check(_ text: Located<String>?, _ problem: (String) -> String?) {
-            if let text, let message = problem(text.value) { problems.add(text.location, text.key, message) }
+            if let text, let message = problem(text.value) { problems.add(at: text, message) }
         }
         let (entry, names) = (destination.entry, KindName.allCases.map(\.rawValue))
         let kind = destination.kindName.flatMap { KindName(rawValue: $0.value) }

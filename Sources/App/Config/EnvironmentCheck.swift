@@ -38,10 +38,10 @@ struct EnvironmentCheck {
 
     func checkRegistry(_ settings: RegistrySettings) {
         if let problem = RegistryOptions.problem(settings.url.value) {
-            problems.add(settings.url.location, settings.url.key, problem)
+            problems.add(at: settings.url, problem)
         }
         if let file = settings.certificates, access(file.value, R_OK) != 0 {
-            problems.add(file.location, file.key, "cannot read '\(file.value)': \(String(cString: strerror(errno)))")
+            problems.add(at: file, "cannot read '\(file.value)': \(String(cString: strerror(errno)))")
         }
     }
 

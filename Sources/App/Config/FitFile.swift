@@ -44,7 +44,7 @@ package enum FitFile {
             let currency = configuration.version.money.currency
             if let written = document.currency, written.value != currency {
                 problems.add(
-                    written.location, written.key,
+                    at: written,
                     "the fit is in \(written.value), but money.currency is \(currency): run 'rfmd fit' with this configuration"
                 )
             }
@@ -65,7 +65,7 @@ package enum FitFile {
         if let time = CivilTime.parse(text.value), (Limits.earliestTime...Limits.latestTime).contains(time) {
             return time
         }
-        problems.add(text.location, text.key, "expected an RFC 3339 time such as 2026-11-23T00:00:00Z")
+        problems.add(at: text, "expected an RFC 3339 time such as 2026-11-23T00:00:00Z")
         return nil
     }
 
@@ -74,8 +74,7 @@ package enum FitFile {
             guard let text = document.modelNumbers[key] else { return 1 }
             if let value = Double(text.value), range.contains(value) { return value }
             let hint = decimalMarkHint(text.value) ?? reason
-            problems.add(
-                text.location, text.key, "expected a number from \(range.lowerBound) to \(range.upperBound)\(hint)")
+            problems.add(at: text, "expected a number from \(range.lowerBound) to \(range.upperBound)\(hint)")
             return 1
         }
         let parameter = { number($0, in: ChurnModel.parameterRange) }
@@ -103,13 +102,13 @@ package enum FitFile {
             let value = text.flatMap { decimal($0.value) }
             if let text, value == nil {
                 problems.add(
-                    text.location, text.key,
+                    at: text,
                     "expected null, or a number such as 123.45 with at most \(Fit.statisticScales.upperBound) decimal places"
                         + (decimalMarkHint(text.value) ?? ""))
             }
             // Features are never negative, so a statistic can be negative only if its expression contains a minus sign.
             if let text, let value, value.coefficient < 0, !name.contains("-") {
-                problems.add(text.location, text.key, "expected 0 or more: this statistic cannot be negative")
+                problems.add(at: text, "expected 0 or more: this statistic cannot be negative")
             }
             statistics.updateValue(value, forKey: name)
         }
@@ -140,7 +139,7 @@ package enum FitFile {
         for (lower, higher) in zip(percentiles, percentiles.dropFirst()) {
             guard lower.series == higher.series, higher.value < lower.value else { continue }
             problems.add(
-                higher.text.location, higher.text.key,
+                at: higher.text,
                 "is less than \(lower.name), which is \(lower.text.value): a higher percentile cannot have a lower value"
             )
         }

@@ -35,7 +35,7 @@ struct PlaybookCheck {
             }
             if let limit = playbook.spendLimit, (try? Decimal(limit.value).minorUnits(exponent: exponent)) ?? 0 <= 0 {
                 problems.add(
-                    limit.location, limit.key,
+                    at: limit,
                     "expected an amount above 0 with at most \(exponent) decimal places, such as 500")
             }
         }
@@ -55,7 +55,7 @@ struct PlaybookCheck {
             let (left, reached) = (Set(from.map(\.value)), Set(to.isEmpty ? rungs : to.map(\.value)))
             if reached.isSubset(of: left) || !to.isEmpty && left.isSubset(of: reached) {
                 problems.add(
-                    first.location, first.key,
+                    at: first,
                     "this trigger can never fire, because moves between two rungs that are both in 'from' or both in 'to' are ignored"
                 )
             }
@@ -66,7 +66,7 @@ struct PlaybookCheck {
         guard let name, !known.contains(name.value) else { return }
         let others = known.isEmpty ? "the configuration has none" : "known: \(known.joined(separator: ", "))"
         problems.add(
-            name.location, name.key,
+            at: name,
             "there is no \(noun) '\(name.value)'\(Spelling.hint(name.value, among: known)); \(others)")
     }
 }

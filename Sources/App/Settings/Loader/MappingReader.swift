@@ -72,7 +72,7 @@ struct MappingReader {
         if !MappingSettings.eventKinds.contains(kind.value) {
             let hint = Spelling.hint(kind.value, among: MappingSettings.eventKinds)
             problems.add(
-                kind.location, kind.key,
+                at: kind,
                 "'\(kind.value)' is not one of \(MappingSettings.eventKinds.joined(separator: ", "))\(hint)")
         }
         let when = section.node("when").map { alternatives($0, section.fullKey("when")) } ?? []
@@ -276,10 +276,9 @@ struct MappingReader {
         }
         if let of = section.nonEmpty("of") {
             if field != "customer_id" {
-                problems.add(
-                    of.location, of.key, "'of' is only allowed for the customer, as in customer_id: { of: order }")
+                problems.add(at: of, "'of' is only allowed for the customer, as in customer_id: { of: order }")
             } else if !["order", "nobody"].contains(of.value) {
-                problems.add(of.location, of.key, "'\(of.value)' must be 'order' or 'nobody'")
+                problems.add(at: of, "'\(of.value)' must be 'order' or 'nobody'")
             }
             origins.append(of.value == "nobody" ? .noCustomer : .customerOfOrder)
         }

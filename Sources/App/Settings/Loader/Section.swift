@@ -28,6 +28,8 @@ package final class Problems {
                 file: name, location: location, key: key, message: message, snippet: source.snippet(location)))
     }
 
+    package func add<Value>(at value: Located<Value>, _ message: String) { add(value.location, value.key, message) }
+
     /// Adds a problem that concerns the whole file.
     func add(_ message: String) {
         list.append(SettingsProblem(file: file, location: nil, key: "", message: message))
@@ -151,7 +153,7 @@ struct Section {
     mutating func nonEmpty(_ key: String) -> Located<String>? {
         guard let text = text(key) else { return nil }
         if text.value.isEmpty {
-            problems.add(text.location, fullKey(key), "must not be empty")
+            problems.add(at: text, "must not be empty")
             return nil
         }
         return text
@@ -172,15 +174,14 @@ struct Section {
         if let choice = Choice(rawValue: text.value) { return choice }
         let all = Choice.allCases.map(\.rawValue)
         let hint = Spelling.hint(text.value, among: all)
-        problems.add(text.location, fullKey(key), "'\(text.value)' is not one of \(all.joined(separator: ", "))\(hint)")
+        problems.add(at: text, "'\(text.value)' is not one of \(all.joined(separator: ", "))\(hint)")
         return nil
     }
 
     mutating func integer(_ key: String, in range: ClosedRange<Int>) -> Int? {
         guard let text = text(key) else { return nil }
         guard let value = Int(text.value), range.contains(value) else {
-            problems.add(
-                text.location, fullKey(key), "expected a whole number from \(range.lowerBound) to \(range.upperBound)")
+            problems.add(at: text, "expected a whole number from \(range.lowerBound) to \(range.upperBound)")
             return nil
         }
         return value
@@ -190,7 +191,7 @@ struct Section {
         guard let text = text(key) else { return nil }
         let words = ["true": true, "false": false, "yes": true, "no": false, "on": true, "off": false]
         if let flag = words[text.value.lowercased()] { return flag }
-        problems.add(text.location, fullKey(key), "expected true or false, found '\(text.value)'")
+        problems.add(at: text, "expected true or false, found '\(text.value)'")
         return nil
     }
 
@@ -198,12 +199,12 @@ struct Section {
     mutating func size(_ key: String, in range: ClosedRange<Int>) -> Int? {
         guard let text = text(key) else { return nil }
         guard let value = ByteSize.parse(text.value) else {
-            problems.add(text.location, fullKey(key), "expected a size such as 512MiB or 4GiB, found '\(text.value)'")
+            problems.add(at: text, "expected a size such as 512MiB or 4GiB, found '\(text.value)'")
             return nil
         }
         guard range.contains(value) else {
             problems.add(
-                text.location, fullKey(key),
+                at: text,
                 "must be between \(ByteSize.text(range.lowerBound)) and \(ByteSize.text(range.upperBound))")
             return nil
         }
@@ -213,7 +214,7 @@ struct Section {
     /// Works like `nonEmpty`, but also validates the value with `problem` and reports any message that it returns.
     mutating func checked(_ key: String, _ problem: (String) -> String?) -> Located<String>? {
         guard let text = nonEmpty(key) else { return nil }
-        if let problem = problem(text.value) { problems.add(text.location, fullKey(key), problem) }
+        if let problem = problem(text.value) { problems.add(at: text, problem) }
         return text
     }
 
@@ -227,9 +228,7 @@ struct Section {
         guard let text = text(key) else { return nil }
         let day = CivilTime.millisecondsPerDay
         guard let value = Duration.parse(text.value), value % day == 0, range.contains(Int(value / day)) else {
-            problems.add(
-                text.location, fullKey(key),
-                "expected a whole number of days from \(range.lowerBound)d to \(range.upperBound)d")
+            problems.add(at: text, "expected a whole number of days from \(range.lowerBound)d to \(range.upperBound)d")
             return nil
         }
         return Int(value / day)

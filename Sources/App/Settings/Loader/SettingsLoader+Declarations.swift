@@ -58,7 +58,7 @@ extension SettingsLoader {
         let word = text.value.lowercased()
         let intendedType = types.contains(word) ? word : foreignTypes[word]
         let hint = intendedType.map { " (did you mean '\($0)'?)" } ?? Spelling.hint(word, among: types)
-        section.problems.add(text.location, text.key, "'\(text.value)' is not one of \(list)\(hint)")
+        section.problems.add(at: text, "'\(text.value)' is not one of \(list)\(hint)")
         return intendedType.flatMap(PortraitSchema.AttributeType.init)
     }
 
@@ -72,15 +72,14 @@ extension SettingsLoader {
                 continue
             }
             if name.value == "hour" || name.value == "weekday", reserved.contains(name.value) {
-                file.problems.add(
-                    name.location, name.key, "'\(name.value)' is built in and does not need to be declared: remove it")
+                file.problems.add(at: name, "'\(name.value)' is built in and does not need to be declared: remove it")
             } else if reserved.contains(name.value) {
                 file.problems.add(
-                    name.location, name.key,
+                    at: name,
                     "the name '\(name.value)' is reserved for an event field or a rule keyword: choose another, such as 'order_\(name.value)'"
                 )
             } else if !seen.insert(name.value).inserted {
-                file.problems.add(name.location, name.key, "'\(name.value)' is already in the list")
+                file.problems.add(at: name, "'\(name.value)' is already in the list")
             } else if !names.contains(name.value) {
                 if names.count < limit { names.append(name.value) } else { excess.append(name) }
             }
@@ -92,7 +91,7 @@ extension SettingsLoader {
     private static func report(_ excess: [Located<String>], of key: String, limit: Int, _ problems: Problems) {
         guard let first = excess.first else { return }
         problems.add(
-            first.location, first.key,
+            at: first,
             "there are \(limit + excess.count) \(key), including the preset's; at most \(limit) are allowed")
     }
 
@@ -100,7 +99,7 @@ extension SettingsLoader {
         if PortraitSchema.isName(name.value) { return true }
         let plain = String(name.value.lowercased().map { $0 == "-" || $0 == " " || $0 == "." ? "_" : $0 })
         problems.add(
-            name.location, name.key,
+            at: name,
             "a name must begin with a letter, and consist of at most 64 lower-case letters (a-z), digits and '_'"
                 + (PortraitSchema.isName(plain) ? ": write \(plain)" : ""))
         return false

@@ -82,7 +82,7 @@ extension SettingsLoader {
         let names = direct + BuiltInFormats.names.filter { !direct.contains($0) }
         let hint = Spelling.hint(format.value, among: names)
         problems.add(
-            format.location, format.key,
+            at: format,
             "'\(format.value)' is not a file path such as ./shop.yaml, and is not one of \(names.joined(separator: ", "))\(hint)"
         )
     }
@@ -167,7 +167,7 @@ extension SettingsLoader {
         let name = String(format.value.hasPrefix("./") ? format.value.dropFirst(2) : format.value[...])
         let path = name.hasPrefix("/") ? name : folder + name
         guard let bytes = readFile(path) else {
-            problems.add(format.location, format.key, "'\(path)' cannot be read: \(String(cString: strerror(errno)))")
+            problems.add(at: format, "'\(path)' cannot be read: \(String(cString: strerror(errno)))")
             return nil
         }
         return read(bytes, path, problems, schema, isBuiltIn: false)

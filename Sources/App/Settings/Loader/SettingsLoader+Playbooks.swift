@@ -78,7 +78,7 @@ extension SettingsLoader {
             problems.add(node.location, key, "specify a rung of the ladder in 'from', 'to' or both")
         case (_, _, nil, let rung?):
             problems.add(
-                rung.location, rung.key,
+                at: rung,
                 "inside 'trigger', 'from' and 'to' refer to rungs and require 'ladder'; to set a destination, put 'to' at the same level as 'trigger'"
             )
         default: problems.add(node.location, key, "expected exactly one of \(forms)")
@@ -104,7 +104,7 @@ extension SettingsLoader {
             let name = section.uniqueName(among: &names, "the playbook already has an arm named")
             if let name, name.value == Assignment.holdoutName {
                 problems.add(
-                    name.location, name.key,
+                    at: name,
                     "the name '\(name.value)' is reserved: to add a control group, set 'holdout: 20%' at the same level as 'arms'"
                 )
             }
@@ -176,13 +176,12 @@ extension SettingsLoader {
         }
         let times = text.value.split(omittingEmptySubsequences: false) { "-–~".contains($0) }.map(minutes)
         guard times.count == 2, let start = times[0], let end = times[1] else {
-            problems.add(
-                text.location, text.key, "expected two times of day, such as \"21:00-09:00\", found '\(text.value)'")
+            problems.add(at: text, "expected two times of day, such as \"21:00-09:00\", found '\(text.value)'")
             return nil
         }
         guard (1...day - 60).contains((end - start + day) % day) else {
             problems.add(
-                text.location, text.key,
+                at: text,
                 "the two times must differ, and leave at least one hour a day outside the quiet hours")
             return nil
         }
@@ -208,7 +207,7 @@ extension Section {
         guard let name = required("name", at: location) else { return nil }
         SettingsLoader.checkName(name, problems)
         if !names.insert(name.value).inserted {
-            problems.add(name.location, name.key, "\(duplicateMessage) '\(name.value)'")
+            problems.add(at: name, "\(duplicateMessage) '\(name.value)'")
         }
         return name
     }
@@ -223,7 +222,7 @@ extension Section {
             .minorUnits(exponent: percent == nil ? 4 : 2)
         if let parts, range.contains(Int(parts)) { return Int(parts) }
         problems.add(
-            text.location, text.key,
+            at: text,
             "expected a percentage \(bounds), with up to two decimal places, such as \(example), found '\(text.value)'")
         return nil
     }
@@ -238,7 +237,7 @@ extension Section {
         guard let text = text(key) else { return nil }
         if let cost = Decimal(written: text.value), (0...1e9).contains(Double(text.value) ?? -1) { return cost }
         problems.add(
-            text.location, text.key,
+            at: text,
             "expected an amount from 0 to 1000000000 without a currency, such as 0.02, found '\(text.value)'")
         return nil
     }

@@ -214,7 +214,7 @@ extension SettingsLoader {
         }
         if isValid { return .pointer(text) }
         problems.add(
-            text.location, text.key,
+            at: text,
             "'\(text.value)' is not a JSON pointer: it must start with '/', and '~' must be written as '~0' (RFC 6901)")
         return nil
     }
@@ -241,7 +241,7 @@ extension SettingsLoader {
             checkName(rungName, problems)
             if index == items.count - 1, let when {
                 problems.add(
-                    when.location, when.key,
+                    at: when,
                     "the last rung must not have a rule, because it catches all remaining customers: add one more rung after it"
                 )
             } else if index < items.count - 1, when == nil {
@@ -249,7 +249,7 @@ extension SettingsLoader {
                     item.location, "\(path).rungs[\(index)].when", "is required: only the last rung may omit its rule")
             }
             if rungs.contains(where: { $0.name == rungName.value }) {
-                problems.add(rungName.location, rungName.key, "the ladder already has a rung named '\(rungName.value)'")
+                problems.add(at: rungName, "the ladder already has a rung named '\(rungName.value)'")
             }
             rungs.append(
                 .init(
@@ -289,7 +289,7 @@ extension SettingsLoader {
         guard let text = ladder.text("margin") else { return nil }
         guard let margin = try? Decimal(text.value).minorUnits(exponent: 3), (1_000...10_000).contains(margin) else {
             ladder.problems.add(
-                text.location, text.key,
+                at: text,
                 "expected a factor from 1 to 10 with at most three decimal places, such as 1.25")
             return nil
         }
@@ -336,8 +336,7 @@ extension SettingsLoader {
                 || $0 == 0x2D
         }
         if !hasValidCharacters || name.value.utf8.count > 64 {
-            problems.add(
-                name.location, name.key, "a name must consist of at most 64 letters (a-z), digits, '_' and '-'")
+            problems.add(at: name, "a name must consist of at most 64 letters (a-z), digits, '_' and '-'")
         }
     }
 }

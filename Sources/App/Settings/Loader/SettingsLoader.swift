@@ -3,19 +3,7 @@ import Glibc
 import Model
 
 package enum SettingsLoader {
-    /// Loads the configuration file at `path`.
-    ///
-    /// `check` adds the problems that only other modules can detect, so that all problems are reported together. It is
-    /// called even if the settings already have problems, in which case any unreadable value is left at its default.
-    ///
-    /// The brokers and the inputs are required only if `needsKafka` is set.
-    package static func load(
-        path: String, secrets: SecretReading = .all, needsKafka: Bool = true, check: (Settings, Problems) -> Void
-    ) throws(SettingsProblems) -> Settings {
-        try load(text: try contents(of: path), file: path, secrets: secrets, needsKafka: needsKafka, check: check)
-    }
-
-    static func contents(of path: String) throws(SettingsProblems) -> [UInt8] {
+    package static func contents(of path: String) throws(SettingsProblems) -> [UInt8] {
         if let text = readFile(path) { return text }
         let message = "cannot be read: \(String(cString: strerror(errno)))"
         throw SettingsProblems(problems: [SettingsProblem(file: path, location: nil, key: "", message: message)])
@@ -34,6 +22,10 @@ package enum SettingsLoader {
         return bytes
     }
 
+    /// `check` adds the problems that only other modules can detect, so that all problems are reported together. It is
+    /// called even if the settings already have problems, in which case any unreadable value is left at its default.
+    ///
+    /// The brokers and the inputs are required only if `needsKafka` is set.
     package static func load(
         text file: [UInt8], file name: String, secrets: SecretReading = .all, needsKafka: Bool = true,
         check: (Settings, Problems) -> Void

@@ -68,13 +68,12 @@ extension SettingsLoader {
             if let name {
                 if name.value.wholeMatch(of: /[A-Za-z0-9_][A-Za-z0-9_-]{0,63}/) == nil {
                     section.problems.add(
-                        name.location, name.key,
+                        at: name,
                         "expected up to 64 letters, digits, '-' and '_', not starting with '-', such as sales-chat")
                 } else if let other = names.updateValue(name.value, forKey: name.value.lowercased()) {
                     // The name becomes a file name, and some file systems ignore case.
                     let note = other == name.value ? "" : "; names must differ by more than case"
-                    section.problems.add(
-                        name.location, name.key, "there is already a destination named '\(other)'\(note)")
+                    section.problems.add(at: name, "there is already a destination named '\(other)'\(note)")
                 }
             }
             return destination(&section, name ?? Located("", location: section.location))

@@ -35,8 +35,7 @@ extension SettingsLoader {
         for (index, node) in section.items(key).enumerated() {
             guard let pattern = section.text(of: node, key: "identity.\(key)[\(index)]") else { continue }
             if pattern.value.allSatisfy({ $0 == "*" || $0.isWhitespace }) {
-                section.problems.add(
-                    pattern.location, pattern.key, "expected an id, or a pattern such as \"*@shop.example\"")
+                section.problems.add(at: pattern, "expected an id, or a pattern such as \"*@shop.example\"")
             }
             patterns.append(pattern.value)
         }

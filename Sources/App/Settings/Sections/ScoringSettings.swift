@@ -54,7 +54,7 @@ extension SettingsLoader {
             {
                 fit.maxMovedPercent = percent
             } else {
-                section.problems.add(text.location, text.key, "expected a whole percentage, such as 20%")
+                section.problems.add(at: text, "expected a whole percentage, such as 20%")
             }
         }
         section.finish()
