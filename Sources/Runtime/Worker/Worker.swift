@@ -39,6 +39,47 @@ final class WorkerControl: Sendable {
             clock.sleep(20)
         }
     }
+
+    /// Runs one session after another. `onTransportFailure` returns how the thread ends after a failure that a new
+    /// session could overcome, or nil to start one.
+    func runSessions(
+        as number: Int, _ clock: TrustedClock, _ observer: any WorkerObserver,
+        session: () throws(WorkerFailure) -> Void,
+        onTransportFailure: (TransportFailure) -> WorkerEnding?
+    ) {
+        var backoff = RestartBackoff()
+        while true {
+            let startedAt = clock.elapsed()
+            do throws(WorkerFailure) {
+                try session()
+                return end(.stopped)
+            } catch {
+                switch error {
+                case .refused(let text): return end(.refused(text))
+                case .misconfigured(let text): return end(.misconfigured(text))
+                case .defect(let text): return end(.defect(text))
+                // A denial is final only at startup. If the worker has run before, someone changed the brokers'
+                // settings and may change them back, so the worker keeps retrying.
+                case .transport(.denied(let text)) where !hasRecovered && !stopRequested: return end(.refused(text))
+                case .transport(let reason):
+                    if let ending = onTransportFailure(reason) { return end(ending) }
+                    let delay = backoff.next(afterSessionOf: clock.elapsed() - startedAt)
+                    statusStore.update {
+                        $0.totals.recoveries += 1
+                        $0.phase = .starting
+                        $0.shards = []
+                    }
+                    observer.observe(.reset(reason: reason.text, delay: delay), worker: number)
+                    pause(delay, clock)
+                }
+            }
+        }
+    }
+
+    private func end(_ reason: WorkerEnding) {
+        statusStore.update { $0.phase = .ended }
+        ending.withLock { $0 = reason }
+    }
 }
 
 package final class Worker: Sendable {
@@ -92,41 +133,13 @@ package final class Worker: Sendable {
 
     /// Runs the worker on the calling thread until it ends.
     package func run() {
-        var backoff = RestartBackoff()
-        while true {
-            let startedAt = ports.clock.elapsed()
-            let (failure, hadUncommittedWork) = runSession()
-            if let ending = ending(of: failure, hadUncommittedWork: hadUncommittedWork) {
-                control.statusStore.update { $0.phase = .ended }
-                control.ending.withLock { $0 = ending }
-                return
-            }
-            guard case .transport(let reason)? = failure else {
-                preconditionFailure("only a transport failure can lead to a new session")
-            }
-            let delay = backoff.next(afterSessionOf: ports.clock.elapsed() - startedAt)
-            control.statusStore.update {
-                $0.totals.recoveries += 1
-                $0.phase = .starting
-                $0.shards = []
-            }
-            ports.observer.observe(.reset(reason: reason.text, delay: delay), worker: number)
-            control.pause(delay, ports.clock)
-        }
-    }
-
-    /// Returns how the worker ends after a session, or nil if it should start another session.
-    private func ending(of failure: WorkerFailure?, hadUncommittedWork: Bool) -> WorkerEnding? {
-        switch failure {
-        case nil: return .stopped
-        case .refused(let text)?: return .refused(text)
-        case .misconfigured(let text)?: return .misconfigured(text)
-        case .defect(let text)?: return .defect(text)
-        case .transport(.fenced(let text))?: return .fenced(text)
-        // A denial is final only at startup. If the worker has run before, someone changed the brokers' settings and
-        // may change them back, so the worker keeps retrying.
-        case .transport(.denied(let text))? where !control.hasRecovered && !control.stopRequested: return .refused(text)
-        case .transport(let reason)?:
+        var hadUncommittedWork = false
+        control.runSessions(as: number, ports.clock, ports.observer) { () throws(WorkerFailure) in
+            let outcome = runSession()
+            hadUncommittedWork = outcome.hadUncommittedWork
+            if let failure = outcome.failure { throw failure }
+        } onTransportFailure: { reason in
+            if case .fenced(let text) = reason { return .fenced(text) }
             guard control.stopRequested else { return nil }
             // A stop request during recovery surfaces as a failure. It still counts as a graceful shutdown if all
             // applied work has been committed.

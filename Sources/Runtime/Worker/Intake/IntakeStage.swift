@@ -35,38 +35,9 @@ package final class IntakeStage: Sendable {
     /// Runs one session after another until the intake is stopped or fails permanently. Each session starts from
     /// scratch, like a new process.
     package func run() {
-        var backoff = RestartBackoff()
-        while true {
-            let startedAt = ports.clock.elapsed()
-            var failure: WorkerFailure?
-            do throws(WorkerFailure) { try runSession() } catch { failure = error }
-            if let ending = ending(of: failure) {
-                control.statusStore.update { $0.phase = .ended }
-                control.ending.withLock { $0 = ending }
-                return
-            }
-            let wait = backoff.next(afterSessionOf: ports.clock.elapsed() - startedAt)
-            control.statusStore.update {
-                $0.totals.recoveries += 1
-                $0.phase = .starting
-            }
-            if case .transport(let reason)? = failure {
-                ports.observer.observe(.reset(reason: reason.text, delay: wait), worker: IntakeAssignment.workerNumber)
-            }
-            control.pause(wait, ports.clock)
-        }
-    }
-
-    /// Returns why the intake must end, or nil if it should start a new session. Fencing also leads to a new session,
-    /// because the process that took over the intake may give it up again.
-    private func ending(of failure: WorkerFailure?) -> WorkerEnding? {
-        switch failure {
-        case nil: .stopped
-        case .refused(let text)?: .refused(text)
-        case .misconfigured(let text)?: .misconfigured(text)
-        case .defect(let text)?: .defect(text)
-        case .transport(.denied(let text))? where !control.hasRecovered && !control.stopRequested: .refused(text)
-        case .transport?: control.stopRequested ? .stopped : nil
+        control.runSessions(as: IntakeAssignment.workerNumber, ports.clock, ports.observer, session: runSession) { _ in
+            // Fencing also leads to a new session, because the process that took over the intake may give it up again.
+            control.stopRequested ? .stopped : nil
         }
     }
 
