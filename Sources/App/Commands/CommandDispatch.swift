@@ -72,7 +72,7 @@ private func run(_ invocation: Invocation) throws -> Int32 {
     case "demo": try DemoCommand.run(invocation)
     case "import": try ImportCommand.run(invocation)
     case "replay": try ReplayCommand.run(invocation)
-    case "dlq": return try DLQCommand.run(invocation)
+    case "dlq": try DLQCommand.run(invocation)
     case "backup": try BackupCommand.run(invocation)
     case "resume": try ResumeCommand.run(invocation)
     case "restore": try RestoreCommand.run(invocation)

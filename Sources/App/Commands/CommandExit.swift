@@ -17,6 +17,9 @@ extension Invocation {
     }
 
     func usageError(_ message: String) -> CommandExit { failure(message, code: ExitCode.usage) }
+
+    /// Like `usageError`, but also points to the command's help.
+    func misuse(_ message: String) -> CommandExit { usageError("\(message)\nTry 'rfmd \(command) --help'.") }
 }
 
 extension Configuration {

@@ -30,18 +30,8 @@ struct RunningService {
 
     /// Returns the processes that would read the file at `path` on reload, sorted by process id.
     static func all(_ role: Role, reading path: String) -> [RunningService] {
-        guard let folder = opendir("/proc") else { return [] }
-        defer { closedir(folder) }
-        var found: [RunningService] = []
-        while let entry = readdir(folder) {
-            let name = withUnsafePointer(to: &entry.pointee.d_name) {
-                String(cString: UnsafeRawPointer($0).assumingMemoryBound(to: CChar.self))
-            }
-            if let service = pid_t(name).flatMap(RunningService.init), service.role == role, service.reads(path) {
-                found.append(service)
-            }
-        }
-        return found.sorted { $0.process < $1.process }
+        let processes = (Files.names(inFolder: "/proc") ?? []).compactMap { pid_t($0) }.sorted()
+        return processes.compactMap(RunningService.init).filter { $0.role == role && $0.reads(path) }
     }
 
     /// Returns whether `file` is the process's configuration file. The configuration path is resolved against that

@@ -1,5 +1,6 @@
 // A private temporary folder.
 import Glibc
+import Model
 import Worker
 
 package final class ScratchFolder {
@@ -8,11 +9,11 @@ package final class ScratchFolder {
 
     /// Creates an empty folder in `$TMPDIR`, or in `/tmp` if the variable is not set. The folder is removed when this
     /// object is released.
-    package init() throws(SnapshotFailure) {
+    package init() throws(TextFailure) {
         let base = getenv("TMPDIR").map { String(cString: $0) } ?? "/tmp"
         var template = Array("\(base)/rfmd-XXXXXX".utf8CString)
         guard mkdtemp(&template) != nil else {
-            throw .io(file: base, reason: "cannot create a temporary folder: \(String(cString: strerror(errno)))")
+            throw TextFailure(text: SnapshotFailure.failed("cannot create a temporary folder", base).text)
         }
         temporary = TemporaryPath(String(decoding: template.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self))
     }

@@ -1,5 +1,4 @@
 // Benchmark measurements with their units and baselines, formatted as a table or as JSON.
-import Model
 
 package struct BenchMeasurement: Sendable {
     /// The name used in the table, in the JSON output and in docs/development/performance.md.
@@ -53,19 +52,14 @@ package struct BenchMeasurement: Sendable {
     }
 
     package static func json(_ measurements: [BenchMeasurement]) -> String {
-        let buffer = ByteBuffer()
-        buffer.append(contentsOf: "{")
-        for (number, measurement) in measurements.enumerated() {
-            buffer.append(contentsOf: number == 0 ? "\"" : ",\"")
-            buffer.append(text: measurement.name)
-            buffer.append(text: "\":{\"value\":\(text(measurement.value)),\"unit\":\"\(measurement.unit)\"")
-            if let ratio = measurement.ratio, let baselineDescription = measurement.baselineDescription {
-                buffer.append(text: ",\"ratio\":\(text(ratio)),\"divided_by\":\"\(baselineDescription)\"")
+        let members = measurements.map { measurement in
+            var fields = #""value":\#(text(measurement.value)),"unit":"\#(measurement.unit)""#
+            if let ratio = measurement.ratio, let baseline = measurement.baselineDescription {
+                fields += #","ratio":\#(text(ratio)),"divided_by":"\#(baseline)""#
             }
-            buffer.append(contentsOf: "}")
+            return #""\#(measurement.name)":{\#(fields)}"#
         }
-        buffer.append(contentsOf: "}\n")
-        return String(decoding: buffer.bytes, as: UTF8.self)
+        return "{\(members.joined(separator: ","))}\n"
     }
 
     /// Formats a value with three significant digits. Whole numbers and values of 100 or more get no decimals.

@@ -22,18 +22,18 @@ struct DLQCommand {
         "list": ["reason", "input"], "show": ["value"], "replay": ["reason", "input", "all", "dry-run", "force"],
     ]
 
-    static func run(_ invocation: Invocation) throws -> Int32 {
+    static func run(_ invocation: Invocation) throws {
         let action = invocation.operands[0]
         guard let options = DLQCommand.options[action] else {
-            return usage("'\(action)' is not one of list, show, replay")
+            throw invocation.misuse("'\(action)' is not one of list, show, replay")
         }
         if let other = invocation.givenOptions.subtracting(options).subtracting(["config", "json"]).min() {
-            return usage("\(action) has no option --\(other)")
+            throw invocation.misuse("\(action) has no option --\(other)")
         }
         var ids: [DeadLetterID] = []
         for text in invocation.operands.dropFirst() {
             guard let id = DeadLetterID(text) else {
-                return usage(
+                throw invocation.misuse(
                     "'\(text)' is not a dead letter id: expected PARTITION:OFFSET, as printed by 'rfmd dlq list'")
             }
             if !ids.contains(id) { ids.append(id) }
@@ -43,26 +43,30 @@ struct DLQCommand {
         switch action {
         case "list":
             if !ids.isEmpty {
-                return usage("list takes --reason and --input, but no dead letter ids; see 'rfmd dlq show'")
+                throw invocation.misuse("list takes --reason and --input, but no dead letter ids; see 'rfmd dlq show'")
             }
         case "show":
             if ids.isEmpty {
-                return usage("show needs dead letter ids: PARTITION:OFFSET, as printed by 'rfmd dlq list'")
+                throw invocation.misuse("show needs dead letter ids: PARTITION:OFFSET, as printed by 'rfmd dlq list'")
             }
         default:
-            if ids.isEmpty && !hasFilter { return usage("replay needs dead letter ids, --reason, --input or --all") }
+            if ids.isEmpty && !hasFilter {
+                throw invocation.misuse("replay needs dead letter ids, --reason, --input or --all")
+            }
             if !ids.isEmpty && hasFilter {
-                return usage("replay takes either dead letter ids or a filter (--reason, --input, --all), not both")
+                throw invocation.misuse(
+                    "replay takes either dead letter ids or a filter (--reason, --input, --all), not both")
             }
         }
         if let reason = invocation.value("reason"), !RejectionReason.allCases.contains(where: { $0.name == reason }) {
-            return usage(
+            throw invocation.misuse(
                 "--reason: '\(reason)' is not one of \(RejectionReason.allCases.map(\.name).joined(separator: ", "))")
         }
         let configuration = try invocation.configuration()
-        let command = DLQCommand(configuration, invocation, ids)
+        let client = ClientOptions(configuration, instance: "dlq")
+        let command = DLQCommand(configuration: configuration, invocation: invocation, ids: ids, client: client)
         if action == "replay", let input = invocation.value("input"), !command.isInput(input) {
-            return usage("--input: '\(input)' is not a configured input")
+            throw invocation.misuse("--input: '\(input)' is not a configured input")
         }
         do throws(TextFailure) {
             let step =
@@ -82,19 +86,6 @@ struct DLQCommand {
             command.output.flush()
             throw error
         }
-        return ExitCode.success
-    }
-
-    private static func usage(_ text: String) -> Int32 {
-        printError("rfmd dlq: \(text)\nTry 'rfmd dlq --help'.\n")
-        return ExitCode.usage
-    }
-
-    private init(_ configuration: Configuration, _ invocation: Invocation, _ ids: [DeadLetterID]) {
-        self.configuration = configuration
-        self.invocation = invocation
-        self.ids = ids
-        client = ClientOptions(configuration, instance: "dlq")
     }
 
     private var isJSON: Bool { invocation.flags.contains("json") }
@@ -131,7 +122,7 @@ struct DLQCommand {
         switch failure {
         case .fenced:
             TextFailure(text: "another replay for the group '\(client.group)' started and fenced this one")
-        default: TextFailure(text: client.failure(failure).text)
+        default: client.failure(failure)
         }
     }
 

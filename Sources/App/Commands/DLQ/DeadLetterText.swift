@@ -8,13 +8,13 @@ import Worker
 package enum DeadLetterText {
     /// Appends one line of `rfmd dlq list`.
     package static func appendLine(_ deadLetter: StoredDeadLetter, to buffer: ByteBuffer) {
-        let id = pad("\(deadLetter.id)", 12)
+        let id = TextTable.padded("\(deadLetter.id)", 12)
         let time = deadLetter.timestamp.map { CivilTime.text($0) } ?? "-"
-        let source = pad(ShellText.escaped("\(deadLetter.source)@\(deadLetter.offset)"), 32)
+        let source = TextTable.padded(ShellText.escaped("\(deadLetter.source)@\(deadLetter.offset)"), 32)
         let flags = (deadLetter.isTruncated ? " (truncated)" : "") + status(deadLetter)
         buffer.append(
             text:
-                "\(id) \(pad(time, 24)) \(source) \(ShellText.escaped(deadLetter.reason)): \(ShellText.escaped(deadLetter.message))\(flags)\n"
+                "\(id) \(TextTable.padded(time, 24)) \(source) \(ShellText.escaped(deadLetter.reason)): \(ShellText.escaped(deadLetter.message))\(flags)\n"
         )
     }
 
@@ -36,13 +36,9 @@ package enum DeadLetterText {
 
     static func countText(_ count: Int) -> String { count.counted("dead letter") }
 
-    private static func pad(_ text: String, _ width: Int) -> String {
-        text + String(repeating: " ", count: max(0, width - text.count))
-    }
-
     /// Appends all details of one dead letter.
     package static func appendDetails(_ deadLetter: StoredDeadLetter, to buffer: ByteBuffer) {
-        func line(_ name: String, _ value: String) { buffer.append(text: "\(pad(name, 10)) \(value)\n") }
+        func line(_ name: String, _ value: String) { buffer.append(text: "\(TextTable.padded(name, 10)) \(value)\n") }
         line("id", "\(deadLetter.id)\(status(deadLetter))")
         line("record", ShellText.escaped("\(deadLetter.source)@\(deadLetter.offset)"))
         line("time", deadLetter.timestamp.map { CivilTime.text($0) } ?? "-")

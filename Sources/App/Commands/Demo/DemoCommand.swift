@@ -89,8 +89,7 @@ final class DemoCommand {
     private func run(_ duration: Int64) throws(TextFailure) {
         if let page { show("Open the demo shop in the cockpit: \(page.link)\n") }
         // The demo's snapshots are not worth keeping.
-        let folder: ScratchFolder
-        do throws(SnapshotFailure) { folder = try ScratchFolder() } catch { throw TextFailure(text: error.text) }
+        let folder = try ScratchFolder()
         let ladders = Configuration.adaptive.version.ladders
         let outputs = OutputTopics([:], ladders: ladders.map(\.name))
         let shop = try DemoShop(

@@ -7,6 +7,7 @@ import KafkaTransport
 import Model
 import Offline
 import Settings
+import TextIO
 import Worker
 
 enum StartCheck {
@@ -21,15 +22,8 @@ enum StartCheck {
     /// whose brokers must not be contacted unasked.
     static func isInstalled(_ configuration: Configuration, at path: String) -> Bool {
         if !RunningService.all(.daemon, reading: path).isEmpty { return true }
-        guard let folder = opendir(configuration.settings.snapshots.folder.value) else { return false }
-        defer { closedir(folder) }
-        while let entry = readdir(folder) {
-            let isSnapshot = withUnsafeBytes(of: &entry.pointee.d_name) {
-                String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self).hasSuffix(".snapshot")
-            }
-            if isSnapshot { return true }
-        }
-        return false
+        let names = Files.names(inFolder: configuration.settings.snapshots.folder.value) ?? []
+        return names.contains { $0.hasSuffix(".snapshot") }
     }
 
     static func run(_ configuration: Configuration) -> StartCheck {
@@ -43,10 +37,7 @@ enum StartCheck {
         }
         var preparation = TopicPreparation(configuration, admin)
         preparation.createsTopics = false
-        let identity = IdentityCheck(
-            group: client.group, topics: configuration.outputs, configured: configuration.version,
-            directInputs: configuration.directInputs)
-        preparation.checkIdentity = { identity.problem(existing: $0, client) }
+        preparation.checkIdentity = { IdentityCheck.problem(existing: $0, configuration, client) }
         let lookup = TopicLookup(preparation)
         let deadline = TrustedClock.monotonic() + timeoutMilliseconds
         var result: StartCheck?

@@ -25,12 +25,14 @@ struct ValidateCommand {
     static func run(_ invocation: Invocation) throws -> Int32 {
         let path = invocation.configPath
         let (sample, topic) = (invocation.value("sample"), invocation.value("topic"))
-        if sample != nil && topic != nil { return usage("use either --sample FILE or --topic TOPIC, not both") }
+        if sample != nil && topic != nil {
+            throw invocation.misuse("use either --sample FILE or --topic TOPIC, not both")
+        }
         if invocation.value("input") != nil && sample == nil && topic == nil {
-            return usage("--input needs --sample or --topic: it selects the mapping for their records")
+            throw invocation.misuse("--input needs --sample or --topic: it selects the mapping for their records")
         }
         if let flag = ["acls", "connect"].first(where: invocation.flags.contains), sample != nil || topic != nil {
-            return usage("--\(flag) cannot be combined with --sample or --topic")
+            throw invocation.misuse("--\(flag) cannot be combined with --sample or --topic")
         }
         // Only --topic and --connect depend on the brokers, so only then must all secrets be readable.
         let secrets: SecretReading = topic == nil && !invocation.flags.contains("connect") ? .available : .all
@@ -65,7 +67,7 @@ struct ValidateCommand {
             let option = invocation.value("input") == nil ? "--topic" : "--input"
             let advice =
                 option == "--topic" ? ". Name one of them with --input to read the topic with that input's mapping" : ""
-            return usage(
+            throw invocation.misuse(
                 "\(option): '\(name)' is not a configured input; the inputs are \(topics.sorted().joined(separator: ", "))\(advice)"
             )
         }
@@ -144,11 +146,6 @@ struct ValidateCommand {
             "These rules need a fit, because they use \(needs.compactMap { $0 }.joined(separator: " and ")). Until there "
             + "is one, comparisons with fitted values are false. Create it with 'rfmd fit --apply' (docs/presets.md)."
         return "\n\(TextTable.wrapped(text, indent: 0))\n"
-    }
-
-    private static func usage(_ text: String) -> Int32 {
-        printError("rfmd validate: \(text)\nTry 'rfmd validate --help'.\n")
-        return ExitCode.usage
     }
 
     private func inspect(file: String) throws(TextFailure) {

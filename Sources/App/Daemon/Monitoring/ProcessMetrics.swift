@@ -34,10 +34,7 @@ struct ProcessMetrics {
     }
 
     private static func openFiles() -> Double {
-        guard let folder = opendir("/proc/self/fd") else { return 0 }
-        defer { closedir(folder) }
-        var count = 0
-        while readdir(folder) != nil { count += 1 }
+        let count = Files.names(inFolder: "/proc/self/fd")?.count ?? 0
         // Excludes ".", ".." and the descriptor of the directory that is being read.
         return Double(max(0, count - 3))
     }

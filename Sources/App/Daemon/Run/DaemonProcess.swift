@@ -149,10 +149,7 @@ package struct DaemonProcess {
                 UpgradeCheck.problem(shards: $0, version, outputs, client, storage, WorkerLog(logger: logger))
             }
         }
-        let identityCheck = IdentityCheck(
-            group: client.group, topics: configuration.outputs, configured: configuration.version,
-            directInputs: configuration.directInputs)
-        preparation.checkIdentity = { identityCheck.problem(existing: $0, client) }
+        preparation.checkIdentity = { [configuration] in IdentityCheck.problem(existing: $0, configuration, client) }
         let lookup = TopicLookup(preparation)
         notifier.status("waiting for the brokers at \(client.bootstrap)")
         var nextNotifyAt: Int64 = 0

@@ -2,6 +2,7 @@
 // existing state. `IdentityCheck` verifies that the state allows `identity` (customer merging) and `erasure` to be
 // turned on or off.
 import Codec
+import Config
 import KafkaTransport
 import SnapshotStore
 import Worker
@@ -35,14 +36,19 @@ extension UpgradeCheck {
 
 extension IdentityCheck {
     /// Runs the check, and returns any problem that stops start-up or calls for a retry.
-    package func problem(existing: [String: Int32], _ client: ClientOptions) -> TopicPreparation.Problem? {
-        guard isNeeded(existing: existing) else { return nil }
+    package static func problem(
+        existing: [String: Int32], _ configuration: Configuration, _ client: ClientOptions
+    ) -> TopicPreparation.Problem? {
+        let check = IdentityCheck(
+            group: client.group, topics: configuration.outputs, configured: configuration.version,
+            directInputs: configuration.directInputs)
+        guard check.isNeeded(existing: existing) else { return nil }
         let reader: PartitionReader
         do throws(TransportFailure) {
             reader = try client.reader("identity-reader", endsAtLastStableOffset: true)
         } catch { return .transport(error) }
         defer { reader.close() }
-        do throws(WorkerFailure) { try run(existing: existing, reader) } catch {
+        do throws(WorkerFailure) { try check.run(existing: existing, reader) } catch {
             return TopicPreparation.Problem(error)
         }
         return nil

@@ -248,15 +248,8 @@ final class Client {
     }
 
     /// Refreshes a topic's metadata. librdkafka keeps stale leaders in its cache for topics that the client does not
-    /// consume.
-    func refreshMetadata(_ name: String) {
-        guard let topic = rd_kafka_topic_new(pointer, name, nil) else { return }
-        defer { rd_kafka_topic_destroy(topic) }
-        var metadata: UnsafePointer<rd_kafka_metadata>?
-        let error = rd_kafka_metadata(pointer, 0, topic, &metadata, 1_000)
-        // A failure needs no handling: the next request for the topic fails as well, which triggers another refresh.
-        if error == RD_KAFKA_RESP_ERR_NO_ERROR, let metadata { rd_kafka_metadata_destroy(metadata) }
-    }
+    /// consume. A failure needs no handling: the next request for the topic fails too, which triggers another refresh.
+    func refreshMetadata(_ name: String) { _ = hasTopic(name) }
 
     /// Drains the queue of a consumer that has no assignment. Only errors arrive there, and librdkafka also logs them.
     func drainErrors() {

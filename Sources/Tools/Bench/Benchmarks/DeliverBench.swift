@@ -72,8 +72,7 @@ struct DeliverBench {
 
     /// Runs a destination with a new queue until it has stored the outcome of every event.
     private func deliver(to url: String, _ seen: Observations) throws(TextFailure) -> Cost {
-        let folder: ScratchFolder
-        do throws(SnapshotFailure) { folder = try ScratchFolder() } catch { throw TextFailure(text: error.text) }
+        let folder = try ScratchFolder()
         defer { withExtendedLifetime(folder) {} }
         let queue: DeliveryQueue
         do throws(DatabaseFailure) { queue = try DeliveryQueue(DeliveryQueue.path(of: "bench", in: folder.path)) } catch

@@ -76,9 +76,11 @@ struct LatencyBench {
         let topic = try BenchDaemon.makeTopic(broker, usesLogAppendTime: true, ["copy"])
         let copy = try TransactionalCopy(
             topic, to: "\(topic).copy", partitions: BenchDaemon.partitions, broker.bootstrap)
-        copy.start()
+        let job = BackgroundJob("copy") { () throws(TextFailure) in try copy.copyUntilStopped() }
         let latencies = try run(topic, output: "\(topic).copy")
-        if let failure = copy.stop() { throw TextFailure(text: "the baseline copy failed: \(failure)") }
+        copy.requestStop()
+        while !job.hasEnded { Machine.pause(milliseconds: 1) }
+        if let failure = job.failure { throw TextFailure(text: "the baseline copy failed: \(failure)") }
         return latencies
     }
 
@@ -90,8 +92,7 @@ struct LatencyBench {
             Workload(customers: count, mixed: 0), to: topic, partitions: BenchDaemon.partitions, broker.bootstrap,
             compression: "none", linger: 1, times: appended)
         let reader = try RawReader(output, partitions: BenchDaemon.partitions, broker.bootstrap)
-        let sender = PacedSender(load, count: count, rate: rate)
-        sender.start()
+        let sender = BackgroundJob("load") { [rate] () throws(TextFailure) in try load.write(count, perSecond: rate) }
         var (readAt, seen) = ([Double](repeating: 0, count: count), 0)
         let deadline = Machine.seconds() + Double(LatencyBench.warmUpSeconds + LatencyBench.seconds) + 120
         while seen < count || !sender.hasEnded {
@@ -159,42 +160,33 @@ struct Latencies {
     }
 }
 
-/// Sends records at a steady rate from its own thread.
-///
-/// It is `Sendable` because only that thread uses `load`.
-private final class PacedSender: @unchecked Sendable {
-    private let load: WorkloadProducer
-    private let count: Int
-    private let rate: Int
+extension WorkloadProducer {
+    /// Sends the first `count` records at a steady rate, and waits until the brokers have acknowledged them.
+    fileprivate func write(_ count: Int, perSecond rate: Int) throws(TextFailure) {
+        let startTime = Machine.seconds()
+        for number in 0..<count {
+            while Machine.seconds() < startTime + Double(number) / Double(rate) {
+                poll()
+                usleep(200)
+            }
+            try write(number)
+        }
+        try flush()
+    }
+}
+
+/// Runs work that can fail on a thread of its own.
+private final class BackgroundJob: Sendable {
     private let outcome = Mutex<(hasEnded: Bool, failure: String?)>((false, nil))
 
-    init(_ load: WorkloadProducer, count: Int, rate: Int) {
-        self.load = load
-        self.count = count
-        self.rate = rate
+    init(_ name: String, _ work: @escaping @Sendable () throws(TextFailure) -> Void) {
+        SystemThread.detached(name) { [self] in
+            var failure: String?
+            do throws(TextFailure) { try work() } catch { failure = error.text }
+            outcome.withLock { $0 = (true, failure) }
+        }
     }
 
     var failure: String? { outcome.withLock { $0.failure } }
-
-    /// Whether sending has finished. If there is no `failure`, the brokers have acknowledged every record.
     var hasEnded: Bool { outcome.withLock { $0.hasEnded } }
-
-    func start() { SystemThread.detached("load") { [self] in send() } }
-
-    private func send() {
-        let startTime = Machine.seconds()
-        var failure: String?
-        do throws(TextFailure) {
-            for number in 0..<count {
-                let due = startTime + Double(number) / Double(rate)
-                while Machine.seconds() < due {
-                    load.poll()
-                    usleep(200)
-                }
-                try load.write(number)
-            }
-            try load.flush()
-        } catch { failure = error.text }
-        outcome.withLock { $0 = (true, failure) }
-    }
 }

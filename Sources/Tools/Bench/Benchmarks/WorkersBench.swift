@@ -3,13 +3,8 @@
 import Model
 
 struct WorkersBench {
-    private let customers: Int
-    private let events: Int
-
-    init(customers: Int, events: Int) {
-        self.customers = customers
-        self.events = events
-    }
+    let customers: Int
+    let events: Int
 
     func measure() throws(TextFailure) -> [BenchMeasurement] {
         var (one, two) = (try run(workers: 1), try run(workers: 2))

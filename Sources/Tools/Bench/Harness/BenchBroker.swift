@@ -16,7 +16,7 @@ final class BenchBroker {
 
     /// Uses the broker at `bootstrap`, or starts one from `KAFKA_HOME` if `bootstrap` is nil.
     init(bootstrap: String?) throws(TextFailure) {
-        do throws(SnapshotFailure) { folder = try ScratchFolder() } catch { throw TextFailure(text: error.text) }
+        folder = try ScratchFolder()
         if let bootstrap {
             self.bootstrap = bootstrap
             process = nil

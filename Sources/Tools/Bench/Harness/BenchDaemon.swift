@@ -62,7 +62,7 @@ final class BenchDaemon {
     }
 
     func requireRunning() throws(TextFailure) {
-        if process.pollExit() != nil {
+        if !process.isRunning() {
             throw TextFailure(text: "the daemon exited: \(BenchBroker.lastLine(of: log))")
         }
     }

@@ -62,17 +62,12 @@ final class ChildProcess {
             cpuSeconds: ChildProcess.cpuSeconds(usage), peakBytes: usage.ru_maxrss << 10, status: status)
     }
 
-    /// Returns the usage if the process has exited, or nil if it is still running.
-    func pollExit() -> Usage? {
-        var status: Int32 = 0
-        var usage = rusage()
-        guard wait4(pid, &status, WNOHANG, &usage) == pid else { return nil }
-        hasExited = true
-        return Usage(
-            cpuSeconds: ChildProcess.cpuSeconds(usage), peakBytes: usage.ru_maxrss << 10, status: status)
+    func isRunning() -> Bool {
+        if waitpid(pid, nil, WNOHANG) == pid { hasExited = true }
+        return !hasExited
     }
 
-    static func cpuSeconds(_ usage: rusage) -> Double {
+    private static func cpuSeconds(_ usage: rusage) -> Double {
         Double(usage.ru_utime.tv_sec + usage.ru_stime.tv_sec)
             + Double(usage.ru_utime.tv_usec + usage.ru_stime.tv_usec) / 1e6
     }

@@ -3,6 +3,7 @@
 import Glibc
 import HTTPClient
 import Model
+import SnapshotStore
 import Synchronization
 import Worker
 
@@ -30,10 +31,7 @@ final class CockpitQueryLoad: @unchecked Sendable {
     /// Gives the cockpit only idle CPU time, as its systemd unit does. This is called after the first response, because
     /// at idle priority the cockpit would take a long time to start on a busy machine.
     private func lowerPriority() {
-        guard let threads = opendir("/proc/\(process.pid)/task") else { return }
-        defer { closedir(threads) }
-        while let thread = readdir(threads) {
-            let name = withUnsafePointer(to: &thread.pointee.d_name.0) { String(cString: $0) }
+        for name in FileCalls.system.names("/proc/\(process.pid)/task") ?? [] {
             var parameters = sched_param()
             if let thread = pid_t(name) { sched_setscheduler(thread, CockpitQueryLoad.idlePolicy, &parameters) }
         }

@@ -21,7 +21,9 @@ func rawClient(
 }
 
 /// Produces the records of a workload. All records of one customer go to the same partition.
-final class WorkloadProducer {
+///
+/// It is `Sendable` because only one thread uses it at a time.
+final class WorkloadProducer: @unchecked Sendable {
     private let workload: Workload
     private let partitions: Int
     private let reports: DeliveryReports

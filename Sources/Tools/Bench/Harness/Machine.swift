@@ -23,12 +23,7 @@ enum Machine {
 
     /// Returns the resident memory of a process as the kernel reports it, or 0 if it is not available.
     static func residentBytes(of process: pid_t = getpid()) -> Int {
-        guard let file = fopen("/proc/\(process)/statm", "re") else { return 0 }
-        defer { fclose(file) }
-        var text = [CChar](repeating: 0, count: 128)
-        guard fgets(&text, Int32(text.count), file) != nil else { return 0 }
-        let numbers = String(decoding: text.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self).split(
-            separator: " ")
+        let numbers = BenchBroker.lines(of: "/proc/\(process)/statm").first?.split(separator: " ") ?? []
         return numbers.count < 2 ? 0 : (Int(numbers[1]) ?? 0) * sysconf(Int32(_SC_PAGESIZE))
     }
 

@@ -9,8 +9,8 @@ final class ScratchStorage {
     private let folder: ScratchFolder
 
     init() throws(TextFailure) {
+        folder = try ScratchFolder()
         do throws(SnapshotFailure) {
-            folder = try ScratchFolder()
             storage = try FileSnapshotStorage(folder: folder.path, instance: "bench")
         } catch { throw TextFailure(text: error.text) }
     }

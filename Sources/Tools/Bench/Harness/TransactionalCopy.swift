@@ -6,16 +6,14 @@ import Model
 import Synchronization
 import Worker
 
-/// Copies one topic to another on its own thread. Each transaction holds the records that arrived since the previous
-/// one.
+/// Copies one topic to another. Each transaction holds the records that arrived since the previous one.
 ///
-/// It is `Sendable` because only that thread uses the clients once it has started.
+/// It is `Sendable` because only the thread that copies uses the clients.
 final class TransactionalCopy: @unchecked Sendable {
     private let consumer: RawClient
     private let producer: RawClient
     private let output: String
     private let stopRequested = Atomic(false)
-    private let outcome = Mutex<(hasEnded: Bool, failure: String?)>((false, nil))
     private static let maxBatchSize = 10_000
 
     init(_ topic: String, to output: String, partitions: Int, _ bootstrap: String) throws(TextFailure) {
@@ -39,22 +37,9 @@ final class TransactionalCopy: @unchecked Sendable {
         rd_kafka_poll_set_consumer(consumer.pointer)
     }
 
-    func start() {
-        SystemThread.detached("copy") { [self] in
-            var failure: String?
-            do throws(TextFailure) { try copyUntilStopped() } catch { failure = error.text }
-            outcome.withLock { $0 = (true, failure) }
-        }
-    }
+    func requestStop() { stopRequested.store(true, ordering: .relaxed) }
 
-    /// Stops the copy, waits for it to finish, and returns the error message if it failed.
-    func stop() -> String? {
-        stopRequested.store(true, ordering: .relaxed)
-        while !outcome.withLock({ $0.hasEnded }) { Machine.pause(milliseconds: 1) }
-        return outcome.withLock { $0.failure }
-    }
-
-    private func copyUntilStopped() throws(TextFailure) {
+    func copyUntilStopped() throws(TextFailure) {
         try TransactionalCopy.check(rd_kafka_init_transactions(producer.pointer, 30_000), "begin")
         let queue: OpaquePointer? = rd_kafka_queue_get_consumer(consumer.pointer)
         let topic: OpaquePointer? = rd_kafka_topic_new(producer.pointer, output, nil)
