@@ -64,10 +64,9 @@ import Testing
         notifier.extendTimeout(microseconds: 30_000_000)
         notifier.ready()
         notifier.watchdog()
-        notifier.failed(errno: 28)
         notifier.stopping()
         #expect(
-            manager.messages() == ["EXTEND_TIMEOUT_USEC=30000000", "READY=1", "WATCHDOG=1", "ERRNO=28", "STOPPING=1"])
+            manager.messages() == ["EXTEND_TIMEOUT_USEC=30000000", "READY=1", "WATCHDOG=1", "STOPPING=1"])
     }
 
     @Test func aStatusIsOneLineAndOnlySentWhenItChanges() throws {

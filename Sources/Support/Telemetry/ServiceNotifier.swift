@@ -47,9 +47,6 @@ package final class ServiceNotifier: Sendable {
     /// Asks the service manager to wait at least `microseconds` from now for start-up or shutdown to finish.
     package func extendTimeout(microseconds: UInt64) { send("EXTEND_TIMEOUT_USEC", "\(microseconds)") }
 
-    /// Reports the error that terminates the process.
-    package func failed(errno code: Int32) { send("ERRNO", "\(code)") }
-
     /// Sends a notification without blocking. sd_notify blocks if nobody reads the socket, which is unacceptable
     /// because the calling thread also handles signals. A notification that is not accepted is resent with the next
     /// one.

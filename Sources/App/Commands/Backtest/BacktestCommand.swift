@@ -77,7 +77,6 @@ struct BacktestCommand {
     }
 
     private func runOnState() throws -> [UInt8] {
-        if invocation.value("state") == nil { try invocation.requireConfigurationFile() }
         let (runner, configuration) = try invocation.stateRunner()
         defer { runner.printWarnings() }
         var parameters = ["as": isJSON ? "json" : "text"]
@@ -87,10 +86,7 @@ struct BacktestCommand {
         do throws(TextFailure) {
             let response = try runner.send(request)
             if response.status == 200 { return response.body }
-            throw TextFailure(
-                text: response.status == 404
-                    ? "the cockpit is running a different version of rfmd: restart it"
-                    : response.text.split(separator: "\n").joined(separator: "\n"))
+            throw response.analysisFailure
         } catch { throw invocation.failure(error.text) }
     }
 

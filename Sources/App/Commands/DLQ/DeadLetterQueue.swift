@@ -28,11 +28,13 @@ package struct DeadLetterID: Hashable, CustomStringConvertible {
 
 /// A copy of a Kafka record that owns its bytes.
 package struct CopiedRecord {
-    var timestamp: Int64?
     var key: [UInt8]?
     var value: [UInt8]?
-    var headers: [RecordHeader]
+    var headers: [RecordHeader] = []
+    var timestamp: Int64?
+}
 
+extension CopiedRecord {
     package init(_ raw: RawRecord, headers: [RecordHeader]) {
         timestamp = raw.timestamp
         key = raw.key.map { [UInt8]($0) }

@@ -84,7 +84,6 @@ enum FitCommand {
     }
 
     private static func fitState(_ invocation: Invocation, horizon: Int64?) throws -> FitReport {
-        if invocation.value("state") == nil { try invocation.requireConfigurationFile() }
         let (runner, configuration) = try invocation.stateRunner()
         defer { runner.printWarnings() }
         do { return try runner.fit(configuration, horizon: horizon) } catch { throw invocation.failure(error.text) }
@@ -106,10 +105,6 @@ extension CustomerQueryRunner {
         if response.status == 200, let report = response.body.withUnsafeBytes(FitReport.init(encoded:)) {
             return report
         }
-        let isOtherVersion = [200, 404].contains(response.status)
-        throw TextFailure(
-            text: isOtherVersion
-                ? "the cockpit is running a different version of rfmd: restart it"
-                : response.text.split(separator: "\n").joined(separator: "\n"))
+        throw response.analysisFailure
     }
 }

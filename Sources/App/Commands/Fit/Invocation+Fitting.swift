@@ -2,7 +2,6 @@
 // orders.
 import Analysis
 import Config
-import Glibc
 import Model
 import Offline
 import Options
@@ -12,11 +11,7 @@ extension Invocation {
     /// Returns the configuration for reading event files. If --config is not given and the default file does not exist,
     /// returns a built-in configuration that reads rfmd's native event format and uses the preset `adaptive`.
     func configurationForFiles() throws -> Configuration {
-        let fallback = OptionTable.defaultConfig
-        if let path = value("config") ?? (access(fallback, F_OK) == 0 || errno != ENOENT ? fallback : nil) {
-            return try Configuration.load(path, isForKafka: false)
-        }
-        return .adaptive
+        lacksConfiguration ? .adaptive : try Configuration.load(configPath, isForKafka: false)
     }
 
     /// Returns the files to replay, after checking that they are readable.
@@ -36,7 +31,8 @@ extension Invocation {
     /// its own rules, so in that case a configuration is returned only if --config names one.
     func stateRunner() throws -> (CustomerQueryRunner, Configuration?) {
         guard let state = value("state") else {
-            let live = try Configuration.forQueries(value("config") ?? OptionTable.defaultConfig)
+            try requireConfigurationFile()
+            let live = try Configuration.forQueries(configPath)
             return (CustomerQueryRunner(live), live)
         }
         let configuration = try value("config").map { try Configuration.load($0, isForKafka: false) }

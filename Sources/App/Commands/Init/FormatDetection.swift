@@ -137,7 +137,7 @@ enum FormatDetection {
         return events < trial.events ? "some of them cannot be read directly" : nil
     }
 
-    private static func needsRegistry(_ record: TopicSample.Record) -> Bool {
+    private static func needsRegistry(_ record: CopiedRecord) -> Bool {
         guard let value = record.value else { return false }
         // A serializer identifies the schema either in a header or in a five-byte prefix that starts with a zero byte.
         let hasHeader = record.headers.contains { $0.name == "__value_schema_id" }

@@ -9,15 +9,8 @@ import Settings
 import Worker
 
 struct TopicSample {
-    struct Record {
-        var key: [UInt8]?
-        var value: [UInt8]?
-        var headers: [RecordHeader] = []
-        var timestamp: Int64?
-    }
-
     /// The records, oldest first.
-    var records: [Record] = []
+    var records: [CopiedRecord] = []
     var isCompacted = false
     /// Whether the topic was created just now.
     var isNew = false
@@ -94,13 +87,13 @@ struct TopicSample {
 
     private static func latestRecords(
         of topic: String, partitions: Int32, _ client: any Brokers
-    ) throws(TransportFailure) -> [Record] {
+    ) throws(TransportFailure) -> [CopiedRecord] {
         // Ending at the last stable offset avoids waiting for an open transaction.
         let reader = try client.reader(nil, endsAtLastStableOffset: true)
         defer { reader.close() }
         let deadline = TrustedClock.monotonic() + maxMilliseconds
         let share = Int64(max(minRecordsPerPartition, maxRecords / Int(max(1, partitions))))
-        var records: [Record] = []
+        var records: [CopiedRecord] = []
         var byteCount = 0
         func checkLimits() throws(TransportFailure) {
             if records.count >= maxRecords || byteCount >= maxBytes || TrustedClock.monotonic() > deadline {
@@ -116,10 +109,7 @@ struct TopicSample {
                     partition, from: max(first, end - share), end: end, progress: checkLimits
                 ) { record in
                     byteCount += (record.key?.count ?? 0) + (record.value?.count ?? 0)
-                    records.append(
-                        Record(
-                            key: record.key.map { Array($0) }, value: record.value.map { Array($0) },
-                            headers: reader.headers(of: record), timestamp: record.timestamp))
+                    records.append(CopiedRecord(record, headers: reader.headers(of: record)))
                 }
             }
         } catch {

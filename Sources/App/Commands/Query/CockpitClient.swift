@@ -24,6 +24,13 @@ struct CockpitClient {
             if status == 200 { return text }
             throw TextFailure(text: text.hasSuffix("\n") ? String(text.dropLast()) : text)
         }
+
+        /// The error for a fit or backtest whose response cannot be used.
+        var analysisFailure: TextFailure {
+            let otherVersion = "the cockpit is running a different version of rfmd: restart it"
+            let message = text.split(separator: "\n").joined(separator: "\n")
+            return TextFailure(text: [200, 404].contains(status) ? otherVersion : message)
+        }
     }
 
     private let configuration: Configuration

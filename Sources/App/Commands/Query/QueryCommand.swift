@@ -11,10 +11,7 @@ import TextIO
 enum QueryCommand {
     /// Creates a query runner for the `--state` file, or for the daemon's state if no file is given.
     private static func makeRunner(_ invocation: Invocation) throws -> CustomerQueryRunner {
-        guard let path = invocation.value("state") else {
-            try invocation.requireConfigurationFile()
-            return CustomerQueryRunner(try .forQueries(invocation.configPath))
-        }
+        guard let path = invocation.value("state") else { return try invocation.stateRunner().0 }
         return try invocation.runner(forState: path)
     }
 

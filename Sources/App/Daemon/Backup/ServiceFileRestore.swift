@@ -39,7 +39,7 @@ package final class ServiceFileRestore {
     package init(_ configuration: Configuration, cluster: String) throws(TextFailure) {
         (self.configuration, files) = (configuration, ServiceFile.all(configuration.settings))
         self.cluster = "\(cluster) at \(configuration.settings.kafka.bootstrap)"
-        do { scratch = try ScratchFolder() } catch { throw TextFailure(text: error.text) }
+        scratch = try ScratchFolder()
     }
 
     /// Takes a file of the backup, and decides whether it is needed. This writes only to a temporary folder.

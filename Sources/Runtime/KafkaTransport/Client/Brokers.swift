@@ -84,10 +84,3 @@ extension ClientOptions: Brokers {
         }
     }
 }
-
-extension [String: Int32] {
-    /// Lists the partitions of a topic, given each topic's partition count. An unknown topic has none.
-    package func partitions(of topic: String) -> [TopicPartition] {
-        (0..<self[topic, default: 0]).map { TopicPartition(topic: topic, partition: $0) }
-    }
-}

@@ -127,6 +127,13 @@ package struct TopicPartition: Hashable, Sendable, CustomStringConvertible {
     }
 }
 
+extension [String: Int32] {
+    /// Lists the partitions of a topic, given each topic's partition count. An unknown topic has none.
+    package func partitions(of topic: String) -> [TopicPartition] {
+        (0..<self[topic, default: 0]).map { TopicPartition(topic: topic, partition: $0) }
+    }
+}
+
 /// An event from the consumer group. After `.assigned`, nothing is fetched until the worker calls `assign` with the
 /// start offsets.
 package enum GroupEvent: Sendable {

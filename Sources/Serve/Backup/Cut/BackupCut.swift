@@ -71,9 +71,7 @@ package final class BackupCut {
         try notePositions(outputEnds.merging(copier.offsets) { $1 })
     }
 
-    private func partitions(of topic: String) -> [TopicPartition] {
-        (0..<options.partitions[topic, default: 0]).map { TopicPartition(topic: topic, partition: $0) }
-    }
+    private func partitions(of topic: String) -> [TopicPartition] { options.partitions.partitions(of: topic) }
 
     private func partitions(_ kind: BackupTopic) -> [TopicPartition] {
         writer.manifest.topics[kind.rawValue].map(partitions) ?? []

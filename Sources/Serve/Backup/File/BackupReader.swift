@@ -97,8 +97,7 @@ package final class BackupReader {
 
     /// Copies the current section into a private file, which exists only while `body` runs.
     package func withTemporaryFile(_ body: (String) throws(TextFailure) -> Void) throws(TextFailure) {
-        let folder: ScratchFolder
-        do { folder = try ScratchFolder() } catch { throw TextFailure(text: error.text) }
+        let folder = try ScratchFolder()
         defer { withExtendedLifetime(folder) {} }
         try StreamFile.write("\(folder.path)/file") { (sink) throws(TextFailure) in try chunks(sink) }
         try body("\(folder.path)/file")

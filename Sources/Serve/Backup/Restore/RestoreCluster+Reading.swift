@@ -41,7 +41,7 @@ extension RestoreCluster {
     }
 
     package func partitions(of topic: String) throws -> [TopicPartition] {
-        (0..<(try patiently(topics())[topic] ?? 0)).map { TopicPartition(topic: topic, partition: $0) }
+        try patiently(topics()).partitions(of: topic)
     }
 
     package func range(of partition: TopicPartition) throws -> (first: Int64, end: Int64) {

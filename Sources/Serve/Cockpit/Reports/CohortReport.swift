@@ -16,8 +16,7 @@ struct CohortReport {
                     json.number("customers", Int64(size))
                     json.bool("includes_earlier", cohort == opening)
                     json.link(aggregates.narrowed(OrderFilter(firstOrdered: days).link))
-                    json.objects("retained", cohort + 1..<last + 1) { later in write(later, of: cohort, size, to: json)
-                    }
+                    json.objects("retained", cohort + 1..<last + 1) { write($0, of: cohort, size, to: json) }
                 }
             }
         }
