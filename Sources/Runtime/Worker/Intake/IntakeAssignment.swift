@@ -56,8 +56,7 @@ final class IntakeAssignment {
     private static let maxRecords = 60_000
     private static let maxBytes = 8 << 20
 
-    /// Takes over the intake. Fences the previous owner's producer, and then loads the state that the previous owner
-    /// committed.
+    /// Takes over the intake. Fences the previous owner's producer, and then loads the state that it committed.
     init(
         _ options: IntakeOptions, _ ports: IntakePorts, _ member: GroupMember, _ control: WorkerControl,
         _ reader: any LogReader, _ membership: any Membership
@@ -69,8 +68,7 @@ final class IntakeAssignment {
             committer = Committer(
                 sink: sink, writer: IntakeWriter(sink, topics: options.topics, partitions: options.partitions),
                 executor: ports.executors.makeExecutor("committer-in", .normal), clock: ports.clock,
-                timeout: options.commitMilliseconds,
-                wake: member.source.wake)
+                timeout: options.commitMilliseconds, wake: member.source.wake)
         } catch { throw .transport(error) }
         do throws(WorkerFailure) {
             try IntakeAssignment.begin(committer, member, control)
@@ -79,17 +77,19 @@ final class IntakeAssignment {
             } catch { throw .transport(error) }
             let pause = { () throws(TransportFailure) in try member.pauseWhileBusy() }
             var erased = ErasedTopic(options.topics.erased)
-            do throws(TransportFailure) {
-                if options.erasure != nil {
+            func readErased() throws(WorkerFailure) {
+                do throws(TransportFailure) {
                     _ = try retrying(pause) { () throws(TransportFailure) in
                         try erased.refresh(reader, progress: member.pollWhileBusy)
                     }
-                }
-            } catch { throw .transport(error) }
+                } catch { throw .transport(error) }
+            }
+            if options.erasure != nil { try readErased() }
             var state = try IntakeState.read(
                 TopicPartition(topic: options.topics.intake, partition: 0), reader, now: ports.clock.now(),
-                erased: erased.list,
-                progress: member.pollWhileBusy, pause: pause)
+                erased: erased.list, progress: member.pollWhileBusy, pause: pause)
+            // If this process was frozen, its successor may have made the first erasure between the two reads.
+            if state.hasErased && erased.list.isEmpty && options.erasure != nil { try readErased() }
             if state.group == nil { try RestoreMarker.check(options, reader, member) }
             try IntakeAssignment.check(state, options, reader, pause)
             var partitionedInputs = options.directInputs
