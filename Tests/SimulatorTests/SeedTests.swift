@@ -37,9 +37,11 @@ import Testing
         #expect(outcome.passed && outcome.statistics.intakes > 0, "make simulate SEED=\(seed): \(outcome.violations)")
     }
 
-    /// Seeds that once found bugs in a restore. They involve outputs that expire after a move, an erasure that no
-    /// shard had announced when the intake's events were lost, and a dropped merge of an erased id that returns.
-    @Test(arguments: [1_890, 1_588, 3_043] as [UInt64]) func restoreRegressionSeedsStillPass(seed: UInt64) {
+    /// Seeds for bugs that were found in runs with restores. They involve outputs that expire after a move, an erased id
+    /// that returns and is merged or erased again, removed tags, requests that a backup had not read, a recreated topic
+    /// that resembles the old one, and an intake that freezes before the first erasure.
+    @Test(arguments: [2_426, 1_160, 1_932, 1_342, 820, 5_803, 5_995] as [UInt64])
+    func restoreRegressionSeedsStillPass(seed: UInt64) {
         let outcome = Simulation.run(seed)
         #expect(outcome.passed && outcome.statistics.restores > 0, "make simulate SEED=\(seed): \(outcome.violations)")
     }

@@ -89,11 +89,16 @@ extension RestoreCluster {
         guard id == backup.clusterID, let positions = backup.sources[topic] ?? backup.outputs[topic],
             partitions.count >= positions.count
         else { return nil }
+        let mayBeCompacted =
+            backup.outputs[topic] == nil || ["versions", "erased"].contains { backup.topics[$0] == topic }
         for (partition, position) in zip(partitions, positions) {
-            if try range(of: partition).end < position.offset { return nil }
-            guard let known = position.previous else { continue }
-            let found = try first(in: partition, from: known.offset, end: position.offset)
-            if let found, BackupManifest.Fingerprint(found) != known { return nil }
+            let (range, known) = (try range(of: partition), position.previous)
+            if range.end < position.offset { return nil }
+            // A backup may have had no right to read the other topics.
+            if known == nil && topic != backup.topics["events"] { continue }
+            let found = try first(in: partition, from: known?.offset ?? 0, end: position.offset)
+            if found == nil && (mayBeCompacted || known?.offset ?? 0 < range.first) { continue }
+            if found.map(BackupManifest.Fingerprint.init) != known { return nil }
         }
         return positions.map(\.offset) + partitions.dropFirst(positions.count).map { _ in 0 }
     }
