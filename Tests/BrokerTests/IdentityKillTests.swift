@@ -202,7 +202,7 @@ extension BrokerTests {
                 try object(String($0))
             }
             let wrong = summaries(found, keys).symmetricDifference(summaries(expected, keys)).sorted()
-            #expect(!expected.isEmpty && wrong == [])
+            #expect(!expected.isEmpty && wrong == [], "\(wrong)")
             let (folded, departures) = try fold(fixture.events())
             let stale = summaries(folded, ladders).symmetricDifference(summaries(found, ladders)).sorted()
             #expect(stale == [])

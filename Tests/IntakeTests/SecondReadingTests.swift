@@ -105,6 +105,16 @@ private struct Input {
         #expect(erased[Array("a".utf8)]?.count == 2)
     }
 
+    @Test(arguments: ["a", "b"]) func anOutdatedUpdateDoesNotHandOnAnErasedOrder(first: String) throws {
+        var outdated = Input("order", "c", at: 3, placed: 1)
+        outdated.json = outdated.json.dropLast() + #","updated_at":"\#(CivilTime.text(start))"}"#
+        let inputs = [
+            Input("order", first, at: 1), Input("order", "a", at: 2, placed: 1), outdated, Input("erase", "a", at: 5),
+        ]
+        #expect(try read(inputs).suffix(2) == ["a 3", "a erase"])
+        #expect(try read(inputs) == (first == "a" ? [] : ["b 1", "b gone"]))
+    }
+
     @Test func aCopyOfARejectedRequestIsRejected() throws {
         var request = Input("erase", "b", at: 2)
         #expect(try read([Input("erase", "a", at: 1), request], perHour: 1) == ["a erase", "limit_erasures"])

@@ -299,7 +299,7 @@ package final class CustomerRouter {
 
     /// Returns true if the current record was first read before the erasure, and a restore or a recount reads it again.
     /// Whatever its date, it then belongs to the erased person.
-    private func precedes(_ erasure: ErasedList.Erasure) -> Bool {
+    func precedes(_ erasure: ErasedList.Erasure) -> Bool {
         guard let (topic, partition, offset, timestamp) = position else { return false }
         guard let offsets = erasure.offsets[topic] else {
             return timestamp > CivilTime.millisecondsPerDay && timestamp < erasure.cutoff
@@ -317,12 +317,13 @@ package final class CustomerRouter {
         return erasure.drops(at: time, isOrder: isOrder) || !isReturn && precedes(erasure)
     }
 
-    /// Returns true if the first reading moved this order to an id that was erased afterwards.
-    func hasMoved(_ order: UnsafeRawBufferPointer, before erasure: ErasedList.Erasure) -> Bool {
-        guard let position else { return false }
-        let move = Digest(of: order, seed: UInt64(bitPattern: position.timestamp))
-        if !precedes(erasure) { decline(move, nil) }
-        return erased.declined[move] == nil
+    /// Returns true if any reading of this record has declined to move the order to `id`. `now` makes this one do so.
+    @discardableResult
+    func declinesMove(of order: UnsafeRawBufferPointer, to id: UnsafeRawBufferPointer, now: Bool) -> Bool {
+        guard erasure != nil, let position else { return now }
+        let move = Digest(of: order, seed: Digest(of: id, seed: UInt64(bitPattern: position.timestamp)).low)
+        if now { decline(move, nil) }
+        return erased.declined[move] != nil
     }
 
     private func erase(

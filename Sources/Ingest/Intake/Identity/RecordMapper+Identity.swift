@@ -43,10 +43,16 @@ extension RecordMapper {
     /// Returns the customer that an order event belongs to, taking into account that orders can move. `former` is the
     /// previous owner if this event moves the order. Returns nil if `customer(_:_:)` must find the customer instead.
     func latestOwner(_ rule: MappingRule, _ order: Range<Int>?, _ status: String?) throws(Rejection) -> (
-        customer: Range<Int>, former: Range<Int>?
+        customer: Range<Int>?, former: Range<Int>?
     )? {
         guard mapping.movesOrders, let order, rule.kind != .purchase else { return nil }
         guard let owner = owner(of: order, isProvisional: false), !fields.bytes(owner).isPlaceholderCustomer else {
+            // The first reading gave this outdated update to an owner who has been erased since.
+            if owner(of: order, isProvisional: false) != nil, let named = try? fields.identifier(rule, .customerID),
+                router?.declinesMove(of: fields.bytes(order), to: fields.bytes(named), now: false) == true
+            {
+                return (nil, nil)
+            }
             // If the order's cancellation was read first, an older update must go to the customer who received the
             // cancellation.
             guard rule.kind == .order, let cancelledAt = lastUpdateTime(of: order, isProvisional: true),
@@ -59,10 +65,29 @@ extension RecordMapper {
         if rule.kind == .refund { return lastUpdatedAt == nil ? nil : (owner, nil) }
         // An unpaid update does not move the order, and an older update must not move it back.
         guard status != "pending", let namedID = try fields.identifier(rule, .customerID),
-            namedID.count <= Limits.customerIDBytes, !fields.bytes(namedID).hasSameBytes(as: fields.bytes(owner)),
-            try fields.time(rule, .updatedAt) ?? .max >= lastUpdatedAt ?? .min
+            namedID.count <= Limits.customerIDBytes, !fields.bytes(namedID).hasSameBytes(as: fields.bytes(owner))
         else { return (owner, nil) }
-        return (namedID, owner)
+        if try fields.time(rule, .updatedAt) ?? .max >= lastUpdatedAt ?? .min { return (namedID, owner) }
+        router?.declinesMove(of: fields.bytes(order), to: fields.bytes(namedID), now: true)
+        return (owner, nil)
+    }
+
+    /// Makes an erased id's order anonymous. Returns true if the first reading took it from `former` before the erasure.
+    func repeatsMove(
+        of order: Range<Int>?, from former: Range<Int>?, to id: Range<Int>, _ erasure: ErasedList.Erasure,
+        _ time: Int64?
+    ) -> Bool {
+        guard let order, let router else { return false }
+        let isEarlier = router.precedes(erasure)
+        let moves =
+            former != nil && !router.declinesMove(of: fields.bytes(order), to: fields.bytes(id), now: !isEarlier)
+        if moves || !mayHaveCounted(order)
+            || isEarlier && mapping.movesOrders && owner(of: order, isProvisional: false) == nil
+        {
+            newOwners.append(
+                NewOwner(order: order, customer: anonymousOwner(), isProvisional: false, updatedAt: moves ? time : nil))
+        }
+        return moves
     }
 
     /// Returns the `updated_at` to write for an event. `stated` is the value in the record.

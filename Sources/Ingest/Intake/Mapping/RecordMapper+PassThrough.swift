@@ -38,7 +38,7 @@ extension RecordMapper {
         let updatedAt = rule.kind == .order ? direct.time(.updatedAt) : nil
         if rule.kind == .order && updatedAt.map({ $0 <= latestUpdateTime }) != true { return false }
         if let latest = try latestOwner(rule, order, status),
-            latest.former != nil || !fields.bytes(latest.customer).hasSameBytes(as: fields.bytes(customer))
+            latest.former != nil || latest.customer.map(fields.bytes)?.hasSameBytes(as: fields.bytes(customer)) != true
         {
             return false
         }

@@ -331,13 +331,8 @@ package final class RecordMapper {
         if rule.kind != .profile, let router, let erasure = router.erased[fields.bytes(customer)],
             router.drops(erasure, at: occurredAt, isOrder: isOrder)
         {
-            guard let order, latest?.former != nil, router.hasMoved(fields.bytes(order), before: erasure) else {
-                ignoreRefunds(of: order)
-                return .erased
-            }
+            guard repeatsMove(of: order, from: latest?.former, to: customer, erasure, updatedAt) else { return .erased }
             isErased = true
-            newOwners.append(
-                NewOwner(order: order, customer: anonymousOwner(), isProvisional: false, updatedAt: updatedAt))
         }
         var status = status
         let amounts = rule.concernsOrder ? try fields.amounts(rule) : nil

@@ -66,11 +66,11 @@ final class IntakeMapper {
             if usesWallClock && !now.isSteady && timestamp > now.wallTime + RecordApplier.clockTolerance {
                 return (count, "its timestamp is days ahead of this machine's clock, which may still be corrected")
             }
+            identity?.router.position = (partition.topic, Int(partition.partition), record.offset, timestamp)
             if headers.isEmpty, let value = record.value, passThrough(value, timestamp, now.wallTime, mapper, &batch) {
                 used += 1
                 continue
             }
-            identity?.router.position = (partition.topic, Int(partition.partition), record.offset, timestamp)
             var outcome = read(record, of: partition, headers, now.wallTime, mapper)
             if case .events = outcome {
                 let isReimported =
