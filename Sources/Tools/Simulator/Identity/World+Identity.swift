@@ -1,5 +1,6 @@
 // Exposes the topics and the merge progress of a simulation run that merges and erases customers.
 import Codec
+import Intake
 import Model
 import Worker
 
@@ -23,13 +24,17 @@ extension World {
     /// The number of merges that are still under way, according to the intake's state topic.
     var openMergeCount: Int {
         guard options.hasIdentity else { return 0 }
-        var isOpen: [String: Bool] = [:]
+        var latest: [String: LogEntry] = [:]
         for entry in cluster.log(World.intakeStatePartition).entries
         where entry.isVisible && entry.key?.starts(with: "alias/".utf8) == true {
-            // A merged id's record has a fourth part, the merge number, only while the merge is in progress.
-            isOpen[entry.keyText] = entry.value?.split(separator: 0xFF).count == 4
+            latest[entry.keyText] = entry
         }
-        return isOpen.values.filter { $0 }.count
+        return latest.values.count {
+            guard let key = $0.key, case .alias(_, let alias)? = IntakeStateRecord(key: key, value: $0.value) else {
+                return false
+            }
+            return alias?.openMerge != nil
+        }
     }
 }
 
