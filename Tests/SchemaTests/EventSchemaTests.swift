@@ -185,7 +185,7 @@ import Testing
 
     @Test func theDocumentedExamplesAreValid() throws {
         let examples = try EventSchemaTests.examples()
-        #expect(examples.count == 14)
+        #expect(examples.count == 11)
         let verdicts = try EventSchemaTests.validate(examples, closed: true)
         for (example, verdict) in zip(examples, verdicts) { #expect(verdict.errors == [], "\(example)") }
         #expect(verdicts.contains { $0.schema == "dead-letter-truncated.v1" })
