@@ -46,6 +46,8 @@ package final class Engine {
     var sweep: Sweep?
     /// Present from a restore until subscribers are up to date again (see Engine+CatchUp).
     var catchUp: CatchUp?
+    /// Present while profiles are published (see Engine+Profiles).
+    var profileMarks: ProfileMarks?
 
     /// The engine's logical time in ms. It is nil until the first record is accepted.
     package internal(set) var clock: Int64?

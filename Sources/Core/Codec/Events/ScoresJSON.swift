@@ -9,14 +9,19 @@ extension ByteBuffer {
             append(contentsOf: score.rawValue == 0 ? "{\"" : ",\"")
             append(text: score.name)
             append(contentsOf: "\":")
-            switch (value(score), score.unit) {
-            case (nil, _): append(contentsOf: "null")
-            case (let value?, .millionths): appendMillionths(value)
-            case (let value?, .minorUnits): appendMoney(value, exponent: exponent)
-            case (let value?, .whole): appendDecimal(value)
-            }
+            appendScore(value(score), in: score.unit, exponent: exponent)
         }
         append(contentsOf: "}")
+    }
+
+    @inline(__always)
+    func appendScore(_ value: Int64?, in unit: Score.Unit, exponent: Int) {
+        switch (value, unit) {
+        case (nil, _): append(contentsOf: "null")
+        case (let value?, .millionths): appendMillionths(value)
+        case (let value?, .minorUnits): appendMoney(value, exponent: exponent)
+        case (let value?, .whole): appendDecimal(value)
+        }
     }
 
     /// Appends a value in millionths as a JSON number without trailing zeros, such as `3` or `-0.5`.

@@ -31,12 +31,14 @@ extension Version {
         case edition
         /// The `VisitorPolicy`, and how each mapping marks anonymous ids.
         case visitors
+        /// An empty section whose presence means that `writesProfiles` is true.
+        case profiles
     }
 
     var hasSections: Bool {
         hasLadderSection || scores != nil || fit != nil || readsSignsOfLife || hasHoldSection || hasPortraitSection
             || hasPlaybookSection || hasFeedbackSection || mergesCustomers || erasesCustomers
-            || edition > .first || visitors != nil
+            || edition > .first || visitors != nil || writesProfiles
     }
 
     private var hasFeedbackSection: Bool { mappings.contains { !$0.feedback.isEmpty } }
@@ -116,6 +118,7 @@ extension Version {
                 for mapping in mappings { buffer.appendSource(mapping.anonymous) }
             }
         }
+        if writesProfiles { buffer.appendSection(Section.profiles) {} }
     }
 
     mutating func readSections(_ reader: inout ByteReader) throws(ByteReader.CorruptDataError) {
@@ -173,6 +176,7 @@ extension Version {
             case .visitors:
                 visitors = VisitorPolicy(keep: try reader.read(), clears: try reader.read(UInt8.self) == 1)
                 for index in mappings.indices { mappings[index].anonymous = try reader.readSource() }
+            case .profiles: writesProfiles = true
             }
         }
     }

@@ -45,6 +45,8 @@ package struct Version: Sendable, Equatable {
     /// True if `erasure` is configured. Its settings are not stored here either, for the same reason.
     package var erasesCustomers = false
     package var visitors: VisitorPolicy?
+    /// True if `outputs.profiles` is on. It is stored here so that turning it on starts a sweep, which fills the topic.
+    package var writesProfiles = false
 
     package init(
         engineNumber: UInt32, ladders: [LadderSource], warnings: [WarningSource], halfLives: [Int64], zone: ZoneTable,

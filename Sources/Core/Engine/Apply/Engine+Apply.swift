@@ -69,6 +69,9 @@ extension Engine {
         case .profile: outcome = .accepted
         }
         if outcome != .duplicate {
+            if input.kind == .purchase || input.kind == .refund || input.kind == .order {
+                profileMarks?.insert(ordinal)
+            }
             if followsOnlyRefunds { row.pointee.lastEvent = input.occurredAt }
             if followsOnlyProfiles || input.kind == .profile {
                 updateProfileTimes(input, ordinal, row, followsOnlyProfiles: followsOnlyProfiles)
@@ -133,6 +136,7 @@ extension Engine {
         row.pointee.rungs = (none, none, none, none)
         row.pointee.version = UInt8(truncatingIfNeeded: versionNumber)
         recall(ordinal)
+        profileMarks?.insert(ordinal)
         return ordinal
     }
 

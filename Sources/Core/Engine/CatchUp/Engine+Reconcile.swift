@@ -20,6 +20,7 @@ extension Engine {
         let end = min(state.cursor ?? .max, table.count)
         let start = max(0, end - Limits.deadlinesPerSlice)
         state.cursor = start
+        for ordinal in start..<end { profileMarks?.insert(ordinal) }
         for id in state.latecomers + (start..<end).map({ table.withID($0) { Array($0) } }) where suspensions[id] == nil
         {
             id.withUnsafeBytes { reconcile($0, state) }

@@ -37,6 +37,7 @@ extension Engine {
             rungStringIDs[ladder] = code.stringID(ofRung: rung)
             if Int(before) != rung {
                 row.pointee.setRung(ladder, UInt8(rung))
+                profileMarks?.insert(ordinal)
                 inheritedCauses.recordMove(on: ladder, decision)
                 customerCounters.move(on: ladder, from: before, to: UInt8(rung))
                 if table.hasPlaybooks {

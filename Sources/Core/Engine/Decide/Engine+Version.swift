@@ -101,6 +101,7 @@ extension Engine {
         guard let sweep else { preconditionFailure("a customer has an old rules version after the sweep") }
         row.pointee.version = UInt8(truncatingIfNeeded: versionNumber)
         translateRungs(row, sweep)
+        profileMarks?.insert(ordinal)
         customerCounters.addRungs(of: row)
         let savedBlock = store.open(row)
         defer { store.close(row, savedBlock) }

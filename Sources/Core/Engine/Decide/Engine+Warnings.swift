@@ -19,6 +19,7 @@ extension Engine {
         if let entry, entry.pointee.flags.contains(.open) {
             if holds { return next }
             entry.pointee.flags.remove(.open)
+            profileMarks?.insert(decision.ordinal)
             if decision.mute == .none && !entry.pointee.flags.contains(.muted) {
                 emitWarning(index, .warningResolved, decision, raisedAt: entry.pointee.time)
             }
@@ -53,6 +54,7 @@ extension Engine {
                 value: marker,
                 flags: isMuted ? [.open, .muted] : .open)
             if let entry { entry.pointee = raise } else { append(raise, row) }
+            profileMarks?.insert(decision.ordinal)
             if rules.decisions.hasPlaybooks && !isMuted { noteTriggers(decision) { $0.trigger == .warning(index) } }
             if decision.mute == .none && !isMuted {
                 emitWarning(index, .warningRaised, decision, raisedAt: decision.decidedAt)

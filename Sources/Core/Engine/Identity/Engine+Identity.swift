@@ -121,6 +121,7 @@ extension Engine {
         if let state, let ordinal {
             formerIDs[ordinal] = Array(FormerIDs.sorted(formerIDs[ordinal] + state.ids).prefix(Limits.idsPerCustomer))
         }
+        if let ordinal { profileMarks?.insert(ordinal) }
         suspensions[Array(id)] = isLast ? nil : suspension
         if isLast, let ordinal {
             resume(ordinal, after: suspension, mute: !suspension.isLive ? .backfill : wasSentBefore ? .rebuild : .none)

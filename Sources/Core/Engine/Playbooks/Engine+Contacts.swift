@@ -16,7 +16,9 @@ extension Engine {
         let before = consents(of: ordinal)
         adopt(history.statements.filter { $0.isRefusal || refused.contains($0.consent) }, ordinal)
         remember(ordinal)
-        guard consents(of: ordinal) != before, rules.readsPortraits else { return }
+        guard consents(of: ordinal) != before else { return }
+        profileMarks?.insert(ordinal)
+        guard rules.readsPortraits else { return }
         let row = table.row(ordinal)
         let savedBlock = store.open(row)
         Array("unknown".utf8).withUnsafeBytes { decide(ordinal, row, at: now, cause: .event, mute: mute, event: $0) }

@@ -109,6 +109,7 @@ extension Engine {
             portraits.replace(at: index, with: new, of: ordinal)
         }
         if type == .consent && new.value != PortraitItem.impliedConsent { remember(ordinal) }
+        if type == .consent && old?.value != new.value { profileMarks?.insert(ordinal) }
         return old?.value != new.value
     }
 

@@ -20,6 +20,7 @@ extension Engine {
             (until, dependsOnClicks) = (min(until, result.until), dependsOnClicks || result.dependsOnClicks)
             if result.holds { tags |= 1 << tag }
             if (tags ^ before) >> tag & 1 == 0 { continue }
+            profileMarks?.insert(ordinal)
             let decision = causes.decision(forRulesNaming: code.namedLadders, decision)
             emitTag(result.holds ? .tagEntered : .tagLeft, name: names.tags[tag], decision)
             if result.holds { noteTriggers(decision) { $0.trigger == .tag(tag) && !isReturnedCart(tag, ordinal) } }

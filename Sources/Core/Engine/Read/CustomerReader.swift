@@ -32,6 +32,8 @@ package final class CustomerReader {
     private let portraits: PortraitReader
     private let readsPortraits: Bool
     private let readsUsualGap: Bool
+    /// The consents that the contact policy respects.
+    package let consentFields: [Int]
 
     /// Creates a reader for all customers at the shard's clock.
     package convenience init(_ engine: Engine) {
@@ -56,6 +58,7 @@ package final class CustomerReader {
         portraits = PortraitReader(engine, query)
         readsPortraits = query.readsPortraits
         readsUsualGap = query.readsUsualGap
+        consentFields = query.rules.contact.consentFields(in: query.rules.schema) ?? []
         setTime(at: timestamp)
     }
 
@@ -133,6 +136,10 @@ package final class CustomerReader {
     /// Returns a customer's portrait (attributes, tags and preferences), with the fields and tags of the query's rules.
     /// It is valid until the portrait or the features of another customer are read.
     package func portrait(of ordinal: Int) -> Portrait { portraits.load(ordinal, day: day) }
+
+    package func mayContact(_ ordinal: Int) -> Bool {
+        query.rules.contact.mayContact(respecting: consentFields) { portrait(of: ordinal).flag($0) }
+    }
 
     /// Returns the number of days on which the customer ordered, and the number of days between their first and last
     /// orders. `features` must belong to the same customer.

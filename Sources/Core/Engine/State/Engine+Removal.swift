@@ -24,6 +24,7 @@ extension Engine {
         customerCounters.removeRungs(of: row)
         customerCounters.moveDeadline(from: row.pointee.due, to: CustomerRow.never)
         archive?.remove(ordinal, movingIn: last)
+        profileMarks?.remove(table.withID(ordinal) { Array($0) }, at: ordinal, movingIn: last)
 
         wheel.remove(ordinal, table.rows)
         wheel.remove(last, table.rows)

@@ -27,14 +27,14 @@ struct OneOffDraw {
 
     private func draw(_ shard: ShardView) throws(Problem) -> Outcome {
         let selection = try Selection(criteria, shard, display)
-        let (reader, consent) = (selection.reader, ContactConsent(shard))
+        let (reader, consent) = (selection.reader, CustomerReader(shard.engine))
         // Members enter 1 ms after the shard's current time, so that an order placed at the current time counts as a
         // pre-campaign order.
         let enteredAt = (shard.asOf ?? 0) + 1
         var drawn = Outcome()
         let neverCancelled = { false }
         try selection.forEach(of: candidates, neverCancelled) { ordinal, _ in
-            guard consent.allows(ordinal) else {
+            guard consent.mayContact(ordinal) else {
                 drawn.leftOut += 1
                 return
             }
@@ -56,26 +56,5 @@ extension QueryMetadata {
     func requireCurrentConsents() throws(Problem) {
         if respondingShards == shardCount && staleShards.isEmpty { return }
         throw Problem(503, "the customers are not up to date", "a shard is unavailable or catching up: try again")
-    }
-}
-
-/// Applies the contact policy to a shard's customers. An instance is valid only while the shard is being queried.
-struct ContactConsent {
-    private let reader: CustomerReader
-    private let fields: [Int]
-    private let policy: ContactPolicy
-
-    init(_ shard: ShardView) { self.init(CustomerReader(shard.engine)) }
-
-    init(_ reader: CustomerReader) {
-        self.reader = reader
-        policy = reader.query.rules.contact
-        fields = policy.consentFields(in: reader.query.rules.schema) ?? []
-    }
-
-    var isDeclared: Bool { !fields.isEmpty }
-
-    func allows(_ ordinal: Int) -> Bool {
-        policy.mayContact(respecting: fields) { reader.portrait(of: ordinal).flag($0) }
     }
 }

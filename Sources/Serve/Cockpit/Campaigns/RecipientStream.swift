@@ -52,10 +52,10 @@ final class RecipientStream: @unchecked Sendable {
     }
 
     private func rows(of ids: [[UInt8]], _ shard: ShardView) -> (header: [UInt8], rows: [Row]) {
-        let (reader, consent) = (ScoredReader(shard, display), ContactConsent(shard))
+        let (reader, consent) = (ScoredReader(shard, display), CustomerReader(shard.engine))
         let writer = RowWriter(format, reader, showsContacts: true)
         let out = ByteBuffer(capacity: 1_024)
-        let rows = ids.compactMap(reader.decisions.ordinal(ofAnyID:)).filter(consent.allows).map { ordinal -> Row in
+        let rows = ids.compactMap(reader.decisions.ordinal(ofAnyID:)).filter(consent.mayContact).map { ordinal -> Row in
             out.removeAll()
             writer.append(ordinal, to: out)
             return (reader.decisions.id(of: ordinal), reader.decisions.formerIDs(of: ordinal), out.array)

@@ -6,7 +6,7 @@ import Worker
 /// A selection is valid only while its shard is being queried.
 struct Selection {
     let reader: CustomerReader
-    private let consent: ContactConsent?
+    private let consent: CustomerReader?
     private let search: (text: SearchText, fields: PortraitFields)?
     private let orders: OrderFilter?
     private let hasFilters: Bool
@@ -15,7 +15,7 @@ struct Selection {
     init(_ criteria: CustomerQuery, _ shard: ShardView, _ display: DisplayFit) throws(Problem) {
         let query = try criteria.compiled(for: shard, display)
         reader = CustomerReader(shard, query)
-        consent = criteria.isContactable ? ContactConsent(reader) : nil
+        consent = criteria.isContactable ? reader : nil
         search = criteria.search.map { ($0, PortraitFields(query.rules, showsContacts: criteria.showsContacts)) }
         orders = criteria.orders
         hasFilters = criteria.isContactable || criteria.search != nil || criteria.orders != nil
@@ -51,7 +51,7 @@ struct Selection {
 
     /// Tests everything except the rule. Returns nil if the result depends on rolled-up orders.
     private func passesFilters(_ ordinal: Int) -> Bool? {
-        guard consent?.allows(ordinal) != false, matchesSearch(ordinal) else { return false }
+        guard consent?.mayContact(ordinal) != false, matchesSearch(ordinal) else { return false }
         guard let orders else { return true }
         return orders.matches(ordinal, reader)
     }

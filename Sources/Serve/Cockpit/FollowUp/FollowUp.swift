@@ -124,7 +124,7 @@ struct FollowUpSearch {
             metadata: QueryMetadata(shardCount: 0), caveats: Caveats(display, readsModel: true),
             exponent: reader.query.rules.currencyExponent)
         partial.reasons = names.map { ($0, FollowUpSum()) }
-        if entries.consent.isDeclared { partial.withoutConsent = FollowUpSum() }
+        if !entries.consent.consentFields.isEmpty { partial.withoutConsent = FollowUpSum() }
         let rows = rows(of: shard, entries)
         var top = ShardRanking(shard, rows, for: ranking)
         for ordinal in 0..<reader.customerCount {
@@ -135,7 +135,7 @@ struct FollowUpSearch {
                 selection.contains(ordinal)
             else { continue }
             let contribution = FollowUpSum(entry)
-            if !entries.consent.allows(ordinal) {
+            if !entries.consent.mayContact(ordinal) {
                 if entry.reason != .nearTop { partial.withoutConsent?.add(contribution) }
                 continue
             }

@@ -22,7 +22,7 @@ struct FollowUpEntries {
     private let scored: CustomerReader
     /// The indices of the warnings, most severe first.
     private let warnings: [Int]
-    let consent: ContactConsent
+    let consent: CustomerReader
     /// The index of the warning that an unpaid order holds back longest.
     private let longestHold: Int?
     private let topRung: TopRung?
@@ -55,7 +55,7 @@ struct FollowUpEntries {
         } catch {
             throw Problem(422, "invalid rule in cockpit.follow_up", error.problem.message, offset: error.problem.offset)
         }
-        consent = ContactConsent(shard)
+        consent = CustomerReader(shard.engine)
         reasons = FollowUpReason.names(rules)
         storedMarks = marks
         restsAfterOrder = condition == nil
@@ -81,7 +81,7 @@ struct FollowUpEntries {
     /// nil for customers who move later.
     func entry(_ ordinal: Int, _ features: Features, usesFullHorizon: Bool = true) -> FollowUpEntry? {
         let entry = entryIgnoringConsent(ordinal, features, usesFullHorizon: usesFullHorizon)
-        return entry != nil && consent.allows(ordinal) ? entry : nil
+        return entry != nil && consent.mayContact(ordinal) ? entry : nil
     }
 
     /// Returns the customer's entry, regardless of whether they may be contacted.

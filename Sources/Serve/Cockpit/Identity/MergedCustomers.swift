@@ -60,7 +60,7 @@ extension FollowedShards {
     func existing(_ ids: [[UInt8]], onlyContactable: Bool) -> Set<[UInt8]> {
         let found = lookUp(ids) { id, reader -> Int? in
             guard let ordinal = id.withUnsafeBytes({ reader.ordinal(of: $0) }) else { return nil }
-            return !onlyContactable || ContactConsent(reader).allows(ordinal) ? ordinal : nil
+            return !onlyContactable || reader.mayContact(ordinal) ? ordinal : nil
         }
         return Set(found.keys)
     }
