@@ -28,6 +28,8 @@ def name_of(event):
         return None
     if "truncated" in event:
         return "dead-letter-truncated.v1"
+    if "as_of" in event:
+        return "profile.v1"
     kind = str(event.get("type"))
     if "urn:rfmd:schema:" + kind in schemas:
         return kind

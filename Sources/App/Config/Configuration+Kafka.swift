@@ -47,6 +47,7 @@ extension OutputTopics {
         if let name = settings["requests"], !ladders.contains("requests") { requests = name }
         if let name = settings["relay"], !ladders.contains("relay") { relay = name }
         if let name = settings["erased"], !ladders.contains("erased") { erased = name }
+        if let name = settings["profiles"], !ladders.contains("profiles") { profiles = name }
         if let name = settings["events"] { events = name }
         if let name = settings["intake"] { intake = name }
         if let name = settings["alerts"], !ladders.contains("alerts") { alerts = name }

@@ -117,6 +117,7 @@ package struct Configuration {
         (version.playbooks, version.contact) = (settings.playbooks.map(PlaybookSource.init), ContactPolicy(settings))
         (version.mergesCustomers, version.erasesCustomers) = (settings.identity != nil, settings.erasure != nil)
         version.visitors = settings.visitors
+        version.writesProfiles = settings.outputs.writesProfiles
         do throws(RulesetProblem) { rules = try version.ruleset() } catch {
             problems.add(FileLocation(line: 1, column: 1), "ladders", "\(error)")
             return nil

@@ -107,21 +107,21 @@ struct ConfigurationValidator {
 
     func topics(_ settings: Settings, _ ladders: [LadderSource]) {
         // These keys of `outputs.topics` belong to optional features: the intake, grace periods, tags, playbooks,
-        // alerts, identity and erasure. While a feature is off, its key may name a ladder's topic instead. If there is
-        // no such ladder, the key is harmless and is not reported.
+        // alerts, identity, erasure and profiles. While a feature is off, its key may name a ladder's topic instead. If
+        // there is no such ladder, the key is harmless and is not reported.
         let optionalKeys = [
             "events", "intake", "downgrades", "tags", "actions", "trials", "alerts", "identity", "requests", "relay",
-            "erased",
+            "erased", "profiles",
         ]
         let hasIntake = settings.inputs.contains { $0.intake != nil }
         let outputs = OutputTopics(settings.outputs.topics.mapValues(\.value), ladders: ladders.map(\.name))
         let alerts = settings.usesAlerts ? [(key: "alerts", topic: outputs.alerts)] : []
-        let own = (outputs.allOutputs(ladders: [], using: settings.identityOutputs, hasIntake: hasIntake) + alerts).map(
-            \.key)
+        let enabled = settings.identityOutputs.union(settings.outputs.writesProfiles ? .profiles : [])
+        let own = (outputs.allOutputs(ladders: [], using: enabled, hasIntake: hasIntake) + alerts).map(\.key)
         let optional = OptionalOutputs(
             hasTags: !settings.tags.isEmpty, hasPlaybooks: !settings.playbooks.isEmpty,
             readsFeedback: settings.campaigns.feedback != nil
-        ).union(settings.identityOutputs)
+        ).union(enabled)
         let keys = Set(own + outputs.eventOutputs(ladders: ladders, using: optional).map(\.key))
         for (key, topic) in settings.outputs.topics where !keys.contains(key) && !optionalKeys.contains(key) {
             add(

@@ -55,6 +55,9 @@ package struct OwnTopics {
         if optionalOutputs.contains(.erasure) {
             topics.append(TopicSpecification(name: outputs.erased, partitions: 1, configuration: compacted))
         }
+        if optionalOutputs.contains(.profiles) {
+            topics.append(TopicSpecification(name: outputs.profiles, partitions: partitions, configuration: compacted))
+        }
         return topics.map { retention?.applied(to: $0) ?? $0 }
     }
 

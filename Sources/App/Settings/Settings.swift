@@ -162,6 +162,7 @@ package struct OutputSettings: Sendable {
     /// `dead_letters` or `journal`.
     package var topics: [String: Located<String>] = [:]
     package var format = Format.structured
+    package var writesProfiles = false
 }
 
 package struct LimitSettings: Sendable {

@@ -64,6 +64,7 @@ struct KafkaRequirements {
         if configuration.settings.routesCustomers { intakeTopics.append(outputs.requests) }
         if configuration.identity != nil { intakeTopics.append(outputs.relay) }
         let erased = configuration.erasure == nil ? [] : [outputs.erased]
+        let profiles = configuration.version.writesProfiles ? [outputs.profiles] : []
         // Define a shell function rather than a variable, because the shell does not interpret quotes in a variable's
         // value.
         let program = "kafka-acls.sh --bootstrap-server \(server) --add --allow-principal \(principal)"
@@ -74,7 +75,7 @@ struct KafkaRequirements {
         }
         add(["Read", "DescribeConfigs"], "topic", configuration.inputTopics)
         add(["Create", "Write", "DescribeConfigs"], "topic", ownTopics)
-        add(["Read"], "topic", [outputs.journal, outputs.versions] + intakeTopics + erased)
+        add(["Read"], "topic", [outputs.journal, outputs.versions] + intakeTopics + erased + profiles)
         add(["Delete"], "topic", [outputs.journal] + (configuration.erasure == nil ? [] : [outputs.events]))
         add(["Read"], "group", [kafka.group] + (topics.hasIntake ? [ClientOptions.intakeGroup(kafka.group)] : []))
         add(["Write"], "transactional-id", ["\(kafka.group)/"], "--resource-pattern-type prefixed")

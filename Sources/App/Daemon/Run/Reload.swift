@@ -128,7 +128,8 @@ final class Reload {
 
     private func prepareTopics(_ next: Configuration, _ client: ClientOptions) {
         let known = running.outputs.eventTopics(of: running.version)
-        if next.outputs.eventTopics(of: next.version).allSatisfy(known.contains) { return apply(next) }
+        let addsProfiles = next.version.writesProfiles && !running.version.writesProfiles
+        if !addsProfiles && next.outputs.eventTopics(of: next.version).allSatisfy(known.contains) { return apply(next) }
         do throws(TransportFailure) {
             let admin = try client.admin()
             attempt = Attempt(next: next, step: .preparingTopics(admin, TopicLookup(TopicPreparation(next, admin))))

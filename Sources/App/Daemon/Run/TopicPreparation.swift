@@ -303,6 +303,7 @@ package struct TopicPreparation: Sendable {
         let isCompacted =
             name == outputs.versions || name == outputs.intake
             || name == outputs.erased && optionalOutputs.contains(.erasure)
+            || name == outputs.profiles && optionalOutputs.contains(.profiles)
         if isCompacted, value("cleanup.policy") != "compact" {
             return
                 "the topic '\(name)' must be compacted, or rfmd loses the data that it stores there: set cleanup.policy=compact (currently "

@@ -236,6 +236,7 @@ package enum SettingsLoader {
             for key in topics.names { outputs.topics[key] = topics.checked(key, KafkaNames.topicProblem) }
         }
         outputs.format = section.choice("format", OutputSettings.Format.self) ?? .structured
+        outputs.writesProfiles = section.flag("profiles") ?? false
         section.finish()
         return outputs
     }

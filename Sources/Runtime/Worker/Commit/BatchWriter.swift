@@ -5,6 +5,7 @@
 // rules engine's decisions in a compact form. The writer encodes each effect as an event.
 import Codec
 import Model
+import Rules
 
 final class BatchWriter: TransactionWriter {
     private let topics: OutputTopics
@@ -91,9 +92,11 @@ final class BatchWriter: TransactionWriter {
         var cursors = batch.parts.map(EventCursor.init)
         for (index, part) in batch.parts.enumerated() {
             try writeEvents(part, batch.encoders, &cursors[index], upTo: BatchWriter.leadingEventCount)
+            try writeProfiles(part.profiles.prefix(1), tombstones: [], of: part)
         }
         for (index, part) in batch.parts.enumerated() {
             try writeEvents(part, batch.encoders, &cursors[index], upTo: .max)
+            try writeProfiles(part.profiles.dropFirst(), tombstones: part.tombstones, of: part)
             events += cursors[index].count
             sent.add(part.deadLetters)
             for deadLetter in part.deadLetters { try deadLetterWriter.write(deadLetter, partition: part.shard) }
@@ -101,6 +104,27 @@ final class BatchWriter: TransactionWriter {
                 try messageWriter.add(
                     topic: messageWriter.topicIndex(topics.relay), partition: part.shard, key: customer, value: value)
             }
+        }
+    }
+
+    private func writeProfiles(_ profiles: ArraySlice<Profile>, tombstones: [[UInt8]], of part: SealedBatch.Part)
+        throws(TransportFailure)
+    {
+        if profiles.isEmpty && tombstones.isEmpty { return }
+        let topic = messageWriter.topicIndex(topics.profiles)
+        let headers = [RecordHeader(name: ProfileEncoder.genesisHeader, value: Array("\(part.genesis)".utf8))]
+        for profile in profiles {
+            let bytes = messageWriter.bytes
+            let keyStart = bytes.count
+            bytes.append(contentsOf: profile.id)
+            part.profileEncoder?.append(profile, to: bytes)
+            try messageWriter.add(
+                topic: topic, partition: part.shard, keyStart: keyStart, valueStart: keyStart + profile.id.count,
+                headers: messageWriter.addHeaders(headers))
+        }
+        for id in tombstones {
+            try messageWriter.add(
+                topic: topic, partition: part.shard, key: id, value: nil, headers: messageWriter.addHeaders(headers))
         }
     }
 

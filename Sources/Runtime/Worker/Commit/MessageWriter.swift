@@ -54,7 +54,7 @@ package final class MessageWriter {
 
     /// Registers a header list for the next message and returns its index.
     package func addHeaders(_ list: [RecordHeader]) -> Int {
-        headers.append(list)
+        if headers.last != list { headers.append(list) }
         return headers.count - 1
     }
 

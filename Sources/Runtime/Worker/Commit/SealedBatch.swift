@@ -2,6 +2,7 @@
 // committing it. Once a batch is sealed, nothing more is added to it.
 import Codec
 import Model
+import Rules
 
 /// Everything that one transaction commits, with one part per shard (the customer state of one partition).
 ///
@@ -25,6 +26,12 @@ struct SealedBatch: @unchecked Sendable {
         var handovers: [(customer: [UInt8], value: [UInt8])] = []
         /// The changes to the contact ledger in `rfm.versions`.
         var contacts: [(key: [UInt8], value: [UInt8])] = []
+        /// The changed profiles. They are read from the state, so the journal's digest does not cover them.
+        var profiles: [Profile] = []
+        /// Nil if `profiles` is empty.
+        var profileEncoder: ProfileEncoder?
+        /// The ids to delete from `rfm.profiles`.
+        var tombstones: [[UInt8]] = []
     }
 
     var parts: [Part]

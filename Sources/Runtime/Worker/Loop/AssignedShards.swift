@@ -104,7 +104,7 @@ final class AssignedShards {
         var bytes = 0
         for other in shards where !other.shard.isReplaying {
             records += other.shard.pending.records
-            bytes += other.shard.pending.bytes
+            bytes += other.shard.pendingBytes
         }
         return records < options.bounds.maxRecords && bytes < options.bounds.maxEffectBytes
     }

@@ -28,6 +28,8 @@ package struct OutputTopics: Sendable {
     package var relay = "rfm.relay"
     /// The topic that stores the digests of erased ids.
     package var erased = "rfm.erased"
+    /// The compacted topic that holds the current state of each customer.
+    package var profiles = "rfm.profiles"
     package var deadLetters: String
     package var journal: String
     package var versions: String
@@ -85,13 +87,15 @@ package struct OutputTopics: Sendable {
             + (optional.isDisjoint(with: [.identity, .erasure]) ? [] : [("requests", requests)])
             + (optional.contains(.identity) ? [("relay", relay)] : [])
             + (optional.contains(.erasure) ? [("erased", erased)] : [])
+            + (optional.contains(.profiles) ? [("profiles", profiles)] : [])
     }
 
     /// Returns every partition that a batch from these shards may write to, given these ladders.
     package func partitions(shards: [Int32], ladders: [LadderSource], using optional: OptionalOutputs)
         -> [TopicPartition]
     {
-        let others = [deadLetters, journal] + (optional.contains(.identity) ? [relay] : [])
+        var others = [deadLetters, journal] + (optional.contains(.identity) ? [relay] : [])
+        if optional.contains(.profiles) { others.append(profiles) }
         let topics = Set(eventTopics(ladders: ladders, using: optional) + others).sorted()
         return topics.flatMap { topic in shards.map { TopicPartition(topic: topic, partition: $0) } }
             + [TopicPartition(topic: versions, partition: 0)]
@@ -108,7 +112,8 @@ package struct OptionalOutputs: OptionSet, Sendable {
     package static let trials = OptionalOutputs(rawValue: 4)
     package static let identity = OptionalOutputs(rawValue: 8)
     package static let erasure = OptionalOutputs(rawValue: 16)
-    package static let all: OptionalOutputs = [.tags, .actions, .trials, .identity, .erasure]
+    package static let profiles = OptionalOutputs(rawValue: 32)
+    package static let all: OptionalOutputs = [.tags, .actions, .trials, .identity, .erasure, .profiles]
 
     package init(rawValue: UInt8) { self.rawValue = rawValue }
 
@@ -122,5 +127,6 @@ extension Version {
     package var optionalOutputs: OptionalOutputs {
         OptionalOutputs(hasTags: !tags.isEmpty, hasPlaybooks: !playbooks.isEmpty, readsFeedback: contact.readsFeedback)
             .union(mergesCustomers ? .identity : []).union(erasesCustomers ? .erasure : [])
+            .union(writesProfiles ? .profiles : [])
     }
 }

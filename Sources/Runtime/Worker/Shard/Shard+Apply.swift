@@ -185,6 +185,7 @@ extension Shard {
 
     /// Prepares the engine for a slice, and notes where in the pending batch the active rules version takes over.
     func begin(_ slice: Slice) {
+        engine.trackProfiles(applier.version.writesProfiles && !isReplaying)
         contacts.begin(slice, engine, ledger: isReplaying ? nil : ledger)
         if pending.sections.last?.version != versionDigest {
             pending.sections.append((pending.effects.count, versionDigest))

@@ -28,6 +28,8 @@ extension Shard {
     /// records. If the version adds an input that was read before, that input resumes from `removedInputs`. Any other
     /// new input starts at its offset in `startOffsets`.
     func install(_ known: KnownVersion, slice: Slice) {
+        // The installation itself can remove customers.
+        engine.trackProfiles(known.version.writesProfiles && !isReplaying)
         engine.install(known.rules, limits: known.version.limits)
         applier = RecordApplier(engine: engine, version: known.version, controlTopic: applier.controlTopic)
         (previousVersion, versionDigest) = (versionDigest, known.digest)

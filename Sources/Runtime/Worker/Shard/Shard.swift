@@ -62,6 +62,8 @@ final class Shard {
 
     var engine: Engine { applier.engine }
     var isReplaying: Bool { !replayQueue.isEmpty }
+    /// The memory that the pending batch takes once it is sealed.
+    var pendingBytes: Int { pending.bytes + engine.pendingProfiles * MemoryLayout<Profile>.stride }
 
     init(
         index: Int32, genesis: Genesis, applier: RecordApplier, bounds: BatchBounds, versionDigest: Digest,
@@ -141,11 +143,14 @@ final class Shard {
         if let ledger, !ledger.isComplete(shard: index), engine.rememberEveryone() {
             contacts.records.append(ledger.markComplete(shard: index))
         }
+        let (profiles, tombstones) = engine.takeProfiles()
+        let encoder = profiles.isEmpty ? nil : ProfileEncoder(engine.rules, currency: applier.version.money.currency)
         return SealedBatch.Part(
             shard: index, genesis: genesis.id, batch: record.batch, effects: pending.effects,
             sections: pending.sections,
             deadLetters: pending.deadLetters, journal: bytes, offsets: offsetsToCommit, handovers: pending.handovers,
-            contacts: exchange(&contacts.records, with: []))
+            contacts: exchange(&contacts.records, with: []), profiles: profiles, profileEncoder: encoder,
+            tombstones: tombstones)
     }
 
     /// The offsets to commit for the consumer group. Every batch must include at least one, because the offset commit
