@@ -14,7 +14,7 @@ extension BrokerTests {
             for name in [
                 "end_to_end_rate", "end_to_end_cpu", "end_to_end_lz4_rate", "end_to_end_lz4_cpu",
                 "end_to_end_adaptive_rate", "end_to_end_portraits_rate", "end_to_end_tags_rate",
-                "end_to_end_init_rate", "end_to_end_init_cpu",
+                "end_to_end_profiles_rate", "end_to_end_init_rate", "end_to_end_init_cpu",
             ] {
                 #expect((measurements[name]?["ratio"] as? Double ?? 0) > 0, "\(name): \(measurements)")
             }

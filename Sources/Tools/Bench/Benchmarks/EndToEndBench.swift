@@ -75,12 +75,14 @@ struct EndToEndBench {
         _ = try RawReader.read(events, of: topic, partitions: BenchDaemon.partitions, broker.bootstrap)
         var raw = (wall: Double.infinity, cpu: Double.infinity)
         var (daemon, adaptive, portraits, tags) = (RunStats(), RunStats(), RunStats(), RunStats())
+        var profiles = RunStats()
         for repetition in 1...EndToEndBench.repetitions {
             let read = try RawReader.read(events, of: topic, partitions: BenchDaemon.partitions, broker.bootstrap)
             raw = (min(raw.wall, read.wall), min(raw.cpu, read.cpu))
             daemon.keepBest(of: try runDaemon(topic, as: "\(topic)-\(repetition)"))
             if let fit { adaptive.keepBest(of: try runDaemon(topic, as: "\(topic)-adaptive-\(repetition)", fit: fit)) }
             guard let portraitTopic else { continue }
+            profiles.keepBest(of: try runDaemon(topic, as: "\(topic)-profiles-\(repetition)", profiles: true))
             let declarations = PortraitFields.declarations
             portraits.keepBest(
                 of: try runDaemon(portraitTopic, as: "\(portraitTopic)-\(repetition)", extraYAML: declarations))
@@ -112,6 +114,7 @@ struct EndToEndBench {
             BenchMeasurement("\(name)_adaptive_changes", adaptive.changes / count, "events out/event in"),
             BenchMeasurement("\(name)_portraits_rate", portraits.rate, "events/s", over: daemon.rate, "four-tier"),
             BenchMeasurement("\(name)_tags_rate", tags.rate, "events/s", over: daemon.rate, "four-tier"),
+            BenchMeasurement("\(name)_profiles_rate", profiles.rate, "events/s", over: daemon.rate, "four-tier"),
         ]
     }
 
@@ -134,10 +137,12 @@ struct EndToEndBench {
         }
     }
 
-    private func runDaemon(_ topic: String, as name: String, fit: WorkloadFit? = nil, extraYAML: String = "")
+    private func runDaemon(
+        _ topic: String, as name: String, fit: WorkloadFit? = nil, extraYAML: String = "", profiles: Bool = false
+    )
         throws(TextFailure) -> RunStats
     {
-        let daemon = try BenchDaemon(topic, as: name, fit: fit, extraYAML: extraYAML, broker)
+        let daemon = try BenchDaemon(topic, as: name, fit: fit, extraYAML: extraYAML, writesProfiles: profiles, broker)
         var (first, start) = (0, 0.0)
         let deadline = Machine.seconds() + 600
         while true {

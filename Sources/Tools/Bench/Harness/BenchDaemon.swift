@@ -22,7 +22,7 @@ final class BenchDaemon {
     /// `adaptive` preset. Otherwise it uses `four-tier`. `extraYAML` is appended to the configuration.
     init(
         _ topic: String, as name: String? = nil, fit: WorkloadFit? = nil, extraYAML: String = "",
-        emitFrom: String = "earliest", properties: String = "", _ broker: BenchBroker
+        emitFrom: String = "earliest", properties: String = "", writesProfiles: Bool = false, _ broker: BenchBroker
     ) throws(TextFailure) {
         let name = name ?? topic
         configuration = "\(broker.folder.path)/\(name).yaml"
@@ -31,7 +31,8 @@ final class BenchDaemon {
         let preset = "preset: \(fit == nil ? "four-tier" : "adaptive")\nemit_from: \(emitFrom)\n"
         let kafka = "kafka: { bootstrap: \"\(broker.bootstrap)\", group: \(name), properties: { \(properties) } }\n"
         try BenchBroker.write(
-            BenchDaemon.yaml(topic, name, broker, socket) + kafka + preset + extraYAML, to: configuration)
+            BenchDaemon.yaml(topic, name, broker, socket, writesProfiles) + kafka + preset + extraYAML,
+            to: configuration)
         log = "\(broker.folder.path)/\(name).log"
         unlink(log)
         process = try ChildProcess("/proc/self/exe", ["run", "--config", configuration], log: log)
@@ -110,17 +111,19 @@ final class BenchDaemon {
         }
     }
 
-    private static func yaml(_ topic: String, _ name: String, _ broker: BenchBroker, _ socket: String) -> String {
+    private static func yaml(_ topic: String, _ name: String, _ broker: BenchBroker, _ socket: String, _ profiles: Bool)
+        -> String
+    {
         let outputs = [
             "tier", "lifecycle", "warnings", "downgrades", "tags", "dead_letters", "journal", "versions", "events",
-            "intake", "identity", "requests", "relay", "erased",
+            "intake", "identity", "requests", "relay", "erased", "profiles",
         ]
         .map { "\($0): \(name).\($0)" }.joined(separator: ", ")
         return """
             instance: bench
             inputs: [ { topic: \(topic) } ]
             time: { clock: event }
-            outputs: { topics: { \(outputs) } }
+            outputs: { profiles: \(profiles), topics: { \(outputs) } }
             snapshots: { folder: \(broker.folder.path)/\(name) }
             cockpit: { listen: "127.0.0.1:0", socket: "\(socket)" }
 
