@@ -61,6 +61,9 @@ import Testing
         "GET /link": .administrator,
         "GET /people": .administrator,
         "POST /people": .administrator,
+        "GET /tokens": .administrator,
+        "POST /tokens": .administrator,
+        "DELETE /tokens": .administrator,
     ]
 
     private static let viewer = Principal(name: "bo", canEdit: false)
@@ -72,7 +75,7 @@ import Testing
 
     init() throws {
         let folder = try TemporaryFolder()
-        let authenticator = Authenticator(hostNames: [])
+        let authenticator = Authenticator(hostNames: [], tokens: try TokenStore(folder.url("tokens").path))
         let failure = TextFailure(text: "not available in this test")
         let options = Cockpit.Options(
             version: "test", startedAt: 0, compileRules: { _ in .failure(failure) },
@@ -128,6 +131,35 @@ import Testing
         }
     }
 
+    private func status(_ line: String, token: String, _ headers: [String: String] = [:]) -> UInt32 {
+        var request = makeRequest(line)
+        request.headers = headers.merging(["host": "localhost", "authorization": "Bearer \(token)"]) { own, _ in own }
+        return server.handle(request).status
+    }
+
+    @Test(arguments: [viewer, editor]) func aTokenMayDoWhatAUserOfItsRoleMay(user: Principal) throws {
+        let tokens = try #require(authenticator.tokens)
+        let token = try tokens.create("shop", canEdit: user.canEdit, now: 1)
+        for line in RouteTests.expectedRoles.keys {
+            #expect(status(line, token: token) == status(line, from: user), "\(line)")
+        }
+        try tokens.revoke("shop", now: 2)
+        for line in RouteTests.expectedRoles.keys where line.contains("/v1/") {
+            #expect(status(line, token: token) == 401, "\(line)")
+        }
+    }
+
+    @Test func aBearerHeaderLiftsNoCheckOfABrowser() throws {
+        let token = try #require(authenticator.tokens).create("shop", canEdit: true, now: 1)
+        let cookie = ["cookie": authenticator.startSession(RouteTests.editor, makeRequest("GET /"))]
+        #expect(status("POST /v1/status", token: token, ["origin": "http://shop.example"]) == 403)
+        #expect(status("POST /v1/status", token: token, ["sec-fetch-site": "cross-site"]) == 403)
+        #expect(status("GET /v1/status", token: token, ["host": "shop.example"]) == 421)
+        #expect(status("GET /v1/status", token: token + "0", cookie) == 401)
+        #expect(status("POST /v1/status", token: "of-a-proxy", cookie) == 401)
+        #expect(status("GET /v1/status", token: "of-a-proxy", cookie) == 200)
+    }
+
     @Test func withoutASessionOnlyThePageAndSigningInAreAvailable() {
         for (line, role) in RouteTests.expectedRoles where role == .viewer || role == .editor {
             #expect(status(line, from: nil) == 401, "\(line)")
@@ -143,7 +175,7 @@ import Testing
 
     @Test func administrationIsOnlyAvailableOnTheSocket() {
         for (line, role) in RouteTests.expectedRoles where role == .administrator {
-            #expect(status(line, from: RouteTests.editor) == 404, "\(line)")
+            #expect(status(line, from: RouteTests.editor) == (line.hasPrefix("DELETE") ? 405 : 404), "\(line)")
         }
         #expect(socketStatus("GET /link") == 200)
         #expect(socketStatus("GET /people") == 200)

@@ -83,6 +83,38 @@ import Testing
         }
     }
 
+    @Test func aTokenSurvivesAKillAndEndsWhenItIsRevoked() throws {
+        func cockpit(_ words: String) throws -> Command {
+            try Command.run(
+                Repository.binary(),
+                ["cockpit", "-c", folder.url("rfmd.yaml").path] + words.components(separatedBy: " "))
+        }
+        var token = ""
+        try withCockpit(listen: "127.0.0.1:0") { _, log in
+            let output = try cockpit("token create shop --role editor").outputText
+            token = String(try #require(output.wholeMatch(of: /(rfmd_[0-9a-f]{64})\n/)).1)
+            #expect(try cockpit("token list").outputText.contains("\nshop  editor  20"))
+            for words in ["token create shop", "token create a\tb", "token revoke other"] {
+                #expect(try cockpit(words).status == 1, "\(words)")
+            }
+            for words in ["token create", "token create a --role boss", "token list a", "user a --role viewer"] {
+                #expect(try cockpit(words).errorText.contains("--role"), "\(words)")
+            }
+            try wait(for: "the log", seconds: 20) { log().contains("name=shop access=editor") }
+            let stored = try String(contentsOf: folder.url("kept/tokens"), encoding: .utf8)
+            #expect(!(log() + stored).contains(token.suffix(32)))
+        }
+        try FileManager.default.removeItem(at: folder.url("log"))
+        try withCockpit(listen: "127.0.0.1:0") { _, log in
+            let address = try #require(log().firstMatch(of: #/http://127\.0\.0\.1:\d+/#)).0
+            let request = ["-si", "--noproxy", "*", "-H", "Authorization: bearer \(token)", "\(address)/v1/session"]
+            #expect(try WebResponse.fetch("\(address)/healthz").status == 200)
+            #expect(try Command.run("curl", request).outputText.contains(#""name":"token:shop""#))
+            #expect(try cockpit("token revoke shop").status == 0 && cockpit("token create shop").status == 0)
+            #expect(try Command.run("curl", request).outputText.contains("WWW-Authenticate: Bearer"))
+        }
+    }
+
     @Test func commandsThatUseOnlyTheSocketNeedNoSecret() throws {
         var withCredential = ""
         try withCockpit(listen: "127.0.0.1:0") { path, _ in

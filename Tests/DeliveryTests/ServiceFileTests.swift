@@ -87,6 +87,26 @@ import Worker
         try staged(from: time).apply(outputs, ends: [tiers: end], erased: erased, now: 5_000, translate: translate)
     }
 
+    @Test func aRestoreBringsTokensBackUnlessEitherSideHasRevokedThem() throws {
+        func write(_ lines: String...) throws {
+            _ = try folder.write(lines.map { "\($0)\t\(Digest.zero)\n" }.joined(), to: "data/tokens")
+        }
+        func restored() throws -> [String] {
+            try restore()
+            return try String(contentsOfFile: path("tokens"), encoding: .utf8).split(separator: "\n").map {
+                String($0.dropLast(33))
+            }
+        }
+        try write("a\tviewer\t1", "b\trevoked\t2", "c\teditor\t1")
+        try backUp()
+        try write("a\trevoked\t2", "b\tviewer\t1", "d\tviewer\t3")
+        #expect(try restored() == ["a\trevoked\t2", "b\trevoked\t2", "c\teditor\t1", "d\tviewer\t3"])
+        try write("damaged")
+        #expect(try restored() == ["a\tviewer\t1", "b\trevoked\t2", "c\teditor\t1"])
+        try FileManager.default.removeItem(atPath: path(""))
+        #expect(try restored().count == 3)
+    }
+
     @Test func openFilesComeBackPrivateWithoutErasedPeopleAndAChatsMessagesInDoubt() throws {
         _ = try folder.write("ann\twork\thash\n", to: "data/people")
         // Open connections keep the rows in the write-ahead logs.

@@ -1,4 +1,4 @@
-// `rfmd cockpit` runs the cockpit, prints a sign-in link, or manages its users.
+// `rfmd cockpit` runs the cockpit, prints a sign-in link, or manages its users and tokens.
 import Config
 import Daemon
 import HTTPServer
@@ -7,7 +7,15 @@ import Options
 import TextIO
 
 enum CockpitCommand {
+    static let subcommands = ["link", "user", "token"]
+
     static func run(_ invocation: Invocation) throws -> Int32 {
+        // Ignoring the role would make `user NAME --role viewer` create an editor.
+        if invocation.value("role") != nil && !invocation.operands.starts(with: ["token", "create"]) {
+            throw invocation.usageError("--role is only for 'token create'. For a read-only user, use --look")
+        }
+        if invocation.operands.first == "token" { return try token(invocation) }
+        if invocation.operands.count > 2 { throw invocation.usageError("too many arguments") }
         // The subcommands use only the running cockpit's Unix socket, so they need no secrets.
         let configuration = try invocation.configuration(isForKafka: invocation.operands.isEmpty)
         switch invocation.operands.first {
@@ -18,6 +26,32 @@ enum CockpitCommand {
         case "link": return link(invocation, configuration)
         default: return UserCommand.run(invocation, configuration)
         }
+    }
+
+    private static func token(_ invocation: Invocation) throws -> Int32 {
+        let words = Array(invocation.operands.dropFirst())
+        let action = words.first ?? "list"
+        guard let method = ["list": "GET", "create": "POST", "revoke": "DELETE"][action],
+            (words.count == 2) == (action != "list"), !invocation.flags.contains("look"),
+            !invocation.flags.contains("remove")
+        else {
+            throw invocation.usageError("expected token create NAME [--role ROLE], token list or token revoke NAME")
+        }
+        var request = HTTPRequest("/tokens", words.count == 2 ? ["id": words[1]] : [:])
+        request.method = method
+        switch invocation.value("role") {
+        case nil, "viewer", "look": break
+        case "editor", "work": request.parameters["role"] = "editor"
+        case let role?: throw invocation.usageError("--role: expected viewer or editor, not '\(role)'")
+        }
+        let text = try CockpitClient(invocation.configuration(isForKafka: false)).send(request).successText()
+        if action == "list" { UserCommand.printTable(["name", "role", "created"], text) }
+        if action == "create" {
+            printOut(text)
+            NextStep.printAtTerminal(
+                "store this token, which is shown only once. Send it as 'Authorization: Bearer TOKEN'")
+        }
+        return ExitCode.success
     }
 
     private static func link(_ invocation: Invocation, _ configuration: Configuration) -> Int32 {

@@ -44,8 +44,10 @@ private func dispatch(_ arguments: [String]) -> Int32 {
         NextStep.explore(insteadOf: arguments)?.show()
         return ExitCode.usage
     case .run(let invocation):
-        if invocation.command == "cockpit", let word = invocation.operands.first, !["link", "user"].contains(word) {
-            printError("rfmd cockpit: unknown subcommand '\(word)': expected link or user\n")
+        if invocation.command == "cockpit", let word = invocation.operands.first,
+            !CockpitCommand.subcommands.contains(word)
+        {
+            printError("rfmd cockpit: unknown subcommand '\(word)': expected link, user or token\n")
             NextStep.explore(insteadOf: arguments)?.show()
             return ExitCode.usage
         }

@@ -14,9 +14,7 @@ enum UserCommand {
         let client = CockpitClient(configuration)
         do throws(TextFailure) {
             guard invocation.operands.count > 1 else {
-                let list = try client.send(HTTPRequest("/people")).successText()
-                let rows = list.split(separator: "\n").map { $0.split(separator: "\t").map { String($0) } }
-                for line in TextTable.lines([["name", "may"]] + rows) { printOut(line + "\n") }
+                printTable(["name", "may"], try client.send(HTTPRequest("/people")).successText())
                 let command = invocation.suggestedCommand(["cockpit", "user", "NAME"])
                 NextStep("add a user, or change a password", command).show()
                 return ExitCode.success
@@ -39,6 +37,11 @@ enum UserCommand {
             printError("rfmd cockpit user: \(error.text)\n")
             return ExitCode.failure
         }
+    }
+
+    static func printTable(_ heading: [String], _ tabSeparated: String) {
+        let rows = tabSeparated.split(separator: "\n").map { $0.split(separator: "\t").map { String($0) } }
+        for line in TextTable.lines([heading] + rows) { printOut(line + "\n") }
     }
 
     /// Reads a password. At a terminal, it prompts twice with echo off. Otherwise it reads the first line of standard

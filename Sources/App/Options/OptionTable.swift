@@ -274,6 +274,9 @@ package enum OptionTable {
 
                 In a terminal, it prints a sign-in link to open in a browser. 'rfmd cockpit link' prints a new link. \
                 'rfmd cockpit user NAME' prompts you to set that user's password. Without NAME, it lists the users.
+
+                'rfmd cockpit token create NAME' prints a new bearer token for the API, once. 'token list' shows the \
+                names and roles, and 'token revoke NAME' ends a token at once.
                 """,
             options: [
                 config,
@@ -283,7 +286,8 @@ package enum OptionTable {
                         "make the user read-only, so they cannot export lists or mark follow-ups as done (for 'cockpit user')"
                 ),
                 Option("remove", help: "remove the user, so they can no longer sign in (for 'cockpit user')"),
-            ], operands: "[link|user [NAME]]", operandCount: 0...2),
+                Option("role", "ROLE", defaultText: "viewer", help: "viewer or editor (for 'cockpit token create')"),
+            ], operands: "[link|user [NAME]|token ACTION [NAME]]", operandCount: 0...3),
         CommandSpec(
             "deliver", "send events to webhooks, chats and marketing systems", group: .service,
             details: """

@@ -120,6 +120,7 @@ package enum LogCode: String, Sendable, CaseIterable {
     case alertsEvaluated = "alerts_evaluated"
     case alertsStalled = "alerts_stalled"
     case customersExported = "customers_exported"
+    case tokenChanged = "token_changed"
     case exportAborted = "export_aborted"
     case followerStarted = "follower_started"
     case followerShardUnavailable = "follower_shard_unavailable"

@@ -25,7 +25,7 @@ extension NextStep {
             let isValue = previous.hasPrefix("-") && !previous.contains("=") && !flags.contains(previous)
             return !isValue && !word.hasPrefix("-")
         }.map(\.1)
-        guard let first = operands.first, !["link", "user"].contains(first),
+        guard let first = operands.first, !CockpitCommand.subcommands.contains(first),
             first.contains(".") || access(first, F_OK) == 0
         else { return nil }
         // Keep the options if `rfmd explore` accepts all of them.

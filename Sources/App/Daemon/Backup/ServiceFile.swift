@@ -11,7 +11,7 @@ import SnapshotStore
 
 package struct ServiceFile {
     enum Kind: Equatable {
-        case history, ticks, alerts, campaigns, users
+        case history, ticks, alerts, campaigns, users, tokens
         case queue(deduplicates: Bool)
     }
 
@@ -25,7 +25,7 @@ package struct ServiceFile {
         let (cockpit, sender) = (settings.cockpit.folder.value, settings.deliver.folder.value)
         let stores: KeyValuePairs<String, Kind> = [
             "history.db": .history, "ticks.db": .ticks, "alerts.db": .alerts, "campaigns.db": .campaigns,
-            "people": .users,
+            "people": .users, "tokens": .tokens,
         ]
         return stores.map { ServiceFile(name: "cockpit/\($0)", folder: cockpit, path: "\(cockpit)/\($0)", kind: $1) }
             + settings.destinations.map {
@@ -36,6 +36,7 @@ package struct ServiceFile {
             }
     }
 
+    var isDatabase: Bool { kind != .users && kind != .tokens }
     var exists: Bool { access(path, F_OK) == 0 || ![ENOENT, ENOTDIR].contains(errno) }
 
     /// Writes a consistent copy of each file that exists on this machine. Returns a problem for each one that is damaged
@@ -54,8 +55,8 @@ package struct ServiceFile {
     }
 
     private func copy(at time: Int64) throws -> ByteSource {
-        if kind == .users {
-            _ = try UserStore(path)
+        if !isDatabase {
+            if kind == .users { _ = try UserStore(path) } else { _ = try TokenStore(path) }
             return try StreamFile.source(path)
         }
         let scratch = try ScratchFolder()

@@ -54,6 +54,11 @@ package final class ServiceFileRestore {
             return plan.append("\(file.path) is intact, and stays.")
         }
         staged[name] = copy
+        if file.kind == .tokens {
+            return plan.append(
+                "\(file.path) \(reason), and gets the backup's tokens, except those that it lists as revoked. "
+                    + "Check them afterwards with 'rfmd cockpit token list'.")
+        }
         plan.append("\(file.path) \(reason), and is \(file.exists ? "replaced" : "restored").")
         if file.kind == .queue(deduplicates: false) {
             plan.append("Its messages since the backup may have been sent, and are set aside as in doubt.")
@@ -63,6 +68,7 @@ package final class ServiceFileRestore {
     private func reasonToReplace(_ file: ServiceFile, with copy: String) throws -> String? {
         guard file.exists else { return "is missing" }
         guard access(file.path, R_OK | W_OK) == 0 else { throw TextFailure(text: "run this as its owner or as root") }
+        if file.kind == .tokens { return (try? TokenStore(file.path)) == nil ? "is damaged" : "is intact" }
         if file.kind == .users { return (try? UserStore(file.path))?.isEmpty == false ? nil : "is empty or damaged" }
         do throws(DatabaseFailure) {
             let database = try Database(store: file.path)
@@ -88,7 +94,7 @@ package final class ServiceFileRestore {
     private var usableFiles: [ServiceFile] {
         files.filter { file in
             if staged[file.name] != nil { return true }
-            if !file.exists || file.kind == .users { return false }
+            if !file.exists || !file.isDatabase { return false }
             do throws(DatabaseFailure) { _ = try Database(store: file.path).storedOffsets() } catch {
                 return !error.isCorrupt
             }
@@ -99,7 +105,7 @@ package final class ServiceFileRestore {
     /// The offsets in the former topics from which any file would continue.
     package func positions(isMove: Bool) throws(TextFailure) -> [TopicPartition: Set<Int64>] {
         var positions: [TopicPartition: Set<Int64>] = [:]
-        for file in usableFiles where file.kind != .users {
+        for file in usableFiles where file.isDatabase {
             try explaining(file) {
                 let database = try Database(staged[file.name] ?? file.path)
                 if try isMove && staged[file.name] == nil && database.belongs(to: cluster) { return }
@@ -145,7 +151,7 @@ package final class ServiceFileRestore {
             defer { withExtendedLifetime(lock) {} }
             ServiceFile.handOver(SenderLock.path(in: file.folder), in: file.folder)
             try explaining(file) {
-                if file.kind != .users { try adjust(file, outputs, translate, ends: ends, now: now) }
+                if file.isDatabase { try adjust(file, outputs, translate, ends: ends, now: now) }
                 if let copy = staged[file.name] {
                     if !erased.isEmpty { try remove(erased, from: copy, file.kind, now: now) }
                     try install(copy, as: file)
@@ -198,7 +204,7 @@ package final class ServiceFileRestore {
     private func remove(_ erased: ErasedList, from path: String, _ kind: ServiceFile.Kind, now: Int64) throws {
         let lookup: ErasureLookup = { [zone = configuration.version.zone] in erased.erasure(of: $0, in: zone) }
         switch kind {
-        case .users, .alerts: return
+        case .users, .tokens, .alerts: return
         case .ticks: try FollowUpStore(path).removeErased(lookup)
         case .history:
             let store = try history(path)
@@ -217,6 +223,10 @@ package final class ServiceFileRestore {
     }
 
     private func install(_ copy: String, as file: ServiceFile) throws {
+        // Either side may know of a revocation: a file that a rehearsal has left is older than the backup.
+        if file.kind == .tokens, let survivor = try? TokenStore(file.path) {
+            return try survivor.merge(TokenStore(copy))
+        }
         // Nothing would erase anybody from a file that is set aside, or that a killed restore has left.
         for name in Files.names(inFolder: file.folder) ?? [] where name.hasSuffix(".tmp") {
             if "\(file.folder)/\(name)".hasPrefix("\(file.path).") { unlink("\(file.folder)/\(name)") }

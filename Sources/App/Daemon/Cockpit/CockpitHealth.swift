@@ -12,7 +12,7 @@ final class CockpitHealth: Sendable {
 
     init(_ shards: FollowedShards) { self.shards = shards }
 
-    /// Handles the metrics and readiness routes, and passes every other request to `fallback`.
+    /// Handles the metrics and health routes, and passes every other request to `fallback`.
     func respond(_ request: HTTPRequest, _ fallback: () -> HTTPResponse) -> HTTPResponse {
         switch request.path {
         case "/metrics":
@@ -20,6 +20,7 @@ final class CockpitHealth: Sendable {
                 followers: shards.status, requestDurations: requestDurations.withLock { $0 },
                 memoryLimit: MemoryLimit.bytes())
             return HTTPResponse(200, metrics.text, type: MetricsText.contentType)
+        case "/livez", "/healthz": return HealthCheck.response([], request)
         case "/readyz", "/-/ready":
             guard let limit = HealthCheck.threshold("behind", request) else {
                 return HTTPResponse(400, "behind must be a number of seconds: /readyz?behind=60\n")

@@ -1,5 +1,5 @@
 // The listeners of the cockpit (rfmd's web UI and query server): a local Unix socket and an HTTP listener for the web
-// page. The cockpit only listens on a non-loopback address while at least one user can sign in.
+// page. The cockpit only listens on a non-loopback address while at least one user or token exists.
 import Cockpit
 import HTTPServer
 import Settings
@@ -46,7 +46,9 @@ final class CockpitListeners {
         poll()
     }
 
-    private var mayListen: Bool { listenAddress.isLoopback || !users.isEmpty }
+    private var mayListen: Bool {
+        listenAddress.isLoopback || !users.isEmpty || server.authenticator.tokens?.listing.isEmpty == false
+    }
 
     private func listen() throws(HTTPFailure) {
         do throws(HTTPFailure) {
@@ -67,7 +69,7 @@ final class CockpitListeners {
             pageServer = nil
             logger.notice(
                 .cockpitLocalOnly, "the cockpit now listens only on its local socket",
-                [("reason", "the last user was removed")])
+                [("reason", "the last user or token was removed")])
         }
         guard pageServer == nil else { return }
         if mayListen {

@@ -72,7 +72,8 @@ package final class CockpitService {
             page(cockpit)
             listeners = nil
         } else {
-            let server = CockpitServer(cockpit, Authenticator(hostNames: settings.hostNames.map(\.value)), stores.users)
+            let authenticator = Authenticator(hostNames: settings.hostNames.map(\.value), tokens: stores.tokens)
+            let server = CockpitServer(cockpit, authenticator, stores.users)
             listeners = CockpitListeners(settings, server, CockpitHealth(shards), stores.users, logger)
         }
         starter = FollowerStarter(configuration, reportFolder: CockpitService.reportFolder, FollowerLog(logger: logger))

@@ -11,6 +11,7 @@ import Telemetry
 
 struct CockpitStores {
     let users: UserStore
+    let tokens: TokenStore
     let followUps: FollowUpStore?
     let campaigns: CampaignRecorder?
     private(set) var history: HistoryStore?
@@ -47,6 +48,9 @@ struct CockpitStores {
             campaigns = try CockpitStores.openCampaigns("\(folder)/campaigns.db", campaignSettings, logger)
         }
         users = try UserStore("\(folder)/people")
+        tokens = try TokenStore("\(folder)/tokens") {
+            logger.notice(.tokenChanged, "API token changed", [("name", $0), ("access", $1)])
+        }
     }
 
     private static func openFollowUps(_ path: String, _ logger: Logger) throws(TextFailure) -> FollowUpStore {

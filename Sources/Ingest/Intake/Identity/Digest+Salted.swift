@@ -4,7 +4,7 @@ import Model
 
 extension Digest {
     /// Computes the id's 16-byte BLAKE2b digest, keyed with the salt.
-    init(of id: UnsafeRawBufferPointer, salt: [UInt8]) {
+    package init(of id: UnsafeRawBufferPointer, salt: [UInt8]) {
         var words: (UInt64, UInt64) = (0, 0)
         withUnsafeMutableBytes(of: &words) { out in
             guard let start = out.baseAddress?.assumingMemoryBound(to: UInt8.self) else { return }

@@ -1,6 +1,7 @@
 // Dispatches requests in the cockpit, rfmd's dashboard and query server: finds a request's route, validates the request
 // against it and calls the route's handler.
 import HTTPServer
+import Model
 
 extension Cockpit {
     /// Checks the session (401), the role (403), the parameters (400) and the method (405), in that order.
@@ -8,11 +9,14 @@ extension Cockpit {
         let route = Route.find(request, on: transport.listener)
         let (principal, role) = transport.authenticate(request)
         if role == .anyone && route.role != .anyone {
+            let token = transport.server?.authenticator.bearerToken(request)
+            if token?.hasPrefix(TokenStore.prefix) == true { return Problem.invalidToken.response }
             return Problem.authenticationRequired(hasUsers: transport.hasUsers).response
         }
         do throws(Problem) {
             if role < route.role {
-                throw Problem(403, "your account is read-only", "an operator can change that with 'rfmd cockpit user'")
+                let advice = "an operator can change that with 'rfmd cockpit user' or 'rfmd cockpit token'"
+                throw Problem(403, "your account is read-only", advice)
             }
             try route.validate(request)
             let id = route.pathID(in: request.path) ?? request.parameters["id"] ?? ""
@@ -105,6 +109,19 @@ struct RouteCall {
         return server
     }
 
+    /// Lists, creates or revokes tokens, depending on the method.
+    func manageTokens() throws(Problem) -> HTTPResponse {
+        guard let tokens = try requireServer().authenticator.tokens else { throw Problem.unknownPath(request.path) }
+        do throws(TextFailure) {
+            if request.method == "POST" {
+                let canEdit = request.parameters["role"] == "editor"
+                return HTTPResponse(200, try tokens.create(id, canEdit: canEdit, now: cockpit.options.now()) + "\n")
+            }
+            if request.method == "DELETE" { try tokens.revoke(id, now: cockpit.options.now()) }
+            return HTTPResponse(200, tokens.listing.joined())
+        } catch { return HTTPResponse(422, "\(error.text)\n") }
+    }
+
     func createLink() throws(Problem) -> HTTPResponse {
         guard case .socket(let server, let address) = transport else { throw Problem.unknownPath(request.path) }
         return HTTPResponse(200, address + server.authenticator.newLink() + "\n")
@@ -123,6 +140,8 @@ struct RouteCall {
 }
 
 extension Problem {
+    static let invalidToken = Problem(401, "unknown or revoked token", "create one with 'rfmd cockpit token create'")
+
     static func unknownPath(_ path: String) -> Problem {
         Problem(404, "unknown path \(path)", "the API is described in /v1/openapi.json")
     }

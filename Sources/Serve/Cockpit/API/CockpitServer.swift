@@ -1,5 +1,5 @@
 // The entry points for TCP and Unix socket requests to the cockpit, rfmd's dashboard and query server. TCP clients need
-// a session to read data. Any local user who can open the Unix socket has full access.
+// a session or a token to read data. Any local user who can open the Unix socket has full access.
 import HTTPServer
 import Intake
 import Model

@@ -36,7 +36,8 @@ struct Problem: Error {
             if let offset { json.number("offset", Int64(offset)) }
             extraMembers?(json)
         }
-        return HTTPResponse(status, .whole(json.out.array), type: "application/problem+json")
+        let headers = status == 401 ? [("WWW-Authenticate", "Bearer realm=\"rfmd\"")] : []
+        return HTTPResponse(status, .whole(json.out.array), type: "application/problem+json", headers: headers)
     }
 
     /// Returns the error as plain text for a terminal. If the error has an offset, a caret points to that position in

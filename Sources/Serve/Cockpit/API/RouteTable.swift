@@ -22,7 +22,7 @@ extension Route {
             call in call.signOut()
         },
 
-        // Administration, for `rfmd cockpit link` and `rfmd cockpit user`.
+        // Administration, for the subcommands of `rfmd cockpit`.
         Route(.get, "/link", parameters: [], role: .administrator, only: .socket, compatibility: .unchecked) {
             call throws(Problem) in try call.createLink()
         },
@@ -31,6 +31,15 @@ extension Route {
         },
         Route(.post, "/people", parameters: ["may"], role: .administrator, only: .socket, compatibility: .unchecked) {
             call throws(Problem) in try call.requireServer().changeUser(call.request)
+        },
+        Route(.get, "/tokens", parameters: [], role: .administrator, only: .socket) {
+            call throws(Problem) in try call.manageTokens()
+        },
+        Route(.post, "/tokens", parameters: ["id", "role"], role: .administrator, only: .socket) {
+            call throws(Problem) in try call.manageTokens()
+        },
+        Route(.delete, "/tokens", parameters: ["id"], role: .administrator, only: .socket) {
+            call throws(Problem) in try call.manageTokens()
         },
 
         // Reports.

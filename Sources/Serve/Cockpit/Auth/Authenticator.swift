@@ -1,5 +1,5 @@
 // Authenticates TCP requests. A user gets a session by signing in, or by opening a sign-in link that was created on
-// this machine. Cross-site requests are rejected.
+// this machine. A program sends a bearer token. Cross-site requests are rejected.
 import HTTPServer
 import Model
 import Synchronization
@@ -18,6 +18,7 @@ package final class Authenticator: Sendable {
     }
 
     private let state = Mutex(State())
+    package let tokens: TokenStore?
     private let hostNames: Set<String>
     private let acceptsIPAddresses: Bool
     private let cookieName: String
@@ -29,12 +30,15 @@ package final class Authenticator: Sendable {
     /// Creates an authenticator that accepts `hostNames` and the loopback names in the `Host` header. If
     /// `acceptsIPAddresses` is true, it also accepts any IP address. This is for a server in a container, which cannot
     /// know its external address. It is safe because DNS rebinding requires a host name.
-    package init(hostNames: [String], acceptsIPAddresses: Bool = false, cookieName: String = "rfmd") {
+    package init(
+        hostNames: [String], acceptsIPAddresses: Bool = false, cookieName: String = "rfmd", tokens: TokenStore? = nil
+    ) {
+        self.tokens = tokens
         (self.acceptsIPAddresses, self.cookieName) = (acceptsIPAddresses, cookieName)
         self.hostNames = Set(["localhost", "127.0.0.1", "[::1]"] + hostNames.map { $0.lowercased() })
     }
 
-    private static func randomToken() -> String {
+    static func randomToken() -> String {
         var source = SystemRandomNumberGenerator()
         return Digest(high: source.next(), low: source.next()).description
             + Digest(high: source.next(), low: source.next()).description
@@ -118,6 +122,10 @@ package final class Authenticator: Sendable {
             request.headers["origin"] != nil || request.headers["sec-fetch-site"]?.hasSuffix("-site") == true
         let signsOut = isFromPage && request.path == "/v1/session/end"
         guard request.method == "POST" || request.method == "DELETE" || signsOut else { return nil }
+        // A program has no origin. A browser is checked even with a token, which a proxy may have added.
+        if !isFromPage, let token = bearerToken(request) {
+            return tokens?.principal(token) == nil ? .invalidToken : nil
+        }
         guard let origin = request.headers["origin"], origin.lowercased().hasSuffix("://" + host) else {
             return Problem(403, "a \(request.method) request must send this server's own address in its Origin header")
         }
@@ -134,8 +142,17 @@ package final class Authenticator: Sendable {
         return cookies.filter { $0.hasPrefix(cookieName + "=") }.map { String($0.dropFirst(cookieName.count + 1)) }
     }
 
-    /// Returns the principal of the request's session, or nil if the request has no valid session.
+    func bearerToken(_ request: HTTPRequest) -> String? {
+        guard let words = request.headers["authorization"]?.utf8.split(separator: 0x20), words.count == 2 else {
+            return nil
+        }
+        return String(words[0])?.lowercased() == "bearer" ? String(words[1]) : nil
+    }
+
+    /// Returns the principal of the request's token or session, or nil if that is not valid. A token that is not
+    /// rfmd's is ignored, because a single sign-on proxy may pass its own along with the session.
     func principal(_ request: HTTPRequest) -> Principal? {
+        if let token = bearerToken(request), token.hasPrefix(TokenStore.prefix) { return tokens?.principal(token) }
         let now = TrustedClock.monotonic()
         let sessions = sessionTokens(request)
         return state.withLock { state in

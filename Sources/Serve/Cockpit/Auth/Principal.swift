@@ -1,7 +1,7 @@
 // The identity and permissions of the user who sent a request.
 
 package struct Principal: Sendable, Equatable {
-    /// The user's name. It is nil for a user who opened a sign-in link or connected to the Unix socket.
+    /// The user's name, or `token:NAME`. It is nil for a user who opened a sign-in link or connected to the Unix socket.
     package var name: String?
     /// Whether the user may see contact details, mark customers as followed up, export lists and change campaigns.
     package var canEdit: Bool

@@ -1,8 +1,6 @@
 // Stores the users who may sign in, and their roles. Passwords are stored only as hashes, which libsodium computes and
 // verifies.
 import CSodium
-import Glibc
-import History
 import Model
 import Synchronization
 import Worker
@@ -42,16 +40,7 @@ package final class UserStore: Sendable {
     package init(_ path: String) throws(TextFailure) {
         guard sodium_init() >= 0 else { throw TextFailure(text: "cannot initialise libsodium") }
         self.path = path
-        guard let file = fopen(path, "re") else {
-            if errno == ENOENT { return }
-            throw TextFailure(text: "\(path): \(String(cString: strerror(errno)))")
-        }
-        defer { fclose(file) }
-        var line: UnsafeMutablePointer<CChar>?
-        var capacity = 0
-        defer { free(line) }
-        while getline(&line, &capacity, file) > 0, let line {
-            let parts = String(cString: line).split(separator: "\t").map { $0.filter { !$0.isNewline } }
+        for parts in try CredentialFile.read(path) {
             guard parts.count == 3 else {
                 throw TextFailure(text: "\(path) is damaged: move it aside and recreate the users")
             }
@@ -104,13 +93,7 @@ package final class UserStore: Sendable {
         try state.withLock { state throws(TextFailure) in
             var next = state
             body(&next)
-            let lines = next.users.sorted { $0.key < $1.key }.map { name, user in
-                "\(name)\t\(user.canEdit ? "work" : "look")\t\(user.hash)\n"
-            }
-            let bytes = Array(lines.joined().utf8)
-            if let reason = FileReplacement.write(bytes, to: path, via: "\(path).new", mode: 0o600) {
-                throw TextFailure(text: "\(path) cannot be written: \(reason)")
-            }
+            try CredentialFile.write(next.users.map { [$0, $1.canEdit ? "work" : "look", $1.hash] }, to: path)
             state = next
         }
     }
