@@ -26,6 +26,20 @@ static inline struct MHD_Daemon *rfmd_http_start(
       MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)32768, MHD_OPTION_END);
 }
 
+// Starts a server that has no thread and may suspend connections. The caller enforces all time limits.
+static inline struct MHD_Daemon *rfmd_http_start_polled(
+    const struct sockaddr *address, unsigned int connections, MHD_AccessHandlerCallback answer,
+    MHD_RequestCompletedCallback ended, MHD_NotifyConnectionCallback connected, void *context) {
+  return MHD_start_daemon(
+      MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME | (address->sa_family == AF_INET6 ? MHD_USE_IPv6 : 0), 0, NULL, NULL, answer,
+      context, MHD_OPTION_SOCK_ADDR, address, MHD_OPTION_NOTIFY_COMPLETED, ended, context, MHD_OPTION_NOTIFY_CONNECTION,
+      connected, context, MHD_OPTION_CONNECTION_LIMIT, connections, MHD_OPTION_END);
+}
+
+static inline int rfmd_http_epoll(struct MHD_Daemon *daemon) {
+  return MHD_get_daemon_info(daemon, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd;
+}
+
 // Sets how long a connection may be idle. That includes the time in which the client does not read its response.
 static inline void rfmd_http_set_timeout(struct MHD_Connection *connection, unsigned int seconds) {
   MHD_set_connection_option(connection, MHD_CONNECTION_OPTION_TIMEOUT, seconds);
