@@ -9,7 +9,7 @@ package struct HTTPRequest: Sendable {
     package var path: String
     /// The query parameters. A parameter without a value maps to "".
     package var parameters: [String: String]
-    /// The headers, keyed by lower-case name. Only those in `usedHeaders` are included.
+    /// The headers, keyed by lower-case name. Of a repeated header, the first counts.
     package var headers: [String: String] = [:]
     package var body: [UInt8] = []
     /// Returns whether the client has disconnected. Do not call it after the response has been sent.
@@ -23,19 +23,11 @@ package struct HTTPRequest: Sendable {
     /// `POLLRDHUP`, which means that the peer has stopped sending. Linux supports it, but the Glibc module does not
     /// export it.
     private static let peerHangUp: Int16 = 0x2000
-    private static let usedHeaders = [
-        "cookie", "host", "origin", "accept-language", "x-forwarded-proto", "via", "webhook-id", "webhook-timestamp",
-        "webhook-signature",
-    ]
 
     init(_ connection: OpaquePointer, _ method: String, path: String, body: [UInt8]) {
         (self.method, self.path, self.body) = (method, path, body)
-        parameters = HTTPRequest.parameters(connection)
-        for name in HTTPRequest.usedHeaders {
-            if let value = MHD_lookup_connection_value(connection, .HEADER_KIND, name) {
-                headers[name] = String(cString: value)
-            }
-        }
+        parameters = Dictionary(HTTPRequest.values(.GET_ARGUMENT_KIND, connection)) { _, last in last }
+        headers = Dictionary(HTTPRequest.values(.HEADER_KIND, connection)) { first, _ in first }
         let socket = rfmd_http_socket(connection)
         isDisconnected = {
             var state = pollfd(fd: socket, events: HTTPRequest.peerHangUp, revents: 0)
@@ -43,18 +35,28 @@ package struct HTTPRequest: Sendable {
         }
     }
 
-    private static func parameters(_ connection: OpaquePointer) -> [String: String] {
-        var found: [String: String] = [:]
+    private static func values(_ kind: MHD_ValueKind, _ connection: OpaquePointer) -> [(String, String)] {
+        var found: [(String, String)] = []
         withUnsafeMutablePointer(to: &found) { found in
             _ = MHD_get_connection_values(
-                connection, .GET_ARGUMENT_KIND,
-                { found, _, name, value in
+                connection, kind,
+                { found, kind, name, value in
                     guard let found, let name else { return .YES }
-                    found.assumingMemoryBound(to: [String: String].self).pointee[String(cString: name)] =
-                        value.map { String(cString: $0) } ?? ""
+                    let key = kind == .HEADER_KIND ? HTTPRequest.lowercased(name) : String(cString: name)
+                    found.assumingMemoryBound(to: [(String, String)].self).pointee
+                        .append((key, value.map { String(cString: $0) } ?? ""))
                     return .YES
                 }, found)
         }
         return found
+    }
+
+    /// Changes only ASCII letters, which is much faster than `String.lowercased`.
+    private static func lowercased(_ name: UnsafePointer<CChar>) -> String {
+        let count = strlen(name)
+        return String(unsafeUninitializedCapacity: count) { bytes in
+            for index in 0..<count { bytes[index] = UInt8(truncatingIfNeeded: tolower(Int32(name[index]))) }
+            return count
+        }
     }
 }
