@@ -15,6 +15,19 @@ extension BrokerTests {
             let cockpit = try shop.startCockpit()
             try shop.fixture.awaitDrained(daemon)
             try shop.awaitExpectedState(cockpit)
+            // Lookups wait for the first confirmed catch-up, and then follow new orders.
+            func orders() throws -> Int {
+                let arguments = [
+                    "-s", "--unix-socket", shop.folder.url("socket").path, "http://localhost/v1/profiles/c1",
+                ]
+                return try Command.run("curl", arguments).outputText.firstMatch(of: /"orders_total":(\d+)/).flatMap {
+                    Int($0.1)
+                } ?? 0
+            }
+            try wait(for: "a profile") { try orders() == 20 }
+            try shop.simulate(days: 3)
+            try wait(for: "a newer profile") { try orders() == 21 }
+            try shop.awaitExpectedState(cockpit)
             let script = Repository.root.appending(path: "Tests/BrokerTests/Support/openapi.py").path()
             // Only Debian's own interpreter can import the Debian package that the script needs.
             let run = try Command.run("/usr/bin/python3", [script, shop.folder.url("socket").path, "c1"])

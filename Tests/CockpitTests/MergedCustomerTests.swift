@@ -1,6 +1,7 @@
 // Checks how the cockpit (rfmd's web dashboard and query API) responds as customers are merged and erased.
 import Codec
 import Engine
+import HTTPServer
 import History
 import Model
 import Rules
@@ -64,6 +65,9 @@ import Testing
         #expect(customer["former_ids"] as? [String] == ["c0"])
         #expect(try listed(["q": "c0"]) == ["c1"])
         #expect(try shop.text("/v1/customers/c0", ["as": "text"]).contains("former ids: c0"))
+        #expect(try shop.json("/v1/profiles/c0").string("customer_id") == "c1")
+        erase("c1")
+        #expect(shop.cockpit.handle(HTTPRequest("/v1/profiles/c0")).status == 404)
     }
 
     @Test func aMergeThatIsUnderWayIsShown() throws {
@@ -80,6 +84,7 @@ import Testing
             #expect(engine.apply(input, at: TestShop.now) == .accepted)
         }
         #expect(try shop.text("/v1/customers/new").contains(#""tier":null"#))
+        #expect(shop.cockpit.handle(HTTPRequest("/v1/profiles/new")).status == 503)
     }
 
     @Test func aScanInChunksVisitsEachRemainingCustomerOnce() {

@@ -28,6 +28,7 @@ import Testing
         "GET /v1/customers.txt": .editor,
         "GET /v1/customers/{id}": .viewer,
         "GET /v1/customer": .viewer,
+        "GET /v1/profiles/{id}": .viewer,
         "GET /v1/count": .viewer,
         "GET /v1/count.txt": .viewer,
         "GET /v1/follow-up": .viewer,

@@ -71,6 +71,7 @@ package final class Cockpit: Sendable {
     let shards: FollowedShards
     let options: Options
     let fitter: Fitter
+    let profiles: ProfileLookup
     let reconstructor: Reconstructor
     let backtester = Backtester()
     let aggregatesCache: CustomerAggregatesCache
@@ -89,6 +90,7 @@ package final class Cockpit: Sendable {
         self.campaignRecorder = campaignRecorder
         (self.shards, self.options, self.followUpStore) = (shards, options, followUpStore)
         fitter = Fitter(shards, options)
+        profiles = ProfileLookup(shards)
         reconstructor = Reconstructor(shards)
         let historyHolder = HistoryHolder()
         aggregatesCache = CustomerAggregatesCache(shards, followUp: options.followUpRule, fitter: fitter) {

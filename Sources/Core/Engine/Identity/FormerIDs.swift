@@ -58,7 +58,16 @@ extension ByteReader {
     }
 }
 
+extension Engine {
+    /// Returns the ordinal of the customer who has this current or former id.
+    package func ordinal(ofAnyID id: [UInt8]) -> Int? {
+        id.isEmpty ? nil : id.withUnsafeBytes { table.find($0, hash: table.hash($0)) ?? formerIDs.ordinal(of: $0) }
+    }
+}
+
 extension CustomerReader {
+    package func ordinal(ofAnyID id: [UInt8]) -> Int? { engine.ordinal(ofAnyID: id) }
+
     /// Returns the ordinal of the customer into whom this id was merged, if they are in this shard.
     package func ordinal(ofFormerID id: UnsafeRawBufferPointer) -> Int? { engine.formerIDs.ordinal(of: id) }
 

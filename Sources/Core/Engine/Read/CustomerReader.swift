@@ -6,7 +6,7 @@
 import Model
 import Rules
 
-/// A read-only view of one engine. Use it only on the engine's thread, and never while the engine is part-way through a
+/// A read-only view of one engine. Use it only while no thread changes the engine, and never part-way through a
 /// group of records (see `Engine.finishSlice`).
 package final class CustomerReader {
     let engine: Engine

@@ -56,6 +56,13 @@ package final class Follower: Sendable {
         var hasEnded = false
     }
 
+    /// The shards that the follower's thread leaves unchanged until it takes the lock again.
+    private struct RestingShards: @unchecked Sendable {
+        /// Nil until somebody has asked for them.
+        var views: [ShardView]?
+    }
+
+    private let resting = Mutex(RestingShards())
     package let options: FollowerOptions
     private let ports: FollowerPorts
     private let state = Mutex(State())
@@ -117,22 +124,40 @@ package final class Follower: Sendable {
         }
         var unfinished: [PendingQuery] = []
         for var query in waiting {
-            for followed in shards where query.remaining.contains(followed.index) && followed.isBetweenBatches {
-                guard let shard = followed.shard, followed.unavailability == nil else { continue }
+            for followed in shards where query.remaining.contains(followed.index) {
+                guard let view = view(of: followed, source) else { continue }
                 query.remaining.remove(followed.index)
-                query.visit(
-                    ShardView(
-                        index: followed.index, engine: shard.engine, version: shard.applier.version,
-                        digest: shard.versionDigest, chain: shard.sealed.chain, batch: shard.sealed.batch,
-                        emitFrom: shard.genesis.emitFrom,
-                        asOf: followed.asOf(source), lagMilliseconds: followed.lagMilliseconds(source) ?? 0,
-                        storedVersions: followed.storedVersions))
+                query.visit(view)
             }
             let hasTimedOut = ports.clock.elapsed() - query.submittedAt > Follower.queryTimeoutMilliseconds
             let canStillRun = shards.contains { query.remaining.contains($0.index) && $0.unavailability == nil }
             if canStillRun && !hasTimedOut { unfinished.append(query) } else { query.finally(query.remaining.sorted()) }
         }
         if !unfinished.isEmpty { state.withLock { $0.queries.insert(contentsOf: unfinished, at: 0) } }
+    }
+
+    /// Returns nil unless the shard is available and at a batch boundary.
+    private func view(of followed: FollowedShard, _ source: any RecordSource) -> ShardView? {
+        guard followed.isBetweenBatches, let shard = followed.shard, followed.unavailability == nil else { return nil }
+        return ShardView(
+            index: followed.index, engine: shard.engine, version: shard.applier.version,
+            digest: shard.versionDigest, chain: shard.sealed.chain, batch: shard.sealed.batch,
+            emitFrom: shard.genesis.emitFrom,
+            asOf: followed.asOf(source), lagMilliseconds: followed.lagMilliseconds(source) ?? 0,
+            storedVersions: followed.storedVersions)
+    }
+
+    /// Lets other threads read the shards during `body`, which must not change them.
+    func rest(_ shards: [FollowedShard], _ source: any RecordSource, during body: () -> Void) {
+        if resting.withLock({ $0.views == nil }) { return body() }
+        let offered = RestingShards(views: shards.compactMap { view(of: $0, source) })
+        resting.withLock { $0 = offered }
+        body()
+        resting.withLock { $0.views = [] }
+    }
+
+    package func visitRestingShards(_ visit: (ShardView) -> Void) {
+        resting.withLock { if let views = $0.views { views.forEach(visit) } else { $0.views = [] } }
     }
 
     // MARK: Thread

@@ -87,6 +87,13 @@ package struct FollowerStatus: Sendable, Equatable {
             self.millisecondsSinceCaughtUp = millisecondsSinceCaughtUp
             self.confirmedAt = confirmedAt
         }
+
+        /// Returns how long ago the whole journal was last known to be applied, in ms, or nil if it never was.
+        package func journalLag(at now: Int64) -> Int64? {
+            guard problem == nil else { return nil }
+            let followsJournal = millisecondsSinceCaughtUp != nil
+            return followsJournal ? confirmedAt.map { max(0, now - $0) } : lagMilliseconds
+        }
     }
 
     package var shards: [Shard] = []

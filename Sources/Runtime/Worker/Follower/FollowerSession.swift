@@ -59,10 +59,12 @@ final class FollowerSession {
             }
             var didWork = false
             for shard in shards where advance(shard) { didWork = true }
-            serveQueriesAndStatus()
-            // Never serve callbacks during a read, because that would discard the reader's records.
-            reader.serveCallbacks()
-            if !didWork { source.wait(timeout: 50) }
+            follower.rest(shards, source) {
+                serveQueriesAndStatus()
+                // Never serve callbacks during a read, because that would discard the reader's records.
+                reader.serveCallbacks()
+                if !didWork { source.wait(timeout: 50) }
+            }
         }
     }
 

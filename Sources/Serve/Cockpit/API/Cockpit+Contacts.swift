@@ -18,11 +18,7 @@ extension Cockpit {
     func contacts(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
         let ids = try Cockpit.ids(in: request.body)
         // Read the lag before the query, so that the results are at least as fresh as the lag indicates.
-        let lags = shards.status.flatMap(\.shards).map { shard -> Int64? in
-            guard shard.problem == nil else { return nil }
-            let followsJournal = shard.millisecondsSinceCaughtUp != nil
-            return followsJournal ? shard.confirmedAt.map { max(0, options.now() - $0) } : shard.lagMilliseconds
-        }
+        let lags = shards.status.flatMap(\.shards).map { $0.journalLag(at: options.now()) }
         let lag = lags.contains(nil) ? nil : lags.compactMap(\.self).max()
         let (found, metadata) = lookUp(ids) { fields, portrait in
             let json = JSONWriter()

@@ -34,7 +34,7 @@ extension Route {
     /// the method.
     static func find(_ request: HTTPRequest, on listener: Listener) -> Route {
         let method = Method(of: request)
-        let candidates = table.filter { $0.matches(request.path, on: listener) }
+        let candidates = table.lazy.filter { $0.matches(request.path, on: listener) }
         if let route = candidates.first(where: { $0.method == method }) { return route }
         if let route = candidates.first(where: { $0.compatibility != .legacyParametersOr404 }) { return route }
         return listener == .tcp && !request.path.hasPrefix("/v1/") ? pageFile : notFound

@@ -8,6 +8,12 @@ import HTTPServer
 extension Route {
     /// A request is handled by the first route that matches its path and method.
     static let table: [Route] = [
+        // The lookup comes first, because a checkout waits for it.
+        Route(.get, "/v1/profiles/{id}", parameters: [], role: .viewer) {
+            call throws(Problem) in
+            try call.cockpit.profiles.response(call.id, call.principal, now: call.cockpit.options.now())
+        },
+
         // Sessions.
         Route(.get, "/enter", parameters: ["token"], role: .anyone, only: .tcp, compatibility: .unchecked) {
             call throws(Problem) in try call.requireServer().authenticator.handleSignInLink(call.request)

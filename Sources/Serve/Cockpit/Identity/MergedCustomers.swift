@@ -6,9 +6,6 @@ import Synchronization
 import Worker
 
 extension CustomerReader {
-    /// Returns the ordinal of the customer who has this current or former id.
-    func ordinal(ofAnyID id: [UInt8]) -> Int? { id.withUnsafeBytes { ordinal(of: $0) ?? ordinal(ofFormerID: $0) } }
-
     func id(of ordinal: Int) -> [UInt8] { withID(ordinal) { [UInt8]($0) } }
 
     /// Returns true for a new customer who has no rung (segment) yet because they are the target of an unfinished

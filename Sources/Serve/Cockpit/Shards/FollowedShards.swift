@@ -83,6 +83,22 @@ package final class FollowedShards: Sendable {
         return (try results.withLock { $0 }.map { result throws(Failure) in try result.get() }, metadata)
     }
 
+    /// Returns any result of a brief `read`, and whether all shards were read. It waits for the followers only if the
+    /// resting shards do not settle the matter.
+    func first<Value: Sendable>(_ read: @escaping @Sendable (ShardView) -> Value?) -> (Value?, isComplete: Bool) {
+        var (found, unread): (Value?, Int) = (nil, 0)
+        for follower in followers {
+            unread += follower.shardCount
+            follower.visitRestingShards {
+                found = found ?? read($0)
+                unread -= 1
+            }
+        }
+        if found != nil || unread == 0 { return (found, unread == 0) }
+        let (parts, metadata) = map(read)
+        return (parts.compactMap(\.self).first, metadata.unavailableShards == nil)
+    }
+
     /// Works like `map`, but merges each result as it arrives, which saves memory. Throws if no shard responds.
     func reduce<Part: Sendable>(
         _ body: @escaping @Sendable (ShardView) throws(Problem) -> Part,
@@ -108,7 +124,7 @@ package final class FollowedShards: Sendable {
 /// Describes a query result: the time that it reflects, the rules version and the shards that responded.
 package struct QueryMetadata: Sendable {
     /// A shard is reported as stale if it lags the daemon by more than this.
-    private static let staleMilliseconds: Int64 = 10_000
+    static let staleMilliseconds: Int64 = 10_000
 
     /// The earliest time at which a shard was evaluated, in milliseconds. It is nil if there are no customers.
     package private(set) var asOf: Int64?

@@ -13,6 +13,13 @@ package protocol ShardProvider: Sendable {
     /// Calls `visit` once for every available shard, and then calls `finally` with the indices of the unavailable ones.
     /// Returns without waiting.
     func queryShards(_ visit: @escaping @Sendable (ShardView) -> Void, finally: @escaping @Sendable ([Int32]) -> Void)
+    /// Calls `visit` on the caller's thread for the shards that can be read at once, perhaps while a query reads them
+    /// too. It must be brief, because it holds up replay.
+    func visitRestingShards(_ visit: (ShardView) -> Void)
+}
+
+extension ShardProvider {
+    package func visitRestingShards(_: (ShardView) -> Void) {}
 }
 
 extension Follower: ShardProvider {
