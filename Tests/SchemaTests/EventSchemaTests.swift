@@ -33,7 +33,9 @@ import Testing
         """
 
     /// Returns the events that `rfmd replay` emits for `input`.
-    private static func replay(_ configuration: String = Self.configuration, _ input: String = Self.input) throws
+    private static func replay(
+        _ configuration: String = Self.configuration, _ input: String = Self.input, flags: [String] = []
+    ) throws
         -> [String]
     {
         let folder = try TemporaryFolder()
@@ -43,7 +45,7 @@ import Testing
                 "replay", "--config", try folder.write(configuration, to: "rfmd.yaml"), "--until",
                 "2026-09-01T00:00:00Z",
                 try folder.write(input, to: "events.ndjson"),
-            ])
+            ] + flags)
         try #require(result.status == 0, "\(result.errorText)")
         return result.outputText.split(separator: "\n").map(String.init)
     }
@@ -66,6 +68,27 @@ import Testing
         }
         try #require(verdicts.count == lines.count)
         return verdicts
+    }
+
+    @Test(arguments: [false, true]) func profilesMatchTheirSchemaAndTheFieldTable(hasScores: Bool) throws {
+        let configuration = Self.configuration.replacing("name: size", with: "name: currency")
+            .replacing("recency < 10", with: "recency > 10").replacing("scores:", with: hasScores ? "scores:" : "#")
+        let line = try #require(try Self.replay(configuration, flags: ["--profiles"]).last)
+        let profile = String(try #require(line.wholeMatch(of: /\{"key":".*?","value":(.*)\}/)).1)
+        let facts = """
+            "tags":["recent"],"orders_total":5,"spend_total":"662.00","currency":"USD",\
+            "first_order":"2026-01-01T10:00:00.000Z","last_order":"2026-02-26T10:00:00.000Z","contactable":false,\
+            "as_of":"2026-09-01T00:00:00.000Z"
+            """
+        for part in [facts, #""currency_rung":"small""#, #""r_score":\#(hasScores ? "1" : "null")"#] {
+            #expect(profile.contains(part))
+        }
+        let fixed = ProfileField.fixed.map(\.name)
+        let keys = profile.matches(of: /"(\w+)":/).map { String($0.1) }
+        #expect(keys.filter { !["tier", "lifecycle", "currency_rung"].contains($0) } == fixed)
+        let incomplete = fixed.map { profile.replacing("\"\($0)\":", with: "\"other\":") }
+        let verdicts = try Self.validate([profile, profile.replacing("\"662.00\"", with: "662")] + incomplete)
+        #expect(verdicts[0].errors == [] && verdicts.dropFirst().allSatisfy { !$0.errors.isEmpty })
     }
 
     @Test func realEventsAreValidAndHaveNoUndocumentedField() throws {
@@ -204,7 +227,8 @@ import Testing
             for item in object.values { collect(item) }
         }
         let folder = EventSchemaTests.docs.appendingPathComponent("schemas")
-        for file in try FileManager.default.contentsOfDirectory(at: folder, includingPropertiesForKeys: nil) {
+        for file in try FileManager.default.contentsOfDirectory(at: folder, includingPropertiesForKeys: nil)
+        where file.lastPathComponent != "profile.v1.json" {
             collect(try JSONSerialization.jsonObject(with: Data(contentsOf: file)))
         }
         #expect(names.count > 25)

@@ -41,6 +41,7 @@ final class ReplayCommand {
         let plan = try invocation.replayPlan(configuration)
         let replay = ReplayCommand(configuration, plan)
         replay.replayer.mutesBackfill = invocation.flags.contains("mute-backfill")
+        if invocation.flags.contains("profiles") { replay.printProfilesInsteadOfEvents() }
         let inputs = plan.paths + invocation.all("fit")
         try replay.run(until: until, state: invocation.value("state"), inputs: inputs)
         NextStep.printAtTerminal(nextStep(state: invocation.value("state")))
@@ -95,6 +96,26 @@ final class ReplayCommand {
         emitted += 1
         reach?.record(effect)
         output.flushIfNeeded()
+    }
+
+    private func printProfilesInsteadOfEvents() {
+        let encoder = ProfileEncoder(configuration.rules, currency: configuration.version.money.currency)
+        replayer.engine.trackProfiles(true)
+        replayer.recordsPerSlice = 1
+        replayer.onEffect = { [reach] in reach?.record($0) }
+        replayer.onSliceEnd = { [engine = replayer.engine, output] in
+            func write(_ key: [UInt8], value: (ByteBuffer) -> Void) {
+                output.buffer.append(contentsOf: "{\"key\":")
+                key.withUnsafeBytes { output.buffer.appendJSON($0) }
+                output.buffer.append(contentsOf: ",\"value\":")
+                value(output.buffer)
+                output.buffer.append(contentsOf: "}\n")
+                output.flushIfNeeded()
+            }
+            let (profiles, tombstones) = engine.takeProfiles()
+            for profile in profiles { write(profile.id) { encoder.append(profile, to: $0) } }
+            for id in tombstones { write(id) { $0.append(contentsOf: "null") } }
+        }
     }
 
     // MARK: Reporting

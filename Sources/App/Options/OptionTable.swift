@@ -255,6 +255,7 @@ package enum OptionTable {
                     "topic", "TOPIC", help: "read this topic from its beginning to its current end; may be repeated"),
                 Option(
                     "mute-backfill", help: "suppress changes caused by backfill records, as the daemon does"),
+                Option("profiles", help: "print the records of rfm.profiles instead of the events"),
                 Option(
                     "state", "FILE",
                     help:

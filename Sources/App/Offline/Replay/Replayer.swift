@@ -14,6 +14,8 @@ package final class Replayer {
     package let engine: Engine
     /// Receives each effect. The effect is valid only during the call.
     package var onEffect: ((Effect) -> Void)?
+    package var onSliceEnd: () -> Void = {}
+    package var recordsPerSlice = 1_000
     /// If set, the decoded events go to this collector instead of the engine.
     package var collector: EventCollector?
     package var onRejection: (OfflineRecord, Rejection) -> Void = { _, _ in }
@@ -141,13 +143,14 @@ package final class Replayer {
         counts.count(disposition)
         if case .rejected(let rejection) = disposition { onRejection(record, rejection) }
         recordsInSlice += 1
-        if recordsInSlice >= 1_000 { finishSlice() }
+        if recordsInSlice >= recordsPerSlice { finishSlice() }
     }
 
     private func finishSlice(advancingTo time: Int64? = nil) {
         recordsInSlice = 0
         engine.finishSlice(advancingTo: time)
         engine.takeEffects(onEffect)
+        onSliceEnd()
     }
 
     // MARK: Reporting
