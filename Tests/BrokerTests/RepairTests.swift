@@ -114,6 +114,17 @@ extension BrokerTests {
                 .map { $0.matches(of: fields).map(\.1).filter { $0 != "null" }.joined(separator: ",") }.sorted()
         }
 
+        /// Returns the order counts in the profiles that the newest genesis has written.
+        private func newestProfiles() throws -> [String: String] {
+            let records = try fixture.read(fixture.outputs.profiles)
+            var orders: [String: String] = [:]
+            for record in records where record.headers == records.last?.headers {
+                let match = record.valueText.firstMatch(of: /"orders_total":(\d+)/)
+                orders[String(decoding: record.key ?? [], as: UTF8.self)] = match.map { String($0.1) }
+            }
+            return orders
+        }
+
         /// The running daemon makes the restore wait, with its files staged.
         private func expectNoCopiesAfterAKilledRestore() throws {
             let script = """
@@ -128,6 +139,7 @@ extension BrokerTests {
         }
 
         @Test(arguments: [false, true]) func aRebuildContinuesFromTheNewestState(isBackup: Bool) throws {
+            fixture.hasProfiles = isBackup
             for (number, id) in ["erased", "old", "new", "refuses"].enumerated() { try send(number, id) }
             try run()
             if isBackup { try rfmd("backup") }
@@ -147,6 +159,7 @@ extension BrokerTests {
             #expect(log.contains(/the 2 customers of its newest state. The records from about \S+Z to \S+Z/), "\(log)")
             try run()
             #expect(try customers("orders_total|marketing") == ["later,1", "new,2", "refuses,1,false"])
+            if isBackup { #expect(try newestProfiles() == ["later": "1", "new": "2", "refuses": "1"]) }
             #expect(try fixture.events().count == events)
         }
 
@@ -223,6 +236,7 @@ extension BrokerTests {
             }
             let events = try fixture.events().count
             isCorrected = true
+            fixture.hasProfiles = true
             let killed = try DaemonProcess(
                 fixture.yaml(configure), subcommand: "recount", arguments: ["--keep-orders", "--keep-merges"])
             while killed.isRunning && !killed.log.contains("deleted: the topic") { usleep(2_000) }
@@ -232,6 +246,7 @@ extension BrokerTests {
             try rfmd("recount", "--keep-orders", "--keep-merges")
             try run { [self] in
                 #expect(try fixture.events().count == events)
+                #expect(try newestProfiles() == ["ann": "3", "imported": "1", "new": "2"])
                 try send(90, "", "refund")
             }
             let left = try FileManager.default.contentsOfDirectory(atPath: fixture.folder.url.path)

@@ -58,6 +58,14 @@ import Worker
         #expect(renamed.keysRequiringRestart(after: unused, writingTo: plain.outputs) == ["outputs.topics"])
     }
 
+    @Test func profilesNeedTheirTopicAndItsKeyOnlyWhileTheyAreOn() throws {
+        let (on, ladder) = ("outputs: { profiles: true }\n", Self.ladder.replacing("tags", with: "profiles"))
+        #expect(!KafkaRequirements(try load("")).text.contains("profiles"))
+        #expect(KafkaRequirements(try load(on)).text.contains("--topic rfm.profiles"))
+        #expect(try load(on).keysRequiringRestart(after: load("")) == [])
+        #expect(problem(ladder) == "" && problem(on + ladder).contains("'profiles' is taken"))
+    }
+
     @Test func aLadderNamedTagsWorksUntilThereAreTags() throws {
         let outputs = try load(Self.ladder + Self.renamed).outputs
         #expect(outputs.topic(ofLadder: "tags") == "mine" && outputs.tags == "rfm.tags")

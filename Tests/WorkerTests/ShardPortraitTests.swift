@@ -83,6 +83,34 @@ private final class NoMembership: Membership {}
         #expect(types.map(\.value) == [Array("rfm.tag.entered.v1".utf8), Array("rfm.tag.left.v1".utf8)])
     }
 
+    @Test func profilesAreWrittenOnlyUnderAVersionThatAsksForThem() throws {
+        var version = tagged.version
+        version.writesProfiles = true
+        #expect(version.encoded.withUnsafeBytes { Version(encoded: $0) } == version)
+        let publishing = try VersionCache(source: "/rfmd/c/g").add(version, bytes: version.encoded)
+        let encoders = [tagged.digest: tagged.encoder, publishing.digest: publishing.encoder]
+        func commit() throws -> [RecordingSink.RecordedMessage] {
+            let sink = RecordingSink()
+            sink.outcomes = [.committed(offsets: [1])]
+            _ = try BatchWriter(sink, topics: topics, format: .binary).commit(
+                SealedBatch(parts: [shard.seal()], membership: NoMembership(), versions: [], encoders: encoders))
+            return sink.recorded.filter { $0.topic == "rfm.profiles" }
+        }
+        try applyProfile(born: "1980-05-17")
+        #expect(try commit() == [])
+        shard.install(publishing, slice: shard.emptySlice(wallTime: Self.wallTime))
+        #expect(shard.pendingBytes > shard.pending.bytes)
+        var records = try commit()
+        Array("c".utf8).withUnsafeBytes { shard.engine.erase($0, at: nil, announcedAt: nil, mute: .rebuild) }
+        records += try commit()
+        #expect(records.map { $0.value == nil } == [false, true])
+        let header = RecordHeader(name: "rfmd-genesis", value: Array(String(repeating: "0", count: 32).utf8))
+        #expect(records.allSatisfy { $0.key == Array("c".utf8) && $0.headers == [header] })
+        shard.install(tagged, slice: shard.emptySlice(wallTime: Self.wallTime))
+        try applyProfile(born: "1980-05-17")
+        #expect(try commit() == [])
+    }
+
     @Test func theTopicIsListedOnlyForAVersionWithTags() {
         #expect(topics.eventTopics(of: tagged.version) == ["w", "rfm.tags"])
         #expect(topics.eventTopics(of: untagged.version) == ["w"])

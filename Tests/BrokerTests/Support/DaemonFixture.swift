@@ -52,6 +52,7 @@ final class DaemonFixture {
         (topics.actions, topics.trials) = ("\(name).actions", "\(name).trials")
         (topics.identity, topics.requests) = ("\(name).identity", "\(name).requests")
         (topics.relay, topics.erased) = ("\(name).relay", "\(name).erased")
+        topics.profiles = "\(name).profiles"
         return topics
     }
     /// True if the test's rules delay downgrades with a grace period. The pending-downgrades topic then counts as an
@@ -63,6 +64,7 @@ final class DaemonFixture {
     var hasIdentity = false
     /// Adds the topic names that the `erasure` setting needs. The test must still enable the feature itself.
     var hasErasure = false
+    var hasProfiles = false
     var eventTopics: [String] {
         outputs.ladders.values.sorted() + [outputs.warnings] + (hasGrace ? [outputs.downgrades] : [])
             + (hasTags ? [outputs.tags] : []) + (hasPlaybooks ? [outputs.actions, outputs.trials] : [])
@@ -112,6 +114,7 @@ final class DaemonFixture {
         if hasIdentity || hasErasure { optional = ["identity": outputs.identity, "requests": outputs.requests] }
         if hasIdentity { optional["relay"] = outputs.relay }
         if hasErasure { optional["erased"] = outputs.erased }
+        if hasProfiles { optional["profiles"] = outputs.profiles }
         let topics = [
             "dead_letters": outputs.deadLetters, "journal": outputs.journal, "versions": outputs.versions,
             "warnings": outputs.warnings, "events": outputs.events, "intake": outputs.intake,
@@ -129,7 +132,7 @@ final class DaemonFixture {
             \(options.inputYAML ?? inputs.map { "  - { topic: \($0) }" }.joined(separator: "\n"))
             time: { clock: \(options.clock) }
             preset: \(options.preset)
-            outputs: { topics: { \(topics.sorted { $0.key < $1.key }.map { "\($0.key): \($0.value)" }.joined(separator: ", ")) } }
+            outputs: { \(hasProfiles ? "profiles: true, " : "")topics: { \(topics.sorted { $0.key < $1.key }.map { "\($0.key): \($0.value)" }.joined(separator: ", ")) } }
             snapshots: { folder: \(folder.url.path), every: \(options.snapshotEvery), keep: \(options.snapshotsKept) }
             \(options.emitFrom.map { "emit_from: \($0)" } ?? "")
             \(options.extraYAML)

@@ -28,6 +28,18 @@ extension Engine {
     /// Starts or stops the tracking. While it is on, the caller must call `takeProfiles` after every batch.
     package func trackProfiles(_ isOn: Bool) { profileMarks = isOn ? profileMarks ?? ProfileMarks() : nil }
 
+    /// Makes a state that was built outside a batch publish all of its profiles, by a sweep under the same rules.
+    /// Due timers fire silently. Returns false, and does nothing, if a catch-up will publish the profiles.
+    package func beginProfileSweep() -> Bool {
+        if isCatchingUp { return false }
+        while !isSettled {
+            finishSlice(advancingTo: nil)
+            takeEffects(nil)
+        }
+        install(rules, limits: limits)
+        return true
+    }
+
     /// An upper bound on the number of profiles and tombstones that `takeProfiles` would return.
     package var pendingProfiles: Int { profileMarks.map { $0.changed.count + $0.removed.count } ?? 0 }
 
