@@ -75,6 +75,7 @@ import Testing
             ("http.", minimal + "http: { zzz: 1 }\n"), ("cockpit.", minimal + "cockpit: { zzz: 1 }\n"),
             ("deliver.", minimal + "deliver: { zzz: 1 }\n"),
             ("destinations[].", minimal + "destinations: [ { name: a, kind: slack, url: u, zzz: 1 } ]\n"),
+            ("receive.", minimal + "receive: { zzz: 1 }\n"),
             ("time.", minimal + "time: { zzz: 1 }\n"),
             ("money.", minimal + "money: { zzz: 1 }\n"),
             ("activity.", minimal + "activity: { zzz: 1 }\n"), ("outputs.", minimal + "outputs: { zzz: 1 }\n"),
@@ -97,6 +98,7 @@ import Testing
         let nested = [
             ("inputs[].kind", "kafka: { bootstrap: b }\ninputs: [ { topic: t, kind: { zzz: 1 } } ]\n"),
             ("inputs[].fields", "kafka: { bootstrap: b }\ninputs: [ { topic: t, fields: { zzz: 1 } } ]\n"),
+            ("receive.routes", minimal + "receive: { routes: [ { zzz: 1 } ] }\n"),
             ("scores.recency", minimal + "scores: { recency: { zzz: 1 } }\n"),
             ("ladders[]", minimal + "ladders: [ { name: a, zzz: 1, rungs: [ { name: b } ] } ]\n"),
             ("ladders[]", minimal + "ladders: [ { name: a, rungs: [ \(rung) ] } ]\n"),

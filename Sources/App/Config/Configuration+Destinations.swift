@@ -74,21 +74,29 @@ extension Configuration {
         return "http://\(settings.cockpit.hostNames.first?.value ?? Configuration.hostName()):\(port)"
     }
 
-    private func destination(_ written: DestinationSettings, _ problems: inout [DestinationProblem]) -> Destination {
-        func report(_ location: FileLocation, _ key: String, _ message: String, isUnavailable: Bool = false) {
-            problems.append(
-                (SettingsProblem(file: settings.file, location: location, key: key, message: message), isUnavailable))
-        }
-        func read(_ deferred: DeferredSecret?, _ problem: (Secret) -> String? = { _ in nil }) -> Secret? {
-            guard let deferred else { return nil }
-            do throws(DeferredSecret.Failure) {
-                let secret = Secret(try deferred.read())
-                if let message = problem(secret) { report(deferred.location, deferred.key, message) }
-                return secret
-            } catch {
-                report(deferred.location, deferred.key, error.message, isUnavailable: error.isUnavailable)
-                return nil
+    /// Reads a secret. It adds a problem if that fails, or if `check` returns a message.
+    func readSecret(_ deferred: DeferredSecret, _ problems: inout [DestinationProblem], check: (Secret) -> String?)
+        -> Secret?
+    {
+        do throws(DeferredSecret.Failure) {
+            let secret = Secret(try deferred.read())
+            if let message = check(secret) {
+                problems.append((problem(deferred.location, deferred.key, message), false))
             }
+            return secret
+        } catch {
+            problems.append((problem(deferred.location, deferred.key, error.message), error.isUnavailable))
+            return nil
+        }
+    }
+
+    func problem(_ location: FileLocation, _ key: String, _ message: String) -> SettingsProblem {
+        SettingsProblem(file: settings.file, location: location, key: key, message: message)
+    }
+
+    private func destination(_ written: DestinationSettings, _ problems: inout [DestinationProblem]) -> Destination {
+        func read(_ deferred: DeferredSecret?, _ problem: (Secret) -> String? = { _ in nil }) -> Secret? {
+            deferred.flatMap { readSecret($0, &problems, check: problem) }
         }
         var destination = Destination(name: written.name.value, kind: written.kind)
         destination.sharesKind = written.kind == .segment && settings.destinations.count { $0.kind == .segment } > 1
@@ -116,11 +124,7 @@ extension Configuration {
         destination.startsAtEarliest = written.startsAtEarliest
         destination.url = read(written.url) { WebPool.problem(withURL: $0.revealed()) }
         destination.secrets = written.secrets.compactMap { deferred in
-            read(deferred) { secret in
-                written.kind == .webhook && Webhook.key(of: secret) == nil
-                    ? "expected whsec_ followed by at least 16 bytes in base64, such as the output of 'openssl rand -base64 32'"
-                    : nil
-            }
+            read(deferred) { written.kind == .webhook ? ReceiveRoute.Kind.standard.problem(with: $0) : nil }
         }
         destination.key = read(written.key) { key in
             let text = key.revealed()
@@ -135,7 +139,7 @@ extension Configuration {
         }
         if let file = written.certificates, access(file.value, R_OK) != 0 {
             let reason = String(cString: strerror(errno))
-            report(file.location, file.key, "cannot read '\(file.value)': \(reason)", isUnavailable: true)
+            problems.append((problem(file.location, file.key, "cannot read '\(file.value)': \(reason)"), true))
         }
 
         func values(_ filter: DestinationSettings.Filter) -> [String] { written.filters[filter]?.map(\.value) ?? [] }

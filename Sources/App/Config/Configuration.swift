@@ -102,6 +102,7 @@ package struct Configuration {
         validator.names(settings)
         validator.rules(&settings, scores, money)
         DestinationCheck(settings: settings, problems: problems).run()
+        Configuration.checkReceive(settings.receive, problems)
         PlaybookCheck(settings: settings, exponent: money.exponent, problems: problems).run()
         let emitFrom = validator.emitFrom(settings)
         guard problems.list.isEmpty else { return nil }

@@ -39,7 +39,7 @@ enum DestinationKindCheck {
         checkKeys(entry, of: kind, problems)
     }
 
-    private static func choiceProblem(_ text: String, among known: [String]) -> String? {
+    static func choiceProblem(_ text: String, among known: [String]) -> String? {
         if known.contains(text) { return nil }
         return "'\(text)' is not one of \(known.joined(separator: ", "))\(Spelling.hint(text, among: known))"
     }

@@ -16,6 +16,7 @@ package struct Settings: Sendable {
     package var cockpit = CockpitSettings()
     package var deliver = DeliverSettings()
     package var destinations: [DestinationSettings] = []
+    package var receive = ReceiveSettings()
     package var inputs: [InputSettings] = []
     package var identity: IdentitySettings?
     package var erasure: ErasureSettings?

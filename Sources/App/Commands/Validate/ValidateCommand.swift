@@ -49,7 +49,10 @@ struct ValidateCommand {
         }
         configuration.printAdvice(configuration.advice)
         if sample == nil && topic == nil {
-            guard checkDestinations(configuration) else { return ExitCode.configuration }
+            let canDeliver = report(
+                configuration.destinationProblems(), note: "could not be checked, but 'rfmd deliver' needs it")
+            let canReceive = report(configuration.receiveProblems(), note: "matters only to 'rfmd receive'")
+            guard canDeliver && canReceive else { return ExitCode.configuration }
             guard checkStart(configuration, invocation) else { return ExitCode.failure }
             // Scripts read the topics and ACLs from standard output. At a terminal they would bury the verdict.
             let showsRequirements = invocation.flags.contains("acls") || isatty(STDOUT_FILENO) != 1
@@ -100,18 +103,17 @@ struct ValidateCommand {
         }
     }
 
-    /// Checks the destination secrets that this user can read, and warns about the rest. Returns false if any secret is
-    /// invalid.
-    private static func checkDestinations(_ configuration: Configuration) -> Bool {
-        let problems = configuration.destinationProblems()
+    /// Prints the problems of destinations or routes, and returns false if any is an error. Where this user cannot read
+    /// the secret, the problem is a warning with `note`.
+    private static func report(_ problems: [Configuration.DestinationProblem], note: String) -> Bool {
         for (problem, isUnavailable) in problems {
             guard isUnavailable, let location = problem.location else {
                 printError("\(problem.description)\n")
                 continue
             }
             printError(
-                "\(problem.file):\(location.line):\(location.column): warning: \(problem.key): could not be checked, "
-                    + "but 'rfmd deliver' needs it: \(ShellText.escaped(problem.message))\n")
+                "\(problem.file):\(location.line):\(location.column): warning: \(problem.key): \(note): "
+                    + "\(ShellText.escaped(problem.message))\n")
         }
         return problems.allSatisfy(\.isUnavailable)
     }

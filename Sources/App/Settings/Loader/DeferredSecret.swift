@@ -1,6 +1,5 @@
-// A secret of a destination, such as the URL of a webhook or the API key of a marketing system. Loading the
-// configuration neither reads the secret nor expands its environment variables. Only the process that sends events,
-// `rfmd deliver`, therefore needs access to them.
+// A secret of a destination or of a webhook route. Loading the configuration neither reads the secret nor expands its
+// environment variables. Only the process that uses it, `rfmd deliver` or `rfmd receive`, therefore needs access.
 import Glibc
 import Model
 

@@ -93,6 +93,7 @@ package enum SettingsLoader {
         settings.cockpit = cockpit(&root)
         settings.deliver = deliver(&root)
         settings.destinations = destinations(&root)
+        settings.receive = receive(&root)
         settings.snapshots = snapshots(&root)
         settings.backup = backup(&root)
         settings.identity = identity(&root)
@@ -120,7 +121,8 @@ package enum SettingsLoader {
             planned: ["tests"],
             advice: [
                 "alerts": "set 'cockpit.alerts: true' to publish alerts, and list their receivers under 'destinations'",
-                "webhooks": "list them under 'destinations', each with 'kind: webhook'",
+                "webhooks":
+                    "list them under 'destinations', each with 'kind: webhook', or incoming ones under 'receive'",
                 "cut_points": "set 'cuts' under scores.recency, scores.frequency or scores.monetary",
                 "models": "run 'rfmd fit' to train the churn model, and configure it under 'fit'",
             ])

@@ -141,7 +141,7 @@ extension Section {
         node(key).flatMap { DeferredSecret($0, key: fullKey(key), problems) }
     }
 
-    fileprivate mutating func deferredSecrets(_ key: String) -> [DeferredSecret] {
+    mutating func deferredSecrets(_ key: String) -> [DeferredSecret] {
         oneOrMore(key).compactMap { DeferredSecret($0, key: fullKey(key), problems) }
     }
 }

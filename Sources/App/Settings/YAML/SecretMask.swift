@@ -1,5 +1,5 @@
-// Keeps the secrets in the configuration's `destinations` section, such as webhook URLs and API keys, out of error
-// messages. A typo can put a secret anywhere, so only text that is known to be harmless is shown.
+// Keeps the secrets in the configuration's `destinations` and `receive` sections, such as URLs and API keys, out of
+// error messages. A typo can put a secret anywhere, so only text that is known to be harmless is shown.
 
 enum SecretMask {
     /// The destination keys that take names or numbers as values.
@@ -7,12 +7,14 @@ enum SecretMask {
         "name", "kind", "id_is", "events", "types", "ladders", "rungs", "from", "to", "warnings", "causes", "digest",
         "language", "rate", "concurrency", "timeout", "queue", "start", "contact", "tags",
     ]
-    private static let shownKeys = wordKeys.union(["keyword", "certificates", "file", "credential"])
+    private static let shownKeys = wordKeys.union([
+        "keyword", "certificates", "file", "credential", "path", "topic",
+    ])
     private static let otherSections: Set<String> = [
         "actions", "activity", "attributes", "campaigns", "cockpit", "contact", "deliver", "dimensions", "emit_from",
         "erasure", "fit", "http", "identity", "inputs", "instance", "kafka", "ladders", "limits", "money", "outputs",
         "partitions", "playbooks", "preset", "schema_registry", "scores", "snapshots", "tags", "time", "warnings",
-        "workers", "backup",
+        "workers", "backup", "receive",
     ]
 
     static func resemblesSecret(_ text: String) -> Bool { text.contains("://") || text.contains("whsec_") }
@@ -22,7 +24,7 @@ enum SecretMask {
     }
 
     /// Returns the line at `index` with every potentially secret character replaced by an asterisk, or nil if the line
-    /// is outside `destinations`. This works on the raw text, because the file may not be valid YAML.
+    /// is outside those sections. This works on the raw text, because the file may not be valid YAML.
     static func masked(_ lines: [[Unicode.Scalar]], at index: Int) -> [Unicode.Scalar]? {
         var (start, isMisplaced) = (index, false)
         while true {
@@ -30,6 +32,7 @@ enum SecretMask {
             // Users sometimes name this section `webhooks` or `alerts` by mistake.
             if text.contains("destination") && text.contains(/(^|[\s{,"'])destinations?["']?\s*:/) { break }
             if text.hasPrefix("webhooks:") || text.hasPrefix("alerts:") { break }
+            if text.contains("rec") && text.contains(/(^|[\s{,"'])rec(ei|ie)ver?["']?\s*:/) { break }
             if start == 0 { return nil }
             if !isMisplaced && startsSection(lines[start]) {
                 guard holdsDestination(lines[start...]) else { return nil }

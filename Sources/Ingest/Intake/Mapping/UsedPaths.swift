@@ -32,3 +32,16 @@ struct UsedPaths {
         requiresKey = isKeyEssential
     }
 }
+
+extension SourceMapping {
+    private var usedPaths: UsedPaths { UsedPaths(self, events.map { MappingRule($0, schema: schema, links: true) }) }
+
+    package var readsKey: Bool { usedPaths.readsKey }
+
+    /// The lowercase names of the headers that the mapping reads.
+    package var usedHeaders: Set<String> {
+        var names: Set<String> = []
+        for case .header(let name) in usedPaths.all.map(\.root) { names.insert(String(decoding: name, as: UTF8.self)) }
+        return names
+    }
+}

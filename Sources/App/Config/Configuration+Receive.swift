@@ -1,0 +1,70 @@
+// Checks the `receive` section, and converts it into the routes of `rfmd receive`. Loading a configuration neither reads
+// a route's secrets nor looks for its input, so a route that `rfmd init` wrote and nobody uses stops no other service.
+import Delivery
+import HTTPServer
+import Intake
+import Model
+import Settings
+
+extension Configuration {
+    static func checkReceive(_ receive: ReceiveSettings, _ problems: Problems) {
+        for address in [receive.listen, receive.monitor] where ListenAddress(address.value) == nil {
+            problems.add(at: address, "'\(address.value)' is not an address and port such as 127.0.0.1:9472")
+        }
+        let kinds = ReceiveRoute.Kind.allCases.map(\.rawValue)
+        for kind in receive.routes.map(\.kind) {
+            if let problem = DestinationKindCheck.choiceProblem(kind.value, among: kinds) {
+                problems.add(at: kind, problem)
+            }
+        }
+    }
+
+    /// Returns the routes with their secrets.
+    package func receiveRoutes() throws(SettingsProblems) -> [ReceiveRoute] {
+        let results = settings.receive.routes.map(route)
+        let problems = results.flatMap(\.problems).map(\.problem)
+        guard problems.isEmpty else { throw SettingsProblems(problems: problems) }
+        return results.compactMap(\.route)
+    }
+
+    /// Returns what would keep `rfmd receive` from starting.
+    package func receiveProblems() -> [DestinationProblem] { settings.receive.routes.flatMap { route($0).problems } }
+
+    private func route(_ written: ReceiveSettings.Route) -> (route: ReceiveRoute?, problems: [DestinationProblem]) {
+        guard let kind = ReceiveRoute.Kind(rawValue: written.kind.value) else {
+            preconditionFailure("a configuration with an unknown kind of route was loaded")
+        }
+        var problems: [DestinationProblem] = []
+        let secrets = written.secrets.compactMap { readSecret($0, &problems, check: kind.problem) }
+        do throws(TextFailure) {
+            let source = try source(of: written)
+            return (ReceiveRoute(path: written.path.value, kind: kind, secrets: secrets, source: source), problems)
+        } catch {
+            let problem = problem(written.topic.location, written.topic.key, error.text)
+            // A route without a readable secret may not be in use.
+            return (nil, problems + [(problem, isUnavailable: secrets.isEmpty)])
+        }
+    }
+
+    /// Returns the input to which a route writes, if it can read the route's records.
+    private func source(of route: ReceiveSettings.Route) throws(TextFailure) -> SourceMapping {
+        guard let input = settings.inputs.first(where: { $0.topic.value == route.topic.value }) else {
+            let topics = settings.inputs.map(\.topic.value).joined(separator: ", ")
+            throw TextFailure(text: "expected the topic of one of the inputs: \(topics)")
+        }
+        guard let source = sources.first(where: { $0.topic == route.topic.value }) else {
+            throw TextFailure(text: "webhooks are not keyed by customer: set 'intake: true' on this topic's input")
+        }
+        if source.readsKey {
+            throw TextFailure(
+                text: "webhooks have no key of their own: remove the path 'key' from this topic's mapping")
+        }
+        // A vendor's format would silently skip another vendor's records.
+        if let format = input.intake?.formatName, ReceiveRoute.Kind(rawValue: format) != nil,
+            let expected = BuiltInFormats.file(route.kind.value), expected != BuiltInFormats.file(format)
+        {
+            throw TextFailure(text: "this topic's format is \(format): give \(route.kind.value) an input of its own")
+        }
+        return source
+    }
+}
