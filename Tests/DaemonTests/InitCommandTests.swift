@@ -1,4 +1,5 @@
 // Runs `rfmd init` without a broker. Also checks that file-based commands accept a configuration with no brokers.
+import Delivery
 import Foundation
 import Model
 import Settings
@@ -37,6 +38,28 @@ import Testing
         #expect(settings.snapshots.folder.value == "\(stem)-snapshots")
         #expect(settings.cockpit.folder.value == "\(stem)-cockpit")
         #expect(settings.deliver.folder.value == "\(stem)-deliver")
+    }
+
+    @Test(arguments: ["shopify", "woocommerce", "stripe", "segment", "rudderstack"])
+    func aVendorsFormatGetsARouteWhoseSecretOnlyTheReceiverNeeds(format: String) throws {
+        let path = folder.url("shop.yaml").path
+        let output = try rfmd("init", path, "--format", format, "--topic", "hooks", "--zone", "UTC").outputText
+        #expect(output.contains("https://YOUR-HOST/\(format)\n") && output.contains("shop-\(format).secret"))
+        let configuration = try Configuration.load(path)
+        #expect(configuration.receiveProblems().map(\.isUnavailable) == [true])
+        try #require(
+            FileManager.default.createFile(
+                atPath: folder.url("shop-\(format).secret").path, contents: Data("whsec_0123456789abcdef\n".utf8),
+                attributes: [.posixPermissions: 0o600]))
+        let routes = try configuration.receiveRoutes().map { [$0.path, $0.topic, $0.kind.rawValue] }
+        #expect(routes == [["/\(format)", "hooks", format]])
+    }
+
+    @Test func theServicesRouteUsesACredentialAndACompactedTopicGetsNoRoute() {
+        var draft = ConfigurationDraft(brokers: "b", topic: "t", zone: "UTC", chosenFormat: "shopify")
+        #expect(draft.text.contains("secrets: [{ credential: shopify }]"))
+        draft.isCompacted = true
+        #expect(!draft.text.contains("receive"))
     }
 
     @Test func statePathsSuitTheFolder() throws {

@@ -43,6 +43,11 @@ struct ConfigurationDraft {
     /// Whether the user must write a mapping before rfmd can read the topic.
     var needsMapping: Bool { chosenFormat == nil && hasRecords && match == nil }
 
+    /// The route for a vendor's --format. A compacted topic gets none, because it would keep only the latest webhook.
+    var webhookSetup: WebhookSetup? {
+        isCompacted ? nil : chosenFormat.flatMap { WebhookSetup(format: $0, topic: topic, state: state) }
+    }
+
     // MARK: The file
 
     var text: String {
@@ -60,6 +65,7 @@ struct ConfigurationDraft {
             ]
         }
         lines += ["", "inputs:", "  - topic: \(YAMLText.quoted(topic))"] + inputLines.map { "    \($0)" }
+        lines += webhookSetup?.configurationLines ?? []
         lines += [
             "", "# Keeps a guest's history when they register, and moves reassigned orders (docs/identity.md).",
             #"# List placeholder addresses before the first start, as in identity: { ignore: ["noemail@*"] }."#,

@@ -51,7 +51,8 @@ enum InitCommand {
         let sentences =
             (createdTopic ? ["Created the topic '\(draft.topic)'."] : []) + draft.findings
             + (file.path.map { ["Wrote \($0)."] } ?? [])
-        let report = sentences.map { TextTable.wrapped(ShellText.escaped($0), indent: 0) + "\n" }.joined()
+        var report = sentences.map { TextTable.wrapped(ShellText.escaped($0), indent: 0) + "\n" }.joined()
+        report += draft.webhookSetup?.instructions ?? ""
         // If the configuration went to standard output, print the report to standard error to keep them apart.
         if file.path == nil { printError(report) } else { printOut(report) }
         if draft.guessesFormat, draft.detection != nil {
@@ -100,6 +101,10 @@ enum InitCommand {
         if draft.needsMapping { return "edit \(path), and check how the records are read with:\n  \(check)" }
         var steps = ["rfmd run \(config)", "rfmd import orders.csv \(config) --send --fit", "rfmd cockpit \(config)"]
         var actions = "start the daemon. Then, in another terminal, import your order history and start the cockpit:"
+        if draft.webhookSetup != nil {
+            steps.insert("rfmd receive \(config)", at: 1)
+            actions.replace("in another terminal,", with: "in other terminals, receive the webhooks,")
+        }
         if draft.hasRecords {
             steps.insert(check, at: 0)
             actions = "check how the records are read, and \(actions)"

@@ -5,6 +5,8 @@ import Options
 import TextIO
 
 struct StatePaths {
+    /// The absolute path of the configuration file, without its extension.
+    let stem: String
     let snapshots: String
     let cockpit: String
     let deliver: String
@@ -17,7 +19,7 @@ struct StatePaths {
     init?(folder: String, name: String) {
         let prefix = folder.hasSuffix("/") ? folder : folder + "/"
         if prefix.hasPrefix(NewConfigurationFile.split(OptionTable.defaultConfig).folder) { return nil }
-        let stem = prefix + name[..<(name.dropFirst().lastIndex(of: ".") ?? name.endIndex)]
+        stem = prefix + name[..<(name.dropFirst().lastIndex(of: ".") ?? name.endIndex)]
         // The state folders are all directly in `folder`, because the cockpit (rfmd's web UI) does not create parent
         // folders.
         (snapshots, cockpit, deliver) = ("\(stem)-snapshots", "\(stem)-cockpit", "\(stem)-deliver")
