@@ -35,7 +35,7 @@ package final class HTTPServer: Sendable {
         var isTooLong = false
     }
 
-    private static let maxBodyBytes = 2 << 20
+    package static let maxBodyBytes = 2 << 20
     /// How long a client may pause while it reads a response. A program that loads an export stops reading whenever the
     /// system it writes to is busy.
     private static let readerPauseSeconds: UInt32 = 3_600
@@ -85,7 +85,7 @@ package final class HTTPServer: Sendable {
             Unmanaged.passUnretained(context).toOpaque())
     }
 
-    private static func lastFailure() -> HTTPFailure {
+    static func lastFailure() -> HTTPFailure {
         HTTPFailure(text: String(cString: strerror(errno == 0 ? EADDRNOTAVAIL : errno)))
     }
 
