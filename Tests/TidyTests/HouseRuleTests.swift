@@ -43,7 +43,7 @@ import Testing
 
     @Test func kafkaClientsAreCreatedOnlyThroughBrokers() throws {
         let types = ["KafkaAdmin", "PartitionReader", "GroupConsumer", "PlainProducer", "TransactionalProducer"]
-        let creations = Set(types + ["rd_kafka_new"])
+        let creations = Set(types + ["ConfirmingProducer", "rd_kafka_new"])
         var used: Set<String> = []
         for (path, text) in try sources() where text.contains("Kafka") {
             for name in creations where text.contains("\(name)(") || text.contains("\(name).init") {

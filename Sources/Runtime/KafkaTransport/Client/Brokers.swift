@@ -16,6 +16,7 @@ package protocol Brokers: Sendable {
         name: String, joining topics: [String]?, prefetch: PrefetchLimits, intake: IntakeInput?, clock: TrustedClock
     ) throws(TransportFailure) -> GroupConsumer
     func producer(name: String) throws(TransportFailure) -> PlainProducer
+    func confirmingProducer(timeout: Int64) throws(TransportFailure) -> ConfirmingProducer
     func transactionalProducer(name: String, messageBytes: Int) throws(TransportFailure) -> TransactionalProducer
     func rawClient(_ kind: rd_kafka_type_t, _ properties: [(String, String)], onDelivery: RawClient.OnDelivery?)
         throws(TextFailure) -> RawClient
@@ -67,6 +68,10 @@ extension ClientOptions: Brokers {
 
     package func producer(name: String) throws(TransportFailure) -> PlainProducer {
         try PlainProducer(self, name: name)
+    }
+
+    package func confirmingProducer(timeout: Int64) throws(TransportFailure) -> ConfirmingProducer {
+        try ConfirmingProducer(self, timeout: timeout)
     }
 
     package func transactionalProducer(name: String, messageBytes: Int) throws(TransportFailure)

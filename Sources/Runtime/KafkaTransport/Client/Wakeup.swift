@@ -28,9 +28,10 @@ final class Wakeup: Sendable {
     }
 
     /// Waits at most `timeout` ms for a signal. Returns immediately if a signal has arrived since the last wait.
-    func wait(timeout: Int32) {
-        var descriptor = pollfd(fd: readDescriptor, events: Int16(POLLIN), revents: 0)
-        guard poll(&descriptor, 1, timeout) > 0 else { return }
+    /// The wait also ends when `other` becomes readable.
+    func wait(timeout: Int32, orReadable other: Int32 = -1) {
+        var descriptors = [readDescriptor, other].map { pollfd(fd: $0, events: Int16(POLLIN), revents: 0) }
+        guard poll(&descriptors, 2, timeout) > 0, descriptors[0].revents != 0 else { return }
         var bytes: (UInt64, UInt64, UInt64, UInt64) = (0, 0, 0, 0)
         while read(readDescriptor, &bytes, 32) == 32 {}
     }
