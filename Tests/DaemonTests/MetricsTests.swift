@@ -206,7 +206,7 @@ import Testing
     @Test func alertsAndDashboardUseExistingMetrics() throws {
         let destination = DestinationStatus(name: "a", kind: "webhook", state: "ok", counts: .init(), lag: 0, lostAt: 0)
         let sender = DeliveryEndpoints(statuses: [destination], hasStartingOffsets: true)
-        let existing = names(Self.text() + Self.cockpitText + sender.metrics)
+        let existing = names(Self.text() + Self.cockpitText + sender.metrics + ReceiverStatus().metrics)
         var count = 0
         for file in ["rfmd.rules.yml", "rfmd.rules.test.yml", "rfmd.json"] {
             for match in try Repository.text("docs/alerts/\(file)").matches(of: #/\b(rfmd|process)_[a-z_]+/#) {

@@ -49,7 +49,8 @@ private func usageError(_ arguments: String...) -> String {
     /// The commands that read the configuration.
     private static let configuredCommands: Set<String> = [
         "run", "status", "top", "validate", "import", "replay", "cockpit", "query", "explain", "whatif", "fit", "dlq",
-        "recount", "backtest", "suggest", "reload", "explore", "deliver", "campaigns", "report", "erase", "merge",
+        "recount", "backtest", "suggest", "reload", "explore", "deliver", "receive", "campaigns", "report", "erase",
+        "merge",
         "resume", "backup", "restore",
     ]
 

@@ -142,6 +142,24 @@ tests:
           - { labels: '{alertname="RfmdDeliveryQueueFull"}', value: 1 }
           - { labels: '{alertname="RfmdDeliveryStalled"}', value: 2 }
 
+  # Receivers that are unready, down and failing, one with a single failure, and a route with a wrong secret.
+  - interval: 1m
+    input_series:
+      - { series: 'rfmd_receive_ready{instance="a"}', values: '0x30' }
+      - { series: 'up{job="rfmd-receive", instance="b"}', values: '0x30' }
+      - { series: 'rfmd_receive_requests_total{instance="c", outcome="unavailable"}', values: '0+1x30' }
+      - { series: 'rfmd_receive_requests_total{instance="d", outcome="unavailable"}', values: '0x24 1x6' }
+      - { series: 'rfmd_receive_requests_total{route="/bad", outcome="stored"}', values: '9x30' }
+      - { series: 'rfmd_receive_requests_total{route="/bad", outcome="forged"}', values: '0+1x30' }
+      - { series: 'rfmd_receive_requests_total{route="/good", outcome="stored"}', values: '0+9x30' }
+      - { series: 'rfmd_receive_requests_total{route="/good", outcome="forged"}', values: '0+1x30' }
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertname=~"Rfmd(Receiver|Webhooks).*", alertstate="firing"})'
+        eval_time: 30m
+        exp_samples:
+          - { labels: '{alertname="RfmdReceiverFailing"}', value: 3 }
+          - { labels: '{alertname="RfmdWebhooksRefused"}', value: 1 }
+
   # Rejected erasures and merges, on direct inputs and in the intake, and a merge that does not end.
   - interval: 1m
     input_series:

@@ -221,3 +221,23 @@ groups:
           summary: the sender is stalled or down
           description: "{{ $labels.instance }} cannot use Kafka or a queue, or does not respond."
           runbook_url: "file:///usr/share/doc/rfmd/tasks/monitor.md#RfmdDeliveryStalled"
+      - alert: RfmdReceiverFailing
+        expr: >-
+          rfmd_receive_ready == 0 or up{job="rfmd-receive"} == 0
+          or increase(rfmd_receive_requests_total{outcome="unavailable"}[4m]) > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: webhooks cannot be stored
+          description: "{{ $labels.instance }} cannot write to Kafka, or does not respond."
+          runbook_url: "file:///usr/share/doc/rfmd/tasks/monitor.md#RfmdReceiverFailing"
+      - alert: RfmdWebhooksRefused
+        expr: >-
+          sum by (route) (increase(rfmd_receive_requests_total{outcome!~"stored|ping|wrong_method"}[1h]))
+          > sum by (route) (increase(rfmd_receive_requests_total{outcome="stored"}[1h])) + 3
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: most webhooks fail verification
+          description: "The secret of {{ $labels.route }} may be wrong."
+          runbook_url: "file:///usr/share/doc/rfmd/tasks/monitor.md#RfmdWebhooksRefused"

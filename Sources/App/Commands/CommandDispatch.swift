@@ -83,6 +83,9 @@ private func run(_ invocation: Invocation) throws -> Int32 {
     case "merge": try MergeCommand.run(invocation)
     case "cockpit": return try CockpitCommand.run(invocation)
     case "deliver": return try DeliverCommand.run(invocation)
+    case "receive":
+        try invocation.requireConfigurationFile()
+        return try ReceiverProcess(configPath: invocation.configPath).run()
     case "query": return try QueryCommand.run(invocation)
     case "explain": return try QueryCommand.explain(invocation)
     case "whatif": return try QueryCommand.whatIf(invocation)

@@ -1,4 +1,4 @@
-// `rfmd reload` makes a running daemon and a running sender (`rfmd deliver`) apply their changed configuration file.
+// `rfmd reload` makes a running daemon, sender and receiver apply their changed configuration file.
 // The command exits once they have applied or rejected the file.
 import Daemon
 import Glibc
@@ -20,6 +20,7 @@ enum ReloadCommand {
             printError("The \(role(of: process)) (process \(process)) has applied the configuration.\n")
         }
         let process = processes[0]
+        if role(of: process) == .receiver { return }
         if role(of: process) == .sender {
             NextStep("watch the deliveries", invocation.suggestedCommand(["deliver", "status"]))
                 .show(afterMachineOutput: !invocation.operands.isEmpty)
@@ -54,7 +55,7 @@ enum ReloadCommand {
             throw invocation.failure("\(path): \(String(cString: strerror(errno)))", code: ExitCode.configuration)
         }
         let processes = RunningService.all(.daemon, reading: path).map(\.process)
-        let all = processes + RunningService.all(.sender, reading: path).map(\.process)
+        let all = processes + [.sender, .receiver].flatMap { RunningService.all($0, reading: path) }.map(\.process)
         guard !all.isEmpty else {
             let exit = invocation.failure(
                 "found no daemon on this machine running with \(path). If another user runs it, reload it as that user "
@@ -96,7 +97,7 @@ enum ReloadCommand {
             case let reason?:
                 throw TextFailure(
                     text:
-                        "the new configuration was rejected\(role(of: process) == .daemon ? "" : " by the sender"), and the previous one stays active:\n\(reason)"
+                        "the new configuration was rejected\(role(of: process) == .daemon ? "" : " by the \(role(of: process))"), and the previous one stays active:\n\(reason)"
                 )
             case nil: if kill(process, 0) != 0 { throw TextFailure(text: "process \(process) has exited") }
             }

@@ -1,17 +1,17 @@
-// Scans /proc for running daemons (`rfmd run`) and senders (`rfmd deliver`), and finds their configuration files.
+// Scans /proc for running daemons, senders and receivers, and finds their configuration files.
 import Glibc
 import Options
 import TextIO
 
 struct RunningService {
-    enum Role: String { case daemon, sender }
+    enum Role: String { case daemon, sender, receiver }
 
     let process: pid_t
     let role: Role
     /// The path of the configuration, as given on the process's command line.
     private let path: String
 
-    /// Succeeds only if the process is `rfmd run` or `rfmd deliver`. Its executable must be named `rfmd`, or have the
+    /// Succeeds only if the process is one of these services. Its executable must be named `rfmd`, or have the
     /// same name as the current executable.
     init?(_ process: pid_t) {
         guard let name = Files.contents(of: "/proc/\(process)/comm"),
@@ -22,10 +22,10 @@ struct RunningService {
         let arguments = commandLine.utf8.split(separator: 0, omittingEmptySubsequences: false).dropFirst().dropLast()
         guard
             case .run(let invocation) = CommandLineParser.parse(arguments.map { String(decoding: $0, as: UTF8.self) }),
-            invocation.command == "run" || invocation.command == "deliver" && invocation.operands.isEmpty
+            let role = ["run": Role.daemon, "deliver": .sender, "receive": .receiver][invocation.command],
+            invocation.operands.isEmpty
         else { return nil }
-        role = invocation.command == "run" ? .daemon : .sender
-        (self.process, path) = (process, invocation.configPath)
+        (self.process, self.role, path) = (process, role, invocation.configPath)
     }
 
     /// Returns the processes that would read the file at `path` on reload, sorted by process id.

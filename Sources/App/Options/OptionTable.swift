@@ -102,7 +102,7 @@ package enum OptionTable {
             details: """
                 'systemctl reload rfmd' runs this command with the daemon's process id. If the new configuration is \
                 rejected, the command prints the reason and exits with 1, and the previous configuration stays active.
-                Without PID, it reloads the local daemon and sender that were started with this configuration file.
+                Without PID, it reloads the local daemon, sender and receiver that use this configuration file.
                 """, options: [config], operands: "[PID]", operandCount: 0...1),
         CommandSpec(
             "status", "show the running daemon's lag, records, snapshots, shards and problems", group: .operations,
@@ -289,6 +289,7 @@ package enum OptionTable {
                 Option("remove", help: "remove the user, so they can no longer sign in (for 'cockpit user')"),
                 Option("role", "ROLE", defaultText: "viewer", help: "viewer or editor (for 'cockpit token create')"),
             ], operands: "[link|user [NAME]|token ACTION [NAME]]", operandCount: 0...3),
+        CommandSpec("receive", "verify a shop's webhooks and write them to Kafka", group: .service, options: [config]),
         CommandSpec(
             "deliver", "send events to webhooks, chats and marketing systems", group: .service,
             details: """

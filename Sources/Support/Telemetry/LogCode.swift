@@ -129,6 +129,11 @@ package enum LogCode: String, Sendable, CaseIterable {
     case followerBrokersUnreachable = "follower_brokers_unreachable"
     case followerBrokersReconnected = "follower_brokers_reconnected"
 
+    // MARK: The receiver (`rfmd receive`)
+
+    case webhookRefused = "webhook_refused"
+    case receiverUnavailable = "receiver_unavailable"
+
     // MARK: The sender (`rfmd deliver`)
 
     case senderStarting = "sender_starting"

@@ -84,21 +84,7 @@ package final class SenderProcess {
     }
 
     private func reload(for requester: pid_t) {
-        do throws(TextFailure) {
-            let configuration: Configuration
-            do throws(SettingsProblems) { configuration = try Configuration.load(configPath) } catch {
-                throw TextFailure(text: error.problems.map(\.description).joined(separator: "\n"))
-            }
-            try service?.reload(configuration)
-            logger.notice(.configReloaded, "the sender has reloaded its destinations")
-            ReloadResponse.send(ReloadResponse.applied, to: requester)
-        } catch {
-            logger.log(
-                .error, .configRejected, "new configuration rejected: the previous one stays active",
-                [("reason", error.text)],
-                id: error.text)
-            ReloadResponse.send(error.text, to: requester)
-        }
+        ReloadResponse.report(to: requester, logger) { try service?.reload(Configuration.load(configPath)) }
     }
 
     private func fail(_ text: String) -> Int32 {

@@ -1,5 +1,7 @@
 // Carries the result of a reload from a service to `rfmd reload`.
 import Glibc
+import Model
+import Settings
 import Telemetry
 
 /// The result of a reload, which the daemon reports to the process that sent it SIGHUP.
@@ -9,6 +11,21 @@ package enum ReloadResponse {
     private static let maxBytes = 32_000
 
     package static func address(of process: pid_t) -> String { "@rfmd-reload-\(process)" }
+
+    /// Runs a reload that needs no broker, and logs and sends its result.
+    static func report(to process: pid_t, _ logger: Logger, _ reload: () throws -> Void) {
+        do {
+            try reload()
+            logger.notice(.configReloaded, "configuration reloaded")
+            send(applied, to: process)
+        } catch {
+            let problems = (error as? SettingsProblems)?.problems.map(\.description).joined(separator: "\n")
+            let text = problems ?? (error as? TextFailure)?.text ?? "\(error)"
+            let message = "new configuration rejected: the previous one stays active"
+            logger.log(.error, .configRejected, message, [("reason", text)], id: text)
+            send(text, to: process)
+        }
+    }
 
     /// Sends the response. It is dropped if the signal came from a program that is not listening, such as `kill`.
     static func send(_ text: String, to process: pid_t) {

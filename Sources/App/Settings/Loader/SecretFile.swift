@@ -8,6 +8,8 @@ package enum SecretReading: Sendable {
     /// Reads secret files, and reads systemd credentials only if the process has any. Only the service gets
     /// credentials, whereas `rfmd validate` is run by a user.
     case available
+    /// Reads only the secrets in `kafka.properties`.
+    case kafka
     /// Reads no secrets. This is for commands that do not connect to a broker.
     case none
 }

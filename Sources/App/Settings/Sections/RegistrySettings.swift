@@ -17,7 +17,8 @@ extension SettingsLoader {
         var registry = RegistrySettings(url: url ?? Located("", location: section.location))
         func secret(_ key: String) -> Located<String>? {
             guard let node = section.node(key),
-                let text = property(node, section, key, secrets, &registry.unreadCredentials)
+                let text = property(
+                    node, section, key, secrets == .kafka ? .none : secrets, &registry.unreadCredentials)
             else { return nil }
             return Located(text, location: node.location, key: section.fullKey(key))
         }

@@ -1,0 +1,160 @@
+// `rfmd receive` verifies webhooks, and acknowledges each once Kafka has stored it. The main thread serves the requests,
+// the delivery reports and the signals. Nothing that a client sent is ever logged.
+import Config
+import Delivery
+import Glibc
+import HTTPServer
+import KafkaTransport
+import Model
+import Settings
+import Synchronization
+import Telemetry
+import Worker
+
+package final class ReceiverProcess {
+    private let configPath: String
+    private let logger = Logger()
+    private let notifier = ServiceNotifier()
+    private let status = ReceiverStatus()
+    private var routes: [ReceiveRoute] = [] { didSet { status.use(routes) } }
+    private var startupKeys: [String: [String]] = [:]
+    private var producer: ConfirmingProducer?
+    private var isStopping = false
+
+    package init(configPath: String) { self.configPath = configPath }
+
+    package func run() throws(SettingsProblems) -> Int32 {
+        // The signals must be blocked before any thread starts.
+        let signals = StopSignals { [self] in ReloadResponse.report(to: $0, logger) { _ = try load() } }
+        var code = ExitCode.configuration
+        do {
+            let configuration = try load()
+            code = ExitCode.failure
+            try serve(configuration, until: signals)
+        } catch let problems as SettingsProblems { throw problems } catch {
+            let reason = (error as? TextFailure)?.text ?? (error as? TransportFailure)?.text ?? "\(error)"
+            logger.error(.fatalError, "rfmd cannot continue", [("reason", reason)])
+            return code
+        }
+        logger.flush()
+        logger.notice(.stopped, "stopped")
+        return ExitCode.success
+    }
+
+    /// Reads the configuration and applies its routes. If it throws, nothing has changed.
+    private func load() throws -> Configuration {
+        let configuration = try Configuration.load(configPath, secrets: .kafka)
+        let (kafka, receive) = (configuration.settings.kafka, configuration.settings.receive)
+        let keys = [
+            "kafka": [kafka.bootstrap] + kafka.properties.map { "\($0.name)=\($0.value.value)" }.sorted(),
+            "receive.listen": [receive.listen.value], "receive.monitor": [receive.monitor.value],
+        ]
+        if let key = startupKeys.filter({ keys[$0.key] != $0.value }).keys.min() {
+            throw TextFailure(text: "changing \(key) requires restarting the receiver")
+        }
+        if receive.routes.isEmpty { throw TextFailure(text: "\(configPath) needs receive.routes: see docs/receive.md") }
+        (routes, startupKeys) = (try configuration.receiveRoutes(), keys)
+        return configuration
+    }
+
+    private func serve(_ configuration: Configuration, until signals: StopSignals) throws {
+        if let problem = ProcessSetup.checkResourceLimits() { throw TextFailure(text: problem) }
+        ProcessMetrics.recordStart()
+        let settings = configuration.settings.receive
+        let monitor = try listen(settings.monitor) { [status] in try HTTPServer(at: $0) { status.respond($0) } }
+        let server = try listen(settings.listen) { try PolledHTTPServer(at: $0, onLimit: record, handler: handle) }
+        let fields = [("at", server.address), ("monitor", monitor.address), ("version", programVersion)]
+        logger.notice(.httpListening, "the receiver is listening", fields)
+        var client = ClientOptions(configuration, instance: "\(configuration.instance)-receive")
+        client.onLog = FollowerLog(logger: logger).librdkafkaHandler
+        watchTopics(TopicPartitionCounter(client), readyFields: fields)
+        // Start-up does not wait for Kafka, because a 503 is the right response without it.
+        notifier.ready()
+        var (nextTickAt, timeout) = (Int64(0), Int32(0))
+        while !isStopping || server.owesResponses {
+            producer?.poll(timeout: timeout, orReadable: server.descriptor)
+            let now = TrustedClock.monotonic()
+            if now >= nextTickAt {
+                nextTickAt = now + 250
+                if producer?.hasFailed != false {
+                    producer = try client.confirmingProducer(timeout: PolledHTTPServer.responseMilliseconds)
+                }
+                if signals.wait(milliseconds: 0) { isStopping = true }
+                if isStopping { notifier.stopping() } else { notifier.watchdog() }
+            }
+            timeout = server.poll(at: now)
+        }
+        withExtendedLifetime(monitor) {}
+    }
+
+    private func listen<Server>(_ setting: Located<String>, _ start: (ListenAddress) throws -> Server) throws -> Server
+    {
+        guard let address = ListenAddress(setting.value) else { preconditionFailure("an address was not validated") }
+        do { return try start(address) } catch let failure as HTTPFailure {
+            throw TextFailure(text: "\(setting.key): cannot listen on \(setting.value): \(failure.text)")
+        }
+    }
+
+    /// Keeps the readiness current without any traffic, because a load balancer sends none to an unready process.
+    private func watchTopics(_ counter: TopicPartitionCounter, readyFields: [(String, String)]) {
+        SystemThread.detached("topic-watcher") { [status, logger] in
+            var wasReady = false
+            while true {
+                let topics = try? counter.fetch()
+                status.state.withLock { $0.knownTopics = topics }
+                let problem = status.problem
+                if let problem {
+                    logger.error(.receiverUnavailable, "the receiver is not ready", [("reason", problem)])
+                }
+                if problem == nil && !wasReady { logger.notice(.ready, "the receiver is ready", readyFields) }
+                wasReady = problem == nil
+                sleep(wasReady ? 5 : 1)
+            }
+        }
+    }
+
+    // MARK: Requests
+
+    private func handle(_ request: HTTPRequest, _ exchange: PolledHTTPServer.Exchange) {
+        func respond(_ code: UInt32, _ outcome: String, at path: String = "") {
+            let response = HTTPResponse(code, outcome + "\n", headers: code == 405 ? [("Allow", "POST")] : [])
+            if exchange.respond(response) { status.count(outcome, at: path) }
+        }
+        guard let route = routes.first(where: { $0.path == request.path }) else { return respond(404, "not_found") }
+        guard request.method == "POST" else { return respond(405, "wrong_method", at: route.path) }
+        switch route.verify(headers: request.headers, body: request.body, now: TrustedClock.systemClocks().real) {
+        case .ping: respond(200, "ping", at: route.path)
+        case .refused(let refusal):
+            logRefusal(refusal.advice, at: route.path)
+            respond(401, refusal.rawValue, at: route.path)
+        case .records(let records):
+            guard let producer, !isStopping else { return respond(503, "unavailable") }
+            var unconfirmed = records.count
+            for record in records {
+                producer.send(record.value, key: record.key, headers: record.headers, to: route.topic) { [self] in
+                    if let failure = $0 {
+                        logUnconfirmed(failure.text)
+                        return respond(503, "unavailable")
+                    }
+                    unconfirmed -= 1
+                    if unconfirmed == 0 { respond(200, "stored", at: route.path) }
+                }
+            }
+        }
+    }
+
+    private func record(_ limit: PolledHTTPServer.Limit) {
+        status.count(limit == .bodySize ? "too_large" : limit == .requestTime ? "too_slow" : "unavailable", at: "")
+        if limit == .bodySize { logRefusal("the body exceeds \(HTTPServer.maxBodyBytes) bytes", at: "") }
+        if limit == .responseTime { logUnconfirmed("no acknowledgement arrived in time") }
+    }
+
+    private func logRefusal(_ reason: String, at path: String) {
+        logger.log(
+            .warning, .webhookRefused, "webhook refused", [("route", path), ("reason", reason)], id: path + reason)
+    }
+
+    private func logUnconfirmed(_ reason: String) {
+        logger.log(.error, .receiverUnavailable, "Kafka did not confirm a webhook", [("reason", reason)], id: reason)
+    }
+}
