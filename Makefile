@@ -217,7 +217,7 @@ install:
 	    $(DESTDIR)$(PREFIX)/share/bash-completion/completions $(DESTDIR)$(PREFIX)/share/zsh/site-functions \
 	    $(DESTDIR)$(PREFIX)/share/fish/vendor_completions.d
 	umask 022; for unit in rfmd.service rfmd-cockpit.service rfmd-deliver.service rfmd-list@.service rfmd-list@.timer rfmd-fit.service rfmd-fit.timer \
-	    rfmd-report.service rfmd-report.timer rfmd-backup.service rfmd-backup.timer; do \
+	    rfmd-receive.service rfmd-report.service rfmd-report.timer rfmd-backup.service rfmd-backup.timer; do \
 	    sed 's|/usr/bin/rfmd|$(PREFIX)/bin/rfmd|' systemd/$$unit > $(DESTDIR)$(PREFIX)/lib/systemd/system/$$unit; done
 	install -D -m 644 systemd/rfmd.service.d/credentials.conf $(DESTDIR)$(PREFIX)/lib/systemd/system/rfmd.service.d/credentials.conf
 	install -D -m 644 -t $(DESTDIR)$(PREFIX)/share/rfmd docs/alerts/rfmd.rules.yml docs/alerts/rfmd.json Config/rfmd.schema.json
@@ -237,7 +237,7 @@ uninstall:
 	    $(DESTDIR)$(PREFIX)/lib/systemd/system/rfmd-fit.service $(DESTDIR)$(PREFIX)/lib/systemd/system/rfmd-fit.timer \
 	    $(DESTDIR)$(PREFIX)/lib/systemd/system/rfmd-report.service $(DESTDIR)$(PREFIX)/lib/systemd/system/rfmd-report.timer \
 	    $(DESTDIR)$(PREFIX)/lib/systemd/system/rfmd-backup.service $(DESTDIR)$(PREFIX)/lib/systemd/system/rfmd-backup.timer \
-	    $(DESTDIR)$(PREFIX)/lib/systemd/system/rfmd.service.d/credentials.conf \
+	    $(DESTDIR)$(PREFIX)/lib/systemd/system/rfmd.service.d/credentials.conf $(DESTDIR)$(PREFIX)/lib/systemd/system/rfmd-receive.service \
 	    $(DESTDIR)$(PREFIX)/lib/sysusers.d/rfmd.conf $(DESTDIR)$(PREFIX)/share/man/man8/rfmd.8 \
 	    $(DESTDIR)$(PREFIX)/share/bash-completion/completions/rfmd $(DESTDIR)$(PREFIX)/share/zsh/site-functions/_rfmd \
 	    $(DESTDIR)$(PREFIX)/share/fish/vendor_completions.d/rfmd.fish \

@@ -36,7 +36,7 @@ is "$(systemctl is-active rfmd || true)" inactive
 ok
 
 now="the unit verifies"
-is "$(systemd-analyze verify rfmd.service rfmd-cockpit.service rfmd-deliver.service 'rfmd-list@a.service' 'rfmd-list@a.timer' rfmd-fit.service rfmd-fit.timer rfmd-report.service rfmd-report.timer rfmd-backup.service rfmd-backup.timer 2>&1)" ""
+is "$(systemd-analyze verify rfmd.service rfmd-cockpit.service rfmd-deliver.service rfmd-receive.service 'rfmd-list@a.service' 'rfmd-list@a.timer' rfmd-fit.service rfmd-fit.timer rfmd-report.service rfmd-report.timer rfmd-backup.service rfmd-backup.timer 2>&1)" ""
 ok
 
 now="without a daemon, a scheduled fit is skipped and does not fail"
@@ -227,11 +227,29 @@ within counts 400
 echo "a customer" > /var/lib/rfmd/snapshots/kept
 ok
 
+now="the receiver stores a webhook under its own user, with credentials"
+is "$(systemctl is-enabled rfmd-receive || true)" disabled
+(umask 077 && head -c 24 /dev/urandom | base64 > /etc/rfmd/credentials/hook)
+printf '[Service]\nLoadCredential=hook:/etc/rfmd/credentials/hook\n' > /etc/systemd/system/rfmd-receive.service.d/routes.conf
+sed -i 's/^inputs: .*/inputs: [{ topic: shop.events, intake: true }]/' /etc/rfmd/rfmd.yaml
+sed -i '/^instance: mine/i receive: { listen: "127.0.0.1:0", monitor: "127.0.0.1:0", routes: [{ path: /hook, topic: shop.events, kind: bearer, secrets: [{ credential: hook }] }] }' /etc/rfmd/rfmd.yaml
+systemctl daemon-reload
+systemctl start rfmd-receive
+within logged rfmd-receive code=ready
+address="$(journalctl --quiet --unit=rfmd-receive --grep=code=ready --output=cat | grep -o 'http://[0-9.:]*' | sed -n 1p)"
+post() { curl --silent --output /dev/null --write-out '%{http_code}' --header "Authorization: Bearer $1" --data '{}' "$address/hook"; }
+is "$(post forged)" 401
+systemctl reload rfmd-receive
+is "$(post "$(cat /etc/rfmd/credentials/hook)")" 200
+is "$(stat -c %U "/proc/$(systemctl show --property=MainPID --value rfmd-receive)")" rfmd-receive
+ok
+
 now="remove stops the service, and leaves configuration and state"
 apt-get remove -y -q rfmd > /test/apt.log 2>&1
 is "$(systemctl is-active rfmd || true)" inactive
 is "$(systemctl is-active rfmd-cockpit || true)" inactive
 is "$(systemctl is-active rfmd-deliver || true)" inactive
+is "$(systemctl is-active rfmd-receive || true)" inactive
 not ls /usr/bin/rfmd 2> /dev/null
 is "$(tail -n 1 /etc/rfmd/rfmd.yaml)" "instance: mine"
 is "$(cat /var/lib/rfmd/snapshots/kept)" "a customer"

@@ -1,15 +1,15 @@
-// Uses systemd's own tools to check that the sender's unit is valid and sufficiently hardened. The sender,
-// `rfmd deliver`, forwards events to other systems.
+// Uses systemd's own tools to check that the units of `rfmd deliver` and `rfmd receive` are valid and hardened.
 import Foundation
 import TestSupport
 import Testing
 
 @Suite struct DeliverUnitTests {
-    @Test func unitVerifiesAndIsHardened() throws {
+    @Test(arguments: ["rfmd-deliver.service", "rfmd-receive.service"])
+    func unitVerifiesAndIsHardened(name: String) throws {
         let folder = try TemporaryFolder()
-        let unit = try Repository.text("systemd/rfmd-deliver.service")
+        let unit = try Repository.text("systemd/\(name)")
         let path = try folder.write(
-            unit.replacingOccurrences(of: "/usr/bin/rfmd", with: try Repository.binary()), to: "rfmd-deliver.service")
+            unit.replacingOccurrences(of: "/usr/bin/rfmd", with: try Repository.binary()), to: name)
         let verified = try Command.run("systemd-analyze", ["verify", "--man=no", path])
         #expect(verified.status == 0 && verified.outputText + verified.errorText == "", "\(verified.errorText)")
         let exposure = try Command.run(
@@ -28,7 +28,8 @@ import Testing
     }
 
     @Test(arguments: ["debian/rfmd.postinst", "debian/rfmd.prerm"])
-    func packageRestartsAndStopsTheSender(script: String) throws {
-        #expect(try Repository.text(script).contains(/deb-systemd-invoke .* rfmd-deliver\.service/))
+    func packageRestartsAndStopsBothServices(script: String) throws {
+        #expect(
+            try Repository.text(script).contains(/deb-systemd-invoke .* rfmd-deliver\.service rfmd-receive\.service/))
     }
 }
