@@ -3,14 +3,15 @@
 # `make check` and `make test` use the development build in .build/debug, which optimises only the hot modules.
 # `make build` makes the fully optimised .build/release/rfmd, for production, packages and benchmarks.
 SHELL := /bin/bash
-PACKAGES := librdkafka-dev libsimdjson-dev libyaml-dev libxxhash-dev libzstd-dev liblz4-dev libsystemd-dev libcurl4-openssl-dev libmicrohttpd-dev libzip-dev libexpat1-dev libuchardet-dev libsqlite3-dev libsodium-dev libssl-dev pkg-config tzdata python3
+PACKAGES := librdkafka-dev libsimdjson-dev libyaml-dev libxxhash-dev libzstd-dev liblz4-dev libsystemd-dev libcurl4-openssl-dev libmicrohttpd-dev libzip-dev libexpat1-dev libuchardet-dev libsqlite3-dev libpq-dev libsodium-dev libssl-dev pkg-config tzdata python3
 # An unpacked Swift toolchain needs these to run and to link.
 PACKAGES += binutils libcurl4 libncurses6 libsqlite3-0 libstdc++-12-dev libxml2 zlib1g
 DEB_PACKAGES := build-essential debhelper
 DEB_TEST_PACKAGES := debootstrap lintian systemd-container openssl python3
 PROMTOOL := .build/promtool/promtool
+POSTGRES := .build/postgresql
 RECEIVERS := .build/receivers
-TEST_PACKAGES := python3-jsonschema systemd xz-utils iproute2 valgrind openssl curl python3-venv
+TEST_PACKAGES := python3-jsonschema systemd xz-utils iproute2 valgrind openssl curl python3-venv postgresql-client-15
 # Java is needed only to start a Kafka broker, and to compile a topic policy for it.
 JAVA_PACKAGES := $(if $(KAFKA_HOME),$(shell command -v javac >/dev/null 2>&1 || echo default-jdk-headless))
 
@@ -176,6 +177,7 @@ deps: packages
 packages-test:
 	@$(call packages,$(PACKAGES) $(TEST_PACKAGES) $(JAVA_PACKAGES))
 	@test -x $(PROMTOOL) || { $(promtool); }
+	@test -x /usr/lib/postgresql/15/bin/postgres || test -d $(POSTGRES)/usr || { $(postgres); }
 	@cmp -s Tests/Receivers/requirements.txt $(RECEIVERS)/requirements.txt || { $(judges); }
 	@$(has-swift)
 
@@ -183,6 +185,11 @@ packages-test:
 promtool = mkdir -p $(dir $(PROMTOOL)) && cd $(dir $(PROMTOOL)) && apt-get download -q prometheus >/dev/null 2>&1 && \
     dpkg-deb --fsys-tarfile prometheus_*.deb | tar -x --strip-components=3 ./usr/bin/promtool && rm prometheus_*.deb || \
     echo "Debian's package prometheus is not available: the tests that need promtool are skipped" >&2
+
+# Extracts the server for Tests/postgres.sh from Debian's package, because installing that would create a cluster and start it.
+postgres = mkdir -p $(POSTGRES) && cd $(POSTGRES) && apt-get download -q postgresql-15 >/dev/null 2>&1 && dpkg-deb -x postgresql-15_*.deb . && \
+    rm -r postgresql-15_*.deb usr/lib/postgresql/15/lib/bitcode usr/share/locale || \
+    echo "cannot get Debian's package postgresql-15, so its tests will fail: run apt-get update" >&2
 
 # Installs the libraries with which the mock receivers judge requests. Without them, the tests of `rfmd deliver` on a broker fail.
 judges = python3 -m venv $(RECEIVERS) && $(RECEIVERS)/bin/pip install -q --disable-pip-version-check -r Tests/Receivers/requirements.txt && \
@@ -261,5 +268,5 @@ format:
 lint:
 	swift format lint --strict --recursive --parallel Sources Tests Package.swift
 	@$(call packages,shellcheck eslint mypy python3-venv)
-	shellcheck .ci/run .ci/lint-scripts .ci/same-code debian/*.sh debian/rfmd.*inst debian/rfmd.*rm
+	shellcheck .ci/run .ci/lint-scripts .ci/same-code Tests/postgres.sh debian/*.sh debian/rfmd.*inst debian/rfmd.*rm
 	.ci/lint-scripts

@@ -96,7 +96,10 @@ let package = Package(
             assets: ["Page", "openapi.json"]),
         library(
             "Serve/Delivery",
-            ["CCrypto", "CSodium", "Model", "Rules", "Codec", "Intake", "Worker", "HTTPClient", "History", "Feed"]),
+            [
+                "CCrypto", "CPostgres", "CSodium", "Model", "Rules", "Codec", "Intake", "Worker", "HTTPClient",
+                "History", "Feed",
+            ]),
 
         // Support: logs, metrics, HTTP and embedded files. This layer knows nothing about customers.
         library("Support/Assets", ["CAssets"]),
@@ -163,6 +166,7 @@ let package = Package(
         debianLibrary("CExpat", pkgConfig: "expat", package: "libexpat1-dev"),
         debianLibrary("CUchardet", pkgConfig: "uchardet", package: "libuchardet-dev"),
         debianLibrary("CSQLite", pkgConfig: "sqlite3", package: "libsqlite3-dev"),
+        debianLibrary("CPostgres", pkgConfig: "libpq", package: "libpq-dev"),
         debianLibrary("CCrypto", pkgConfig: "libcrypto", package: "libssl-dev"),
         debianLibrary("CSodium", pkgConfig: "libsodium", package: "libsodium-dev"),
         .systemLibrary(name: "CGetopt", path: "Sources/C/CGetopt"),
