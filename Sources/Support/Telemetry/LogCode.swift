@@ -59,6 +59,7 @@ package enum LogCode: String, Sendable, CaseIterable {
     case hangingTransaction = "hanging_transaction"
     case shardRecovered = "shard_recovered"
     case shardCaughtUp = "shard_caught_up"
+    case profilesUnreadable = "profiles_unreadable"
     case restoreCaughtUp = "restore_caught_up"
     case shardRebuilt = "shard_rebuilt"
     case upgradeChecking = "upgrade_checking"

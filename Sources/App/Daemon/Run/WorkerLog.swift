@@ -68,6 +68,10 @@ struct WorkerLog: WorkerObserver {
                 .warning, .snapshotUnusable, "snapshot cannot be used",
                 [workerField, ("shard", String(shard)), ("reason", reason)],
                 id: "unusable \(reason)")
+        case .profilesUnreadable(let shard, let reason):
+            logger.warning(
+                .profilesUnreadable, "cannot search the profiles topic for stale customers",
+                [workerField, ("shard", String(shard)), ("reason", reason)])
         case .snapshotFailed(let shard, let reason):
             logger.error(
                 .snapshotWriteFailed, "snapshot could not be written",

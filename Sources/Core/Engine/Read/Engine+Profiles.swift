@@ -40,6 +40,11 @@ extension Engine {
         return true
     }
 
+    /// Makes sure that a profile is pending, if there is a customer.
+    package func markAnyProfile() { if pendingProfiles == 0 && table.count > 0 { profileMarks?.insert(0) } }
+
+    package func hasCustomer(_ id: UnsafeRawBufferPointer) -> Bool { table.find(id, hash: table.hash(id)) != nil }
+
     /// An upper bound on the number of profiles and tombstones that `takeProfiles` would return.
     package var pendingProfiles: Int { profileMarks.map { $0.changed.count + $0.removed.count } ?? 0 }
 

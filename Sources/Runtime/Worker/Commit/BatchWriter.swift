@@ -111,7 +111,7 @@ final class BatchWriter: TransactionWriter {
         throws(TransportFailure)
     {
         if profiles.isEmpty && tombstones.isEmpty { return }
-        let topic = messageWriter.topicIndex(topics.profiles)
+        let topic = messageWriter.topicIndex(part.profilesTopic ?? topics.profiles)
         let headers = [RecordHeader(name: ProfileEncoder.genesisHeader, value: Array("\(part.genesis)".utf8))]
         for profile in profiles {
             let bytes = messageWriter.bytes

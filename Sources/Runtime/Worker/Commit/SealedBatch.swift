@@ -32,6 +32,8 @@ struct SealedBatch: @unchecked Sendable {
         var profileEncoder: ProfileEncoder?
         /// The ids to delete from `rfm.profiles`.
         var tombstones: [[UInt8]] = []
+        /// Overrides the configured name, which may have been removed together with `outputs.profiles`.
+        var profilesTopic: String?
     }
 
     var parts: [Part]

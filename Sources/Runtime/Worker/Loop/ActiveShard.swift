@@ -6,6 +6,7 @@ import Model
 
 final class ActiveShard {
     let shard: Shard
+    let profiles: ProfileRepair
     /// The last batch that is known to be committed.
     private(set) var committedBatch: UInt64
     /// Maps batch numbers to journal offsets. It includes every batch that recovery read, plus any later batch that
@@ -26,14 +27,15 @@ final class ActiveShard {
     /// ms.
     private static let earlySnapshotMilliseconds: Int64 = 30_000
 
-    init(_ recovered: RecoveredShard, snapshotInterval: Int64, clock: TrustedClock) {
+    init(_ recovered: RecoveredShard, _ session: SessionContext) {
         shard = recovered.shard
+        profiles = ProfileRepair(shard, session)
         // Batches that still have to be replayed are already committed.
         committedBatch = recovered.shard.replayQueue.last?.batch ?? recovered.shard.sealed.batch
         journalOffsets = recovered.journalOffsets
         if case .snapshot(let batch) = recovered.point { shard.lastSnapshotBatch = batch }
-        self.snapshotInterval = snapshotInterval
-        self.clock = clock
+        snapshotInterval = session.options.snapshotInterval
+        clock = session.ports.clock
         // Take the first snapshot early if the newest one is out of date. Otherwise a shard that keeps moving between
         // workers before a snapshot is due would never get one, and each recovery would have more to replay.
         let hasUnsavedBatches =

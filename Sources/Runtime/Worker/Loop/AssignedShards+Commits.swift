@@ -15,13 +15,13 @@ extension AssignedShards {
         oldestRecordTimestamp = ready.compactMap(\.shard.pending.oldestRecordTimestamp).min()
         firstSliceAt = ready.filter { $0.shard.pending.records > 0 }.compactMap(\.shard.pending.slices.first?.wallTime)
             .min()
-        commit(ready) { $0.seal() }
+        commit(ready) { $0.profiles.seal() }
         pacer.noteSubmitted()
         for active in ready where active.isSnapshotDue { beginSnapshot(active) }
     }
 
     /// Submits one batch for the `ready` shards. `makePart` returns each shard's part of it.
-    private func commit(_ ready: [ActiveShard], _ makePart: (Shard) -> SealedBatch.Part) {
+    private func commit(_ ready: [ActiveShard], _ makePart: (ActiveShard) -> SealedBatch.Part) {
         var digests: Set<Digest> = []
         for active in ready {
             digests.insert(active.shard.versionDigest)
@@ -33,7 +33,7 @@ extension AssignedShards {
         submittedAt = ports.clock.elapsed()
         session.committer.commit(
             SealedBatch(
-                parts: ready.map { makePart($0.shard) }, membership: membership, versions: unwrittenVersions,
+                parts: ready.map(makePart), membership: membership, versions: unwrittenVersions,
                 encoders: encoders))
     }
 
@@ -93,7 +93,7 @@ extension AssignedShards {
     /// the first journal record.
     func commitGeneses(_ newShards: [ActiveShard]) throws(WorkerFailure) {
         if newShards.isEmpty { return }
-        commit(newShards) { $0.takeGenesisPart() }
+        commit(newShards) { $0.shard.takeGenesisPart() }
         try drain()
         // Another consumer group may have written a genesis to the same journal at the same time. Read the journal
         // back, so that the group that lost the race refuses to start.

@@ -1,5 +1,6 @@
 // Starts the shards of a consumer group assignment, and stops them after a revocation, a graceful shutdown or a
 // failure. A shard is the customer state of one partition.
+import Codec
 import Model
 
 extension AssignedShards {
@@ -12,7 +13,12 @@ extension AssignedShards {
             active.shard.fetchedTopics = Set(shardOffsets.keys.map(\.topic))
             offsets.merge(shardOffsets) { $1 }
         }
-        do throws(TransportFailure) { try source.assign(offsets) } catch { throw .transport(error) }
+        do throws(TransportFailure) {
+            for active in shards where session.configuredVersion.version.writesProfiles {
+                try active.profiles.checkWhetherEmpty()
+            }
+            try source.assign(offsets)
+        } catch { throw .transport(error) }
         // Reject an incompatible rules version now, before the worker reports that it is running.
         for active in shards where active.shard.lastVersion != session.configuredVersion.digest {
             try active.shard.checkCompatible(session.configuredVersion, session.versions)

@@ -32,9 +32,7 @@ final class AssignedShards {
         self.session = session
         (options, ports, source) = (session.options, session.ports, session.member.source)
         self.membership = membership
-        shards = recovered.map {
-            ActiveShard($0, snapshotInterval: session.options.snapshotInterval, clock: session.ports.clock)
-        }
+        shards = recovered.map { ActiveShard($0, session) }
         pacer = BatchPacer(session.options.bounds)
         prefaulter = MemoryPrefaulter(session.ports.executors, .background)
     }
@@ -62,6 +60,9 @@ final class AssignedShards {
             if try replay(shard) { return true }
             return try read(shard)
         }
+        active.profiles.followVersion()
+        active.profiles.continueScan(
+            committedBatch: active.committedBatch, mayRead: !shards.contains(where: \.profiles.isReading))
         // If records cannot be applied yet, leave them in the Kafka client, which limits their memory use.
         guard hasRoom(shard) else { return false }
         if let snapshot = active.snapshot, snapshot.isFull(shard.engine) {
@@ -77,6 +78,7 @@ final class AssignedShards {
         pacer.noteSlice(at: ports.clock.elapsed())
         if slice.installsVersion {
             shard.install(session.configuredVersion, slice: slice)
+            active.profiles.noteInstall()
             if let until = shard.engine.windowsIncompleteUntil {
                 session.observe(.windowIncomplete(shard: shard.index, until: until))
             }
@@ -111,7 +113,7 @@ final class AssignedShards {
 
     private func nextSlice(_ active: ActiveShard) throws(WorkerFailure) -> Slice? {
         let (shard, wallTime, configured) = (active.shard, ports.clock.now(), session.configuredVersion)
-        if shard.versionDigest != configured.digest && shard.engine.isSettled {
+        if (shard.versionDigest != configured.digest || active.profiles.needsSweep) && shard.engine.isSettled {
             try shard.checkCompatible(configured, session.versions)
             if shard.mustEndBackfill(before: configured.version, wallTime: wallTime) {
                 return shard.sliceEndingBackfill(
@@ -134,7 +136,7 @@ final class AssignedShards {
         {
             return slice
         }
-        return active.needsIdleBatch ? shard.emptySlice(wallTime: wallTime) : nil
+        return active.needsIdleBatch || active.profiles.needsBatch ? shard.emptySlice(wallTime: wallTime) : nil
     }
 
     /// Replays one slice. Returns false if its records have not been fetched yet.

@@ -42,6 +42,7 @@ extension Shard {
             counts.add(cursors[index].counts.records)
             // The journal counts fillers, but the metrics do not, because no producer sent them.
             cursors[index].counts.records.accepted -= cursors[index].fillers
+            if cursors[index].fillers > 0 { pending.hasFiller = true }
             self.counts[inputs[index].partition.topic, default: TopicRecordCounts()].add(cursors[index].counts)
             release(inputs[index].records[starts[index]..<ends[index]])
             inputs[index].head = ends[index]

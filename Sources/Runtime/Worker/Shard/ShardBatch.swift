@@ -38,6 +38,7 @@ struct ShardBatch {
     /// The encoded rejections, handovers and record counts. The batch digest covers these as well as the effects.
     var outcomes = ByteBuffer(capacity: 256)
     var records = 0
+    var hasFiller = false
     /// The size of the contact histories in `slices`.
     var recalledBytes = 0
     /// The journal record must fit into one Kafka message. A slice recalls about this much at most, and a batch takes no

@@ -18,6 +18,7 @@ package enum WorkerEvent: Sendable, Equatable {
     case live(shard: Int32, batch: UInt64)
     /// A shard that was restored from a backup has brought its subscribers up to date.
     case restoreCaughtUp(shard: Int32)
+    case profilesUnreadable(shard: Int32, reason: String)
     /// The shard's state could not be recovered and was discarded. `lost` gives the reason.
     case rebuilt(shard: Int32, lost: String)
     /// Another revision of the rules engine wrote the state, and `UpgradeCheck` is replaying the batches after the last

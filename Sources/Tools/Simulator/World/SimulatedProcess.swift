@@ -289,6 +289,7 @@ private struct TraceObserver: WorkerObserver, @unchecked Sendable {
         case .recovered(let shard, let point, let batches):
             "shard \(shard) recovered from \(describe(point)), \(batches) batches to replay"
         case .restoreCaughtUp(let shard): "shard \(shard) has caught up after the restore"
+        case .profilesUnreadable(let shard, let reason): "shard \(shard) cannot read its profiles: \(reason)"
         case .live(let shard, let batch): "shard \(shard) is live after batch \(batch)"
         case .checkingUpgrade: "the upgrade is checked"
         case .replayDiffered(let shard, let batches, _): "shard \(shard): \(batches) replayed batches differ"
