@@ -47,7 +47,7 @@ import Worker
     }
 
     @Test(arguments: ["30d", "30m"]) func createdTopicsMeetTheErasureDeadline(within: String) throws {
-        let configuration = try load("identity:\nerasure: { within: \(within) }")
+        let configuration = try load("identity:\nerasure: { within: \(within) }\noutputs: { profiles: true }")
         let retention = try #require(ErasureRetention(configuration))
         let topics = OwnTopics(
             outputs: configuration.outputs, ladders: [], optionalOutputs: configuration.optionalOutputs,
@@ -62,6 +62,10 @@ import Worker
         let problem = retention.problem(["rfm.intake": ["max.compaction.lag.ms": "\(Int64.max)"]])
         #expect(problem?.contains("--entity-name rfm.intake --add-config") == true)
         #expect(retention.problem(["rfm.intake": [:]])?.contains("do not support max.compaction.lag.ms") == true)
+        for key in ["max.compaction.lag.ms", "delete.retention.ms"] {
+            let slow = try #require(created["rfm.profiles"]).merging([key: "2592000000"]) { $1 }
+            #expect(retention.problem(["rfm.profiles": slow])?.contains("--add-config \(key)=") == true)
+        }
         #expect(retention.tieringWarning(created) == nil)
         #expect(retention.tieringWarning(["rfm.intake": ["redpanda.remote.write": "true"]]) != nil)
         created["rfm.identity"]?["retention.ms"] = "-1"

@@ -1,5 +1,6 @@
 // Computes and checks the topic settings that make Kafka delete all of an erased customer's records within the
 // `erasure.within` deadline.
+import Codec
 import Intake
 import KafkaTransport
 import Model
@@ -10,6 +11,8 @@ import Worker
 package struct ErasureRetention: Sendable {
     private let policy: ErasurePolicy
     private let outputs: OutputTopics
+    /// The compacted topics that hold ids.
+    private let compacted: [String]
     private let bootstrap: String
     /// How long a record stays in the intake's output topic, in ms. The intake is the mapping and repartition stage.
     /// That topic has unlimited retention, and rfmd trims it. This delay covers the time until rfmd has deleted the
@@ -22,6 +25,7 @@ package struct ErasureRetention: Sendable {
         let snapshots = configuration.settings.snapshots
         self.policy = policy
         outputs = configuration.outputs
+        compacted = [outputs.intake] + (configuration.version.writesProfiles ? [outputs.profiles] : [])
         bootstrap = configuration.settings.kafka.bootstrap
         trimDelay = Int64(snapshots.keep + 3) * max(policy.period, snapshots.interval)
     }
@@ -31,7 +35,7 @@ package struct ErasureRetention: Sendable {
         if [outputs.journal, outputs.versions, outputs.erased].contains(topic) { return [] }
         let (period, day) = (policy.period, CivilTime.millisecondsPerDay)
         var values: [(String, Int64)] = [("segment.ms", topic == outputs.intake ? min(period, 3_600_000) : period)]
-        if topic == outputs.intake {
+        if compacted.contains(topic) {
             values.append(("max.compaction.lag.ms", period))
             values.append(("delete.retention.ms", min(period, day)))
         } else if topic != outputs.events {
@@ -69,11 +73,13 @@ package struct ErasureRetention: Sendable {
             + commands.joined(separator: " && ")
     }
 
-    /// Returns a warning if Redpanda uploads the compacted topic that holds ids. This is no refusal, because the
+    /// Returns a warning if Redpanda uploads a compacted topic that holds ids. This is no refusal, because the
     /// outcome depends on the version of Tiered Storage, and on whether the cluster has it enabled.
     package func tieringWarning(_ configurations: [String: [String: String]]) -> String? {
-        guard configurations[outputs.intake]?["redpanda.remote.write"] == "true" else { return nil }
-        return "'\(outputs.intake)' has redpanda.remote.write=true, so erased ids can stay in object storage, where "
+        guard let topic = compacted.first(where: { configurations[$0]?["redpanda.remote.write"] == "true" }) else {
+            return nil
+        }
+        return "'\(topic)' has redpanda.remote.write=true, so erased ids can stay in object storage, where "
             + "compaction may not reach them: turn Tiered Storage off for this topic"
     }
 
@@ -84,6 +90,10 @@ package struct ErasureRetention: Sendable {
             return value
         }
         if topic == outputs.intake { return limit("max.compaction.lag.ms") > policy.within / 2 }
+        if compacted.contains(topic) {
+            // The tombstone names the id too, and only a second compaction removes it.
+            return max(limit("max.compaction.lag.ms"), limit("delete.retention.ms")) > policy.within / 5
+        }
         let kept = topic == outputs.events ? trimDelay : limit("retention.ms")
         return limit("segment.ms") > policy.within - kept
     }
