@@ -58,6 +58,15 @@ extension BrokerTests {
             try String(contentsOf: folder.url(name), encoding: .utf8).split(separator: "\n").map(String.init)
         }
 
+        private func summaries(_ states: [[String: Any]], _ keys: [String]) -> Set<String> {
+            Set(states.map { state in (["customer_id"] + keys).map { "\(state[$0] ?? "-")" }.joined(separator: " ") })
+        }
+
+        private func awaitProfilesOfOracle(_ fixture: DaemonFixture, _ folder: TemporaryFolder) throws {
+            let keys = ["tier", "lifecycle", "reach", "orders_total", "spend_total"]
+            try fixture.awaitProfiles(summaries(lines("state.ndjson", folder).map(object), keys), keys)
+        }
+
         /// Returns a random workload and its settings, and leaves the oracle's results in `folder`.
         private func workload(_ seed: UInt64, _ folder: TemporaryFolder) throws -> ([NewRecord], [String]) {
             // The script checks the state file from `rfmd replay` against the oracle, and fails if they differ.
@@ -97,6 +106,8 @@ extension BrokerTests {
             let (collector, producer) = (try JournalCollector(fixture), try fixture.producer())
             daemons.append(try start(1))
             for daemon in daemons { try daemon.awaitCurrentStatus("running; 1 shard, ") }
+            // The restarts turn profiles on, one daemon at a time.
+            fixture.hasProfiles = true
             let perRound = records.count / 4 + 1
             for (round, first) in stride(from: 0, to: records.count, by: perRound).enumerated() {
                 // Send everything to one partition to keep the records in file order.
@@ -107,6 +118,7 @@ extension BrokerTests {
                 daemons[round % 2] = try start(round % 2)
             }
             try awaitSettled(fixture, daemons[0])
+            try awaitProfilesOfOracle(fixture, folder)
             for daemon in daemons { try daemon.stop() }
 
             var auditor = Auditor(fixture, inputs: [fixture.outputs.events])
@@ -138,6 +150,7 @@ extension BrokerTests {
         @Test func killsDuringTheCatchUpAfterARestoreRepeatNothing() throws {
             let (fixture, folder) = (try DaemonFixture("catch-up", ladders: ["reach"]), try TemporaryFolder())
             (fixture.hasIdentity, fixture.hasErasure) = (true, true)
+            fixture.hasProfiles = true
             let (records, settings) = try workload(9, folder)
             let addresses = try TestCluster.freePorts(2).map { "127.0.0.1:\($0)" }
             let services = """
@@ -171,6 +184,7 @@ extension BrokerTests {
             }
             try daemon.stop()
             try send(third: 2)
+            try fixture.producer().send([NewRecord("stale", "{}")], to: fixture.outputs.profiles)
             try rfmd("restore", file, "--yes")
             let kill = PlannedFault(action: .kill, point: "after rd_kafka_commit_transaction", every: 2)
             #expect(try DaemonProcess(yaml, fault: kill).waitForExit() == -SIGKILL)
@@ -186,14 +200,10 @@ extension BrokerTests {
             try daemon.kill9()
             daemon = try DaemonProcess(yaml)
             try awaitReadiness("check passed", daemon)
+            try awaitProfilesOfOracle(fixture, folder)
             for process in [cockpit, daemon] { try process.stop() }
 
             try rfmd("backup", file)
-            func summaries(_ states: [[String: Any]], _ keys: [String]) -> Set<String> {
-                Set(
-                    states.map { state in (["customer_id"] + keys).map { "\(state[$0] ?? "-")" }.joined(separator: " ")
-                    })
-            }
             let ladders = ["tier", "lifecycle", "reach"]
             let (expected, keys) = (
                 try lines("state.ndjson", folder).map(object), ladders + ["orders_total", "spend_total"]

@@ -57,6 +57,7 @@ extension BrokerTests {
 
         @Test func recountAppliesAFixedMappingWithoutEmittingEvents() throws {
             let fixture = try DaemonFixture("recounted", partitions: 2)
+            fixture.hasProfiles = true
             let producer = try fixture.producer()
             let withWrongMapping = try fixture.startDaemon(mappingOptions(fixture, amount: "tax")).awaitReady()
             try producer.send((0..<20).map { order("c\($0)", $0) }, to: fixture.inputs[0])
@@ -81,9 +82,14 @@ extension BrokerTests {
             #expect(
                 result.outputText.contains(/deleted: [1-9] snapshots/), "\(result.outputText)")
 
-            let after = try fixture.startDaemon(fixedMapping).awaitReady()
+            try producer.send([NewRecord("stale", "{}")], to: fixture.outputs.profiles)
+            let after = try fixture.startDaemon {
+                fixedMapping(&$0)
+                $0.properties = [("session.timeout.ms", "2000"), ("heartbeat.interval.ms", "500")]
+            }.awaitReady()
             try drain(fixture, after)
             #expect(try amounts(fixture) == ["11.90"])
+            try fixture.awaitProfiles(Set((0..<20).map { "c\($0) 11.90" }), ["spend_total"])
             try producer.send([order("c3", 100)], to: fixture.inputs[0])
             try fixture.awaitEvents("c3 to be active", after) {
                 $0.contains { $0.valueText.contains("\"to\":\"active\"") && $0.key == Array("c3".utf8) }
@@ -92,6 +98,12 @@ extension BrokerTests {
             let events = try fixture.events()
             #expect(events.count == eventsBefore + 1, "\(events.map(\.valueText))")
             #expect(events.contains { $0.valueText.contains("\"23.80\"") }, "\(events.map(\.valueText))")
+
+            let resized = try recount(fixture) {
+                fixedMapping(&$0)
+                $0.extraYAML = "partitions: 3"
+            }
+            #expect([result, resized].map { $0.outputText.contains(fixture.outputs.profiles) } == [false, true])
         }
 
         /// The mapping reads the two records as refunds. Both are rejected at first and become dead letters. One is

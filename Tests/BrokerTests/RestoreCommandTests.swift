@@ -154,6 +154,7 @@ extension BrokerTests {
 
         @Test func mergesAndErasuresOfTheGapSurviveARepartitioning() throws {
             let shop = try Shop("regrown", "partitions: 2\nidentity: {}\nerasure: {}")
+            shop.fixture.hasProfiles = true
             var daemon = try shop.start()
             try shop.order("a", "b", "gone")
             try shop.awaitOrders("a,1 b,1 gone,1", savingTo: shop.backup)
@@ -170,7 +171,22 @@ extension BrokerTests {
             #expect(try shop.rfmd("restore", shop.backup, "--yes").contains("Nothing will be missing"))
             daemon = try shop.start()
             try shop.awaitOrders("b,2 c,1")
+            try shop.fixture.awaitProfiles(["b 2", "c 1"], partitions: 3)
             try daemon.stop()
+            let profiles = shop.fixture.outputs.profiles
+            #expect(try !shop.fixture.read(profiles, partitions: 3).contains { $0.valueText.contains("gone") })
+            #expect(
+                try shop.rfmd("erase", "--verify", "b", "--json", status: 1).contains(
+                    Regex("\(profiles)\",\"copies\":[1-9]")))
+
+            // A deleted topic is filled again, and with erasure one that is switched off is emptied.
+            try shop.fixture.cluster.delete(profiles)
+            for rows: Set in [["b 2", "c 1"], []] {
+                shop.fixture.hasProfiles = !rows.isEmpty
+                daemon = try shop.start()
+                try shop.fixture.awaitProfiles(rows, partitions: 3)
+                try daemon.stop()
+            }
             #expect(try shop.announced(partitions: 3) == announced)
         }
     }

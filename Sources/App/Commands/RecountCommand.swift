@@ -71,6 +71,7 @@ struct RecountCommand {
         }
         printOut(losses.commands(invocation))
         if keepsMerges { try losses.requestMergesAgain(client, in: outputs.requests) }
+        if try movesProfiles() { try deletion.deleteTopics([outputs.profiles]) }
         let topics = stateTopics(includingRequests: losses.ownsTopics)
         try deletion.deleteTopics(topics.filter { !keepsMerges || $0 != outputs.requests })
         try deletion.deleteSnapshots()
@@ -124,7 +125,7 @@ struct RecountCommand {
         var options = ports.options
         options.isRecount = true
         let plan = { try Restore(options, $0 as KafkaRestorePorts, open: { try BackupReader(path: keptPath) }) }
-        try ports.checkTopics(partitions: plan(ports).plan.partitions)
+        try ports.checkTopics(plan(ports).plan)
         return {
             // These clients have never seen the deleted topics.
             let ports = try KafkaRestorePorts(configuration)
@@ -138,6 +139,14 @@ struct RecountCommand {
         if configuration.sources.isEmpty { return [outputs.journal] }
         return [outputs.journal, outputs.events, outputs.intake]
             + (includingRequests ? [outputs.requests, outputs.relay] : [])
+    }
+
+    /// Returns true if the partition count changes, which would put a key of the profiles topic into two partitions.
+    private func movesProfiles() throws -> Bool {
+        guard configuration.version.writesProfiles else { return false }
+        let counts = try client.topics()
+        let next = configuration.directInputs.first.flatMap { counts[$0] } ?? configuration.eventPartitions
+        return Set([next, counts[outputs.journal], counts[outputs.profiles]].compactMap(\.self)).count > 1
     }
 
     private func checkInputs(acceptsLoss: Bool) throws(TextFailure) {

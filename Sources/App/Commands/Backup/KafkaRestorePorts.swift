@@ -63,10 +63,10 @@ final class KafkaRestorePorts: RestoreCluster, RestorePorts {
         partitionReader = try deletion.client.reader(nil, endsAtLastStableOffset: true)
     }
 
-    func checkTopics(partitions: Int32) throws {
+    func checkTopics(_ plan: RestorePlan) throws {
         var preparation = TopicPreparation(configuration, admin)
         preparation.createsTopics = false
-        try preparation.prepare(partitions: partitions, ignoring: options.recreatedTopics)
+        try preparation.prepare(partitions: plan.partitions, ignoring: plan.recreatedTopics)
     }
 
     func storage() throws -> FileSnapshotStorage {

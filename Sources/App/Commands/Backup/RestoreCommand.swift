@@ -35,7 +35,7 @@ enum RestoreCommand {
             let restore = try Restore(options, ports, formerCluster: former, open: open) {
                 try files.stage($0, $1.chunks)
             }
-            try ports.checkTopics(partitions: restore.plan.partitions)
+            try ports.checkTopics(restore.plan)
             return restore
         }
         printOut(text(of: restore.plan, files: files.plan, ports))
@@ -132,6 +132,9 @@ enum RestoreCommand {
                 + (isElsewhere ? ", which is another cluster." : "."),
             "Put the customers into \(plan.partitions.counted("partition")), with snapshots in \(ports.folder).",
         ]
+        if case let profiles = ports.configuration.outputs.profiles, plan.recreatedTopics.contains(profiles) {
+            steps.append("Recreate '\(profiles)', which its consumers must then reload.")
+        }
         if plan.pausesActions {
             steps.append(
                 "PAUSE actions and marketing destinations until 'rfmd resume', because opt-outs or erasures may be missing."

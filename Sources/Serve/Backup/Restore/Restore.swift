@@ -58,7 +58,7 @@ package final class Restore {
         }
         let backup = reader.manifest
         let versions = backup.shards.flatMap { [$0.version, $0.previousVersion ?? $0.version] }
-        let used = OptionalOutputs(versions.map(\.optionalOutputs)).subtracting([.identity, .erasure])
+        let used = OptionalOutputs(versions.map(\.optionalOutputs)).subtracting([.identity, .erasure, .profiles])
         var options = options
         options.optionalOutputs.formUnion(used)
         self.options = options
@@ -146,7 +146,7 @@ package final class Restore {
         let sink = try ports.sink("restore")
         defer { sink.close() }
         let writer = RecordWriter(sink)
-        let kept = options.ownTopics.map(\.topic).filter { !options.recreatedTopics.contains($0) }
+        let kept = options.ownTopics.map(\.topic).filter { !plan.recreatedTopics.contains($0) }
         // This comes before the marker, because the daemon can end its own hanging transactions.
         try cluster.awaitTransactions(in: kept)
         if origin.id != cluster.id { try origin.awaitTransactions(in: backup.outputs.keys.sorted()) }
@@ -191,7 +191,7 @@ package final class Restore {
     }
 
     private func recreateTopics(_ ports: any RestorePorts) throws {
-        try ports.deleteTopics(options.recreatedTopics)
+        try ports.deleteTopics(plan.recreatedTopics)
         try ports.prepareTopics(partitions: plan.partitions, using: options.optionalOutputs)
     }
 

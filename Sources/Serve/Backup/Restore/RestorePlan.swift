@@ -29,6 +29,12 @@ package struct RestorePlan {
     package var pausesActions: Bool { options.contactsCustomers && !(losses + doubts + unreadable).isEmpty }
     private(set) var partitioning: Partitioning
     private(set) var movesCustomers = false
+    private var resizesProfiles = false
+    /// A key of the profiles topic must never be in two partitions, because their order is undefined.
+    package var recreatedTopics: [String] {
+        options.ownTopics.filter { ["journal", "intake", "relay"].contains($0.key) }.map(\.topic)
+            + (options.version.writesProfiles && (resizesProfiles || movesCustomers) ? [options.topics.profiles] : [])
+    }
     private let options: RestoreOptions
     private let cluster: any RestoreCluster
 
@@ -43,6 +49,7 @@ package struct RestorePlan {
             options.directInputs.first.flatMap { counts[$0] } ?? options.partitions ?? counts[options.topics.events]
             ?? counts[options.topics.deadLetters] ?? Int32(backup.partitions)
         partitioning = Partitioning(.murmur2, count: partitions)
+        resizesProfiles = counts[options.topics.profiles] ?? partitions != partitions
         try checkTopics(counts)
         if !options.isRecount {
             try findOmissions(in: origin)
@@ -59,7 +66,7 @@ package struct RestorePlan {
         let topics = options.topics
         let larger = options.ownTopics.map(\.topic).filter { counts[$0] ?? 0 > partitions }
         try require(
-            larger.allSatisfy(options.recreatedTopics.contains),
+            larger.allSatisfy(recreatedTopics.contains),
             "Kafka cannot reduce \(larger.joined(separator: ", ")) to \(partitions.counted("partition")): give them new names in "
                 + "outputs.topics, and delete the old topics only after the restore")
         var owners: [String] = []

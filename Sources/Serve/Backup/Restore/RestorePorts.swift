@@ -33,9 +33,6 @@ package struct RestoreOptions {
     var ownTopics: [(key: String, topic: String)] {
         topics.allOutputs(ladders: version.ladders, using: optionalOutputs, hasIntake: !sources.isEmpty)
     }
-    package var recreatedTopics: [String] {
-        ownTopics.filter { ["journal", "intake", "relay"].contains($0.key) }.map(\.topic)
-    }
 }
 
 /// A cluster that a restore reads.
