@@ -62,7 +62,7 @@ import Testing
             (all.clockJumps, "clock jumps"), (all.versions, "rules versions"), (all.deadLetters, "dead letters"),
             (all.events, "events"), (all.fits, "fits"), (all.downgradeEvents, "events about pending downgrades"),
             (all.tagEvents, "events about tags"), (all.actionEvents, "events about actions"), (all.intakes, "intakes"),
-            (all.intakeWaits, "times the intake was blocked"), (all.restores, "restores"),
+            (all.intakeWaits, "times the intake was blocked"), (all.restores, "restores"), (all.profiles, "profiles"),
             (all.followerQueries, "follower queries"), (all.droppedShards, "shards dropped by followers"),
         ] { #expect(count > 5, "expected more than 5 \(counterName), got \(count)") }
         for situation in IdentitySituation.allCases { #expect(all[situation] > 0, "\(situation) never occurred") }
@@ -116,6 +116,7 @@ import Testing
         .removalNotPreserved: "customers are missing",
         .aliasNotErased: "instead of the erase",
         .erasedListNotStored: "the list of erased ids",
+        .staleKeysUnread: "keeps the stale key",
         .tornCut: "ends with the orders",
         .gapEventsUnread: "a broken chain",
         .gapActionsUnread: "a second entry",

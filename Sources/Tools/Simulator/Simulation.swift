@@ -44,6 +44,7 @@ public enum Simulation {
         options.hasPortraits = mutation == nil && SimulatedPortraits.isEnabled(seed)
         options.hasVisitors = mutation == nil && !options.hasIdentity && SeededRandom(seed, 61).one(in: 4)
         if mutation?.needsRestore ?? RestoreDrill.isEnabled(seed) { RestoreDrill.adapt(&options) }
+        if mutation == nil { options.profileRules = ProfileAudit.rules(of: seed) }
         mutation?.bias(&options)
         let world = World(options, mutation: mutation, printTraceLine: printTraceLine)
         world.trace.record(world.scheduler.now, "seed \(seed): \(world.options)")
@@ -204,7 +205,7 @@ public enum Simulation {
             return (!faults.inputs.contains(World.outputs.events) || world.hasReadSources)
                 && inputs.allSatisfy { log in
                     log.nextCommittedOffset(from: max(log.start, committedOffset(log.partition) ?? 0)) == nil
-                } && world.openMergeCount == 0
+                } && world.openMergeCount == 0 && (!world.options.hasProfiles || ProfileAudit(world: world).isRepaired)
         }
 
         /// Returns the group's committed offset, or, if that has expired, the offset in the journal.

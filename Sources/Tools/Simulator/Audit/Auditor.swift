@@ -126,6 +126,9 @@ struct Auditor {
             }
             if isComplete { try fitAudit.checkFinal(shardAudit) }
             try ContactAudit(world).check(shardAudit)
+            if isComplete {
+                try ProfileAudit(world: world).check(shardAudit.engine, versions[shardAudit.last.version], shard: index)
+            }
             shards.append(shardAudit)
         }
         if let model {
@@ -196,7 +199,9 @@ struct Auditor {
         var versions: [Digest: Version] = [:]
         let log = world.cluster.log(TopicPartition(topic: World.outputs.versions, partition: 0))
         for (offset, entry) in log.committed() {
-            if ["fit:", "contacts:"].contains(where: { entry.key?.starts(with: $0.utf8) == true }) { continue }
+            if ["fit:", "contacts:", "profiles:"].contains(where: { entry.key?.starts(with: $0.utf8) == true }) {
+                continue
+            }
             guard let key = entry.key, let value = entry.value,
                 let digest = Digest(hex: String(decoding: key, as: UTF8.self).split(separator: ":").last ?? ""),
                 digest == Digest(of: value), let version = Version(encoded: value)

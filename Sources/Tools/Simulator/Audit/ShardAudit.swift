@@ -38,7 +38,9 @@ struct ShardAudit {
         if genesis.genesis.beginsWithState {
             do {
                 let chunks = world.disk.firstStates[genesis.chain] ?? []
-                try chunks.first?.dropFirst(16).withUnsafeBytes { try engine.restoreHeader($0, oldRules: nil) }
+                // A rebuilt state may begin with a sweep under the same rules, which rewrites its profiles.
+                let old = chunks.first?.prefix(16).contains { $0 != 0 } == true ? rules : nil
+                try chunks.first?.dropFirst(16).withUnsafeBytes { try engine.restoreHeader($0, oldRules: old) }
                 for chunk in chunks.dropFirst() { try chunk.withUnsafeBytes { try engine.restoreCustomers($0) } }
                 try engine.finishRestore()
             } catch { throw Violation("shard \(genesis.shard): its genesis was committed without its snapshot") }

@@ -110,6 +110,8 @@ final class MutantSink: TransactionSink, @unchecked Sendable {
             if world.random.one(in: 4) { dropLastMessage(&changed) { World.eventTopics.contains($0) } }
         case .deadLetterLost:
             if world.random.one(in: 4) { dropLastMessage(&changed) { $0 == World.outputs.deadLetters } }
+        case .profileLost:
+            if world.random.one(in: 4) { dropLastMessage(&changed) { $0 == World.outputs.profiles } }
         case .offsetTooSmall: shiftOffset(&positions, by: -1)
         case .offsetTooLarge: shiftOffset(&positions, by: 1)
         case .laterGeneration:

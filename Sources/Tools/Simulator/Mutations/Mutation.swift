@@ -129,12 +129,16 @@ public enum Mutation: String, CaseIterable, Sendable {
     case timersAheadOfGap
     /// After a restore, the holdout depends on the partition count.
     case holdoutByShardCount
+    /// A profile is occasionally lost.
+    case profileLost
+    /// After a restore, a shard overlooks the keys in the profiles topic.
+    case staleKeysUnread
 
     /// Whether runs with this mutation restore a backup.
     var needsRestore: Bool {
         switch self {
         case .tornCut, .gapEventsUnread, .gapActionsUnread, .newerErasuresUnread, .newerRefusalsUnread, .pauseIgnored,
-            .halfRestoredStarted, .timersAheadOfGap, .holdoutByShardCount:
+            .halfRestoredStarted, .timersAheadOfGap, .holdoutByShardCount, .staleKeysUnread:
             true
         default: false
         }
@@ -179,7 +183,7 @@ public enum Mutation: String, CaseIterable, Sendable {
             .trimmedTooFar, .endOffsetStampedLate, .recordLost, .uncommittedRead, .recordTwice, .clockJumpTrusted,
             .versionNotWritten, .inDoubtCommitTrusted, .eventsSwapped, .wrongPartition, .watermarkTooEarly,
             .sourceOffsetsLate, .watermarkIgnored, .hiddenEventsSkipped, .recordCutShort, .followerReadsUncommitted,
-            .queryMovesClock:
+            .queryMovesClock, .profileLost:
             10
         case .fileNotSynced, .folderNotSynced, .firedAgain, .watermarkReadLate, .newestFitOverlooked, .fitsNotWatched,
             .partitionCountsStale:
@@ -191,7 +195,7 @@ public enum Mutation: String, CaseIterable, Sendable {
         case .tornCut, .gapEventsUnread, .gapActionsUnread, .newerErasuresUnread, .newerRefusalsUnread, .pauseIgnored,
             .halfRestoredStarted, .timersAheadOfGap, .holdoutByShardCount:
             100
-        case .digestNotCompared: 100
+        case .digestNotCompared, .staleKeysUnread: 100
         case .unstableOffsets, .trimmedByFormerOwner: 200
         }
     }
@@ -248,6 +252,10 @@ public enum Mutation: String, CaseIterable, Sendable {
             faults = []
             (options.records, options.snapshotEvery, options.snapshotsKept) = (160, 100, 100)
         case .suspendDropped: faults = [.newVersion]
+        case .profileLost: (faults, options.profileRules) = ([], [0, 1, 2])
+        case .staleKeysUnread:
+            (faults, options.profileRules, options.disasters) = ([.retention], [0, 1, 2], [.outputs])
+            (options.customers, options.faultMilliseconds) = (30, 600)
         case _ where needsRestore:
             faults = self == .tornCut ? [.slowMarkers] : self == .newerRefusalsUnread ? [.retention] : []
             (options.hasPortraits, options.isEventClock, options.rules) = (true, self != .timersAheadOfGap, [0])
@@ -276,7 +284,7 @@ public enum Mutation: String, CaseIterable, Sendable {
         switch self {
         case .commitBeforeFlush, .deadLetterLost, .offsetTooSmall, .offsetTooLarge, .committedAgain, .clockNotJournaled,
             .laterGeneration, .offsetsOmitted, .versionNotWritten, .inDoubtCommitTrusted, .eventsSwapped,
-            .wrongPartition, .stateRelayedAgain, .stateLostInRebuild:
+            .wrongPartition, .profileLost, .stateRelayedAgain, .stateLostInRebuild:
             MutantSink(sink, self, world)
         default: sink
         }
@@ -314,6 +322,7 @@ public enum Mutation: String, CaseIterable, Sendable {
         case (.gapActionsUnread, true): topic == topics.trials || topic == topics.actions
         case (.newerErasuresUnread, true): topic == topics.erased
         case (.newerRefusalsUnread, true): entry.keyText.hasPrefix("contacts:")
+        case (.staleKeysUnread, false): topic == topics.profiles
         case (.pauseIgnored, false): entry.keyText.hasPrefix("contacts:") && !entry.keyText.contains("/")
         case (.halfRestoredStarted, false): entry.keyText.hasPrefix("restor")
         default: false

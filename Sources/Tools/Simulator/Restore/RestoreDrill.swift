@@ -1,5 +1,6 @@
 // Plays an operator's bad day while faults are injected: backups, a disaster, and a restore that is run until it finishes.
 import Backup
+import Codec
 import Model
 import Worker
 
@@ -89,10 +90,15 @@ final class RestoreDrill {
         let audit = try RestoreAudit(world, restores, exemptions, isRebuilt: isRebuilt)
         guard isComplete else { return }
         let count = world.options.shards
-        let engines = try repeatCommand("audit", mayFail: faults.mayRefuseToStart) { command in
-            try (0..<count).map { try command.shards.load($0).engine }
+        let states = try repeatCommand("audit", mayFail: faults.mayRefuseToStart) { command in
+            try (0..<count).map { try command.shards.load($0) }
         }
-        if let engines { try audit.check(engines) }
+        guard let states else { return }
+        try audit.check(states.map(\.engine))
+        for (shard, state) in zip(0..<count, states) {
+            let version = state.version.withUnsafeBytes { Version(encoded: $0) }
+            try ProfileAudit(world: world).check(state.engine, version, shard: shard)
+        }
     }
 
     /// Runs a command in a new process until it succeeds. The faults end if they keep preventing that.

@@ -90,6 +90,9 @@ struct SimulatedCommand: RestoreCluster, RestorePorts {
     }
 
     func prepareTopics(partitions: Int32, using optional: OptionalOutputs) throws {
+        // The operator must delete a topic of the wrong size before turning profiles on again.
+        let profiles = World.outputs.profiles
+        if !optional.contains(.profiles) && cluster.topics[profiles] != partitions { cluster.delete(profiles) }
         for (name, count) in world.ownTopics { try process.request("create a topic") { cluster.topics[name] = count } }
     }
 

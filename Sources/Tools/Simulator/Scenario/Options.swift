@@ -114,6 +114,9 @@ struct Options {
     var hasIdentity = false
     /// True if two of the rule sets keep visitors, and the direct inputs carry anonymous clicks.
     var hasVisitors = false
+    /// The rule sets that have `outputs.profiles` on.
+    var profileRules: [Int] = []
+    var hasProfiles: Bool { !profileRules.isEmpty }
     /// The disasters after which a backup is restored.
     var disasters: [RestoreDrill.Disaster] = []
     var hasRestores: Bool { !disasters.isEmpty }

@@ -29,6 +29,7 @@ enum SimulatedRules {
             clockMode: options.isEventClock ? .event : .wall, maxFuture: 600 * second, limits: options.limits[number],
             money: money, mappings: mappings)
         (version.mergesCustomers, version.erasesCustomers) = (options.hasIdentity, options.hasIdentity)
+        version.writesProfiles = options.profileRules.contains(number)
         if options.hasVisitors && number != 2 {
             let keep = Int64(3 - 2 * number) * (options.isEventClock ? 20 * day : second)
             version.visitors = VisitorPolicy(keep: keep, clears: number == 1)

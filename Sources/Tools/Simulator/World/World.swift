@@ -83,6 +83,7 @@ final class World: @unchecked Sendable {
             cluster.create(topic, partitions: options.shards)
         }
         cluster.create(World.outputs.versions, partitions: 1)
+        if options.hasProfiles { cluster.create(World.outputs.profiles, partitions: options.shards) }
         cluster.messageBytes = options.messageBytes
         cluster.deadLetterTopic = World.outputs.deadLetters
         cluster.transactionMilliseconds = options.transactionMilliseconds
@@ -108,6 +109,7 @@ final class World: @unchecked Sendable {
         if options.hasIdentity {
             (sharded, single) = (sharded + [topics.relay], single + [topics.erased, topics.requests])
         }
+        if options.hasProfiles { sharded.append(topics.profiles) }
         return sharded.map { ($0, options.shards) } + single.map { ($0, 1) }
     }
 
@@ -312,6 +314,7 @@ public struct Statistics: Sendable {
     public var downgradeEvents = 0
     public var tagEvents = 0
     public var actionEvents = 0
+    public var profiles = 0
     /// The number of times that a process was assigned the intake.
     public var intakes = 0
     /// The number of times that the intake was blocked on a source record.
@@ -358,7 +361,7 @@ public struct Statistics: Sendable {
         let counters: [WritableKeyPath<Statistics, Int>] = [
             \.seeds, \.steps, \.records, \.events, \.deadLetters, \.batches, \.kills, \.resets, \.fromSnapshot,
             \.fromGenesis, \.fromMemory, \.replayedBatches, \.snapshots, \.unusableSnapshots, \.rebuilds, \.refusals,
-            \.clockJumps, \.restores,
+            \.clockJumps, \.restores, \.profiles,
             \.versions, \.fits, \.downgradeEvents, \.tagEvents, \.actionEvents, \.intakes, \.intakeWaits, \.sourcesLost,
             \.followerQueries,
             \.droppedShards,
@@ -391,6 +394,6 @@ public struct Statistics: Sendable {
             + "the intake started \(intakes) times, waited \(intakeWaits) times and skipped lost records \(sourcesLost) times; "
             + "\(merges) merges, \(erasures) erasures; "
             + "followers were queried \(followerQueries) times and dropped \(droppedShards) shards; \(versions) rules versions, \(fits) fits, "
-            + "\(downgradeEvents) events about pending downgrades, \(tagEvents) about tags, \(actionEvents) about actions, \(clockJumps) clock jumps, \(refusals) refusals, \(restores) restores, \(rebuilds) rebuilds"
+            + "\(downgradeEvents) events about pending downgrades, \(tagEvents) about tags, \(actionEvents) about actions, \(clockJumps) clock jumps, \(refusals) refusals, \(restores) restores, \(profiles) profiles, \(rebuilds) rebuilds"
     }
 }
