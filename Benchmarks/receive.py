@@ -21,7 +21,7 @@ def wrk_script(size: int) -> str:
     """Returns a script that sends 1,000 different orders of about `size` bytes in turn."""
     lines = ["local all, sent = {}, 0", "function init()"]
     for order in range(1, 1001):
-        items = [{"id": order * 7919 + item, "title": f"Article {item}", "price": "19.90"} for item in range(size // 58)]
+        items = [{"id": order * 7919 + item, "title": f"Item {item}", "price": "19.90"} for item in range(size // 55)]
         body = json.dumps({"id": order, "customer": {"id": order}, "line_items": items})
         signature = base64.b64encode(hmac.digest(SECRET.encode(), body.encode(), "sha256")).decode()
         headers = f"['X-Shopify-Topic'] = 'orders/create', ['X-Shopify-Hmac-Sha256'] = '{signature}'"

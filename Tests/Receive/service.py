@@ -100,7 +100,8 @@ receive:
     def test_refusals(self):
         self.assertEqual(self.post(secret="forged", path="/shopify?private"), 401)
         self.assertIn("code=webhook_refused", self.log.read_text())
-        self.assertEqual([self.post(path=path, method="GET") for path in ("/private", "/metrics", "/shopify")], [404, 404, 405])
+        statuses = [self.post(path=path, method="GET") for path in ("/private", "/metrics", "/shopify")]
+        self.assertEqual(statuses, [404, 404, 405])
         self.assertIn(b" 413 ", self.connect(HEAD + b"Content-Length: 99000000\r\n\r\n").recv(99))
         endless = self.connect(HEAD + b"Transfer-Encoding: chunked\r\n\r\n")
         with self.assertRaises(ConnectionError):
