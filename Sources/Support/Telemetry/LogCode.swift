@@ -146,6 +146,8 @@ package enum LogCode: String, Sendable, CaseIterable {
     case destinationPaused = "destination_paused"
     case destinationResumed = "destination_resumed"
     case destinationStalled = "destination_stalled"
+    case tableLoading = "table_loading"
+    case tableRowSkipped = "table_row_skipped"
     case deliveryRefused = "delivery_refused"
     case deliverySetAside = "delivery_set_aside"
     case contactsUnavailable = "contacts_unavailable"
