@@ -27,6 +27,17 @@ import Worker
         return []
     }
 
+    @Test(arguments: [
+        ("url: 'postgresql://u:hush%zz@db/shop'", "percent-encoded"),
+        ("url: 'postgresql://u:hush@1@db/shop'", "percent-encoded"),
+        ("url: 'https://hush.example'", "expected a URL"), ("url: u, table: a.b.c", "SCHEMA.TABLE"),
+        ("url: u, events: tier", "takes only"),
+    ])
+    func mistakesInATableAreReported(keys: String, message: String) {
+        let found = problems("outputs: { profiles: true }\ndestinations: [{ name: a, kind: postgres, \(keys) }]")
+        #expect(found.count == 1 && found[0].contains(message) && !found[0].contains("hush"), "\(found)")
+    }
+
     @Test func loadingNeedsNoSecretsAndChangesNothingForTheDaemon() throws {
         let configuration = try load(
             """
@@ -112,6 +123,8 @@ import Worker
             ("name: a, kind: slack", "url: is required"),
             ("name: a, kind: webhook, url: u", "secrets: is required"),
             ("name: a, kind: braze, key: k", "url: is required"),
+            ("name: a, kind: postgres, url: u", "set 'outputs.profiles: true'"),
+            ("name: a, kind: slack, url: u, table: t", "applies only to postgres"),
             ("name: a, kind: customerio, key: k", "site_id: is required"),
             ("name: a, kind: klaviyo, key: k, id_is: zzz", "is not one of"),
             ("name: a, kind: klaviyo, key: k, events: alerts", "only events about individual customers"),

@@ -17,7 +17,9 @@ extension FuzzTarget {
             let event = OutputEvent(bytes, document)
             try Finding.require(queued?.id == event?.id, "the feed and the sender disagree")
             guard let event else { return false }
-            for kind in KindName.allCases { try DeliveryCheck(kind).checkRequest(for: event, body: Array(bytes)) }
+            for kind in KindName.allCases where kind != .postgres {
+                try DeliveryCheck(kind).checkRequest(for: event, body: Array(bytes))
+            }
             return true
         })
 
@@ -35,7 +37,9 @@ extension FuzzTarget {
             let count = Int(reader.byte()) + 1
             response.rateLimitReset = reader.optional { $0.number() }
             response.body = Array(reader.remaining)
-            for kind in KindName.allCases { try DeliveryCheck(kind).checkVerdict(on: response, count: count) }
+            for kind in KindName.allCases where kind != .postgres {
+                try DeliveryCheck(kind).checkVerdict(on: response, count: count)
+            }
         })
 }
 

@@ -45,6 +45,7 @@ extension Configuration {
 
     package func topics(of written: DestinationSettings) -> DestinationTopics {
         let (chosen, outputs) = (ChosenEvents(written, settings), outputs)
+        if written.kind == .postgres { return DestinationTopics(events: [outputs.profiles], ladders: []) }
         let others = [
             (chosen.hasWarnings, outputs.warnings), (chosen.hasDowngrades, outputs.downgrades),
             (chosen.hasTags, outputs.tags), (chosen.hasAlerts, outputs.alerts), (chosen.hasIdentity, outputs.identity),
@@ -122,6 +123,12 @@ extension Configuration {
         destination.certificates = written.certificates?.value
         destination.queueLimit = written.queueLimit ?? destination.queueLimit
         destination.startsAtEarliest = written.startsAtEarliest
+        if written.kind == .postgres {
+            destination.url = read(written.url) { PostgresConnection.problem(withURL: $0.revealed()) }
+            destination.table = written.table ?? destination.table
+            destination.ladders = ProfileField.names(ofLadders: version.ladders.map(\.name))
+            return destination
+        }
         destination.url = read(written.url) { WebPool.problem(withURL: $0.revealed()) }
         destination.secrets = written.secrets.compactMap { deferred in
             read(deferred) { written.kind == .webhook ? ReceiveRoute.Kind.standard.problem(with: $0) : nil }

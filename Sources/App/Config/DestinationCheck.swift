@@ -69,6 +69,9 @@ struct DestinationCheck {
         }
         for destination in settings.destinations {
             DestinationKindCheck.run(destination, problems)
+            if destination.kind == .postgres, !settings.outputs.writesProfiles, let kind = destination.kindName {
+                add(kind, "a table is filled from the profiles topic: set 'outputs.profiles: true'")
+            }
             let contacts = settings.schema.attributes.filter { $0.type == .contact }.map(\.name)
             _ = check(destination.contact.map { [$0] }, are: "contact", among: contacts)
             // A mistake in `events` would make correct filters look as if they could never match.

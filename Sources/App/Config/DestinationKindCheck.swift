@@ -60,19 +60,23 @@ enum DestinationKindCheck {
         let (chats, marketing) = (KindName.allCases.filter(\.isChat), KindName.allCases.filter(\.isMarketing))
         let kindsByKey: [(String, [KindName])] = [
             ("secrets", [.webhook]), ("secret", [.dingtalk, .feishu]), ("key", marketing), ("site_id", [.customerio]),
-            ("id_is", marketing), ("digest", chats), ("language", chats), ("keyword", chats),
+            ("id_is", marketing), ("digest", chats), ("language", chats), ("keyword", chats), ("table", [.postgres]),
         ]
         let credentials = ["secrets", "secret", "key"]
         let credentialKey = kindsByKey.first { credentials.contains($0.0) && $0.1.contains(kind) }?.0
-        for (key, kinds) in kindsByKey where !kinds.contains(kind) && entry.value[key] != nil {
+        for (key, kinds) in kindsByKey where kind != .postgres && !kinds.contains(kind) && entry.value[key] != nil {
             let hint = credentialKey.flatMap { credentials.contains(key) ? " (did you mean '\($0)'?)" : nil } ?? ""
             problems.add(
                 entry.value[key] ?? entry.location, "\(entry.key).\(key)",
                 "does not apply to \(kind.rawValue) destinations\(hint); it applies only to "
                     + kinds.map(\.rawValue).joined(separator: ", "))
         }
+        for (key, location) in entry.value
+        where kind == .postgres && !["name", "kind", "url", "table", "timeout"].contains(key) {
+            problems.add(location, "\(entry.key).\(key)", "a postgres destination takes only url, table and timeout")
+        }
         let required = [
-            ("url", !kind.isMarketing, "the URL to send events to"),
+            ("url", !kind.isMarketing, kind == .postgres ? "the database's URL" : "the URL to send events to"),
             ("url", kind == .braze, "your REST endpoint, such as https://rest.iad-01.braze.com"),
             (
                 "secrets", kind == .webhook,

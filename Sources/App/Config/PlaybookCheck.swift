@@ -1,6 +1,7 @@
 // Checks that every name used by a playbook or the contact policy is declared in the configuration. A playbook is an
 // automated campaign: when its trigger fires for a customer, rfmd assigns the customer to one of its arms (variants) or
 // to its holdout (control group).
+import Delivery
 import Model
 import Settings
 
@@ -32,6 +33,9 @@ struct PlaybookCheck {
             var keys: Set<String> = []
             for name in playbook.arms.compactMap(\.action.destination) where keys.insert(name.key).inserted {
                 check(name, is: "destination", among: settings.destinations.map(\.name.value))
+                if settings.destinations.contains(where: { $0.name.value == name.value && $0.kind == .postgres }) {
+                    problems.add(at: name, "a table cannot receive actions: name another destination")
+                }
             }
             if let limit = playbook.spendLimit, (try? Decimal(limit.value).minorUnits(exponent: exponent)) ?? 0 <= 0 {
                 problems.add(

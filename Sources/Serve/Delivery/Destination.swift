@@ -41,6 +41,9 @@ package struct Destination: Sendable, Equatable {
     package var actions = ActionPolicy()
     /// The names of all tags. A marketing system has a profile property for each.
     package var tags: [String] = []
+    /// For `postgres`: the table, with or without a schema, and the columns of the configured ladders.
+    package var table = "rfm_profiles"
+    package var ladders: [String] = []
 
     /// The minimum interval between chat digests (summary messages), in ms.
     package var digestInterval: Int64 = 300_000

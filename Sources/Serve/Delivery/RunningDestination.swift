@@ -16,6 +16,9 @@ package enum DeliveryEvent: Sendable {
     /// The stored offset is beyond the partition's end offset.
     case topicReplaced(TopicPartition)
     case unreadable(String, offset: Int64)
+    /// A table is loaded in full, for this reason.
+    case loadsTable(String)
+    case rowSkipped(TopicPartition, offset: Int64)
     case response(Verdict)
     case paused(Pause)
     case resumed
@@ -28,7 +31,14 @@ package enum DeliveryEvent: Sendable {
     case stalled(String)
 }
 
-package final class RunningDestination: Sendable {
+package protocol DestinationRunner: Sendable {
+    var status: RunningDestination.Status { get }
+    var hasStopped: Bool { get }
+    var hasStoppedSending: Bool { get }
+    func requestStop()
+}
+
+package final class RunningDestination: DestinationRunner {
     package struct Status: Sendable {
         package var counts = QueueCounts()
         package var deliveredActions: [DeliveredActions] = []

@@ -60,7 +60,9 @@ final class TopicFeed {
     private static let topicCheckInterval: Int64 = 10_000
     /// How long the feed may lag without receiving a record before it fails, in ms. This exceeds the daemon's default
     /// transaction timeout.
-    private static let stallLimit: Int64 = 120_000
+    static let stallLimit: Int64 = 120_000
+    static let stall = TransportFailure.retriable(
+        "a topic has unread records, but none are arriving: check that this user may read it")
 
     init(
         _ destination: Destination, _ topics: DestinationTopics, _ queue: DeliveryQueue, _ ports: FeedPorts,
@@ -117,8 +119,7 @@ final class TopicFeed {
         if !result.isIdle || lag == 0 {
             (progressAt, isHealthy) = (clock.elapsed(), true)
         } else if clock.elapsed() - progressAt > TopicFeed.stallLimit {
-            throw TransportFailure.retriable(
-                "a topic has unread records, but none are arriving: check that this user may read it")
+            throw TopicFeed.stall
         }
         if result.isIdle { tail?.wait() }
         return result.queued > 0

@@ -2,6 +2,7 @@
 import Backup
 import Config
 import Daemon
+import Delivery
 import Glibc
 import Intake
 import KafkaTransport
@@ -34,7 +35,9 @@ final class KafkaRestorePorts: RestoreCluster, RestorePorts {
             group: deletion.client.group, topics: configuration.outputs, version: configuration.version,
             sources: configuration.sources.map(\.topic))
         options.partitions = configuration.eventPartitions
-        if !configuration.settings.destinations.isEmpty { options.contactsCustomers = true }
+        if configuration.settings.destinations.contains(where: { $0.kind != .postgres }) {
+            options.contactsCustomers = true
+        }
         return options
     }
 

@@ -87,6 +87,14 @@ extension DeliverCommand {
                 statuses[index].state = node.text(of: "state") ?? "unknown"
                 statuses[index].reason = node.text(of: "reason")
                 statuses[index].lag = node.text(of: "lag").flatMap { Int64($0) }
+                // A table has no queue, so only the sender knows its counts.
+                guard statuses[index].kind == KindName.postgres.rawValue, let counts = node.member("counts") else {
+                    continue
+                }
+                for (name, count) in QueueCounts.all {
+                    statuses[index].counts?[keyPath: count] = Int64(
+                        counts.children.first { $0.memberName == name }?.integer ?? 0)
+                }
             }
         }
         withExtendedLifetime(document) {}

@@ -29,7 +29,9 @@ struct DeliverCommand {
         }
         let configuration = try invocation.configuration(isForKafka: false)
         let command = DeliverCommand(invocation: invocation, configuration: configuration)
+        let named = configuration.settings.destinations.first { $0.name.value == invocation.operands.dropFirst().first }
         switch subcommand {
+        case _ where named?.kind == .postgres: try command.runForTable(subcommand)
         case "test": try command.test()
         case "sync": try command.sync()
         case "status": try command.status()
@@ -77,6 +79,26 @@ struct DeliverCommand {
         }
         let isService = invocation.configPath == OptionTable.defaultConfig && access("/run/systemd/system", F_OK) == 0
         return isService ? NextStep("start the sender", "systemctl start rfmd-deliver") : step("start the sender")
+    }
+
+    private func runForTable(_ subcommand: String) throws {
+        let name = invocation.operands[1]
+        guard ["test", "sync"].contains(subcommand), invocation.value("to") == nil else {
+            throw invocation.usageError(
+                "\(name) is a table without messages: use only 'test \(name)' or 'sync \(name)'")
+        }
+        let destination = try configuration.destinations(named: name)[0].destination
+        do throws(Pause) {
+            let table = try ProfileTable(destination)
+            if subcommand == "test" {
+                try table.prepare(ladders: destination.ladders)
+            } else {
+                try table.forgetOffsets()
+            }
+        } catch { throw TextFailure(text: "\(name): \(error.reason ?? error.name)") }
+        printOut(
+            "\(name) \(subcommand == "test" ? "can write to" : "will load all profiles into") \(destination.table).\n")
+        senderStep.show()
     }
 
     private func test() throws {

@@ -2,6 +2,7 @@
 import Backup
 import Codec
 import Config
+import Delivery
 import Engine
 import Glibc
 import History
@@ -38,6 +39,9 @@ struct ErasureSearch {
             .sorted()
         {
             searchDatabases(in: folder)
+        }
+        for written in configuration.settings.destinations where written.kind == .postgres {
+            searchTable(of: written.name.value)
         }
         for directory in logDirectories { searchSegments(in: directory) }
         if logDirectories.isEmpty {
@@ -204,6 +208,18 @@ struct ErasureSearch {
     }
 
     // MARK: Databases
+
+    private mutating func searchTable(of name: String) {
+        var place = Place(kind: .database, name: "the table of the destination \(name)")
+        guard let destination = try? configuration.destinations(named: name).first?.destination else {
+            return report.notSearched.append("\(place.name), because this command cannot read its url")
+        }
+        do throws(Pause) { place.hits = try ProfileTable(destination).contains(report.id) ? 1 : 0 } catch {
+            place.failure = error.reason
+        }
+        report.places.append(place)
+        report.notSearched.append("PostgreSQL's dead rows, write-ahead log and backups for \(name)")
+    }
 
     /// Searches the SQLite files in a folder. `DatabaseSearch` must see a database before its WAL and its damaged
     /// copies. Sorting guarantees this order, because their names begin with the database's name.

@@ -17,7 +17,7 @@ package final class DeliveryService: Sendable {
     private struct Slot: Sendable {
         var configured: ConfiguredDestination
         let log: DestinationLog
-        var running: RunningDestination?
+        var running: (any DestinationRunner)?
         /// Whether `running` has been asked to stop. Once it has stopped, the slot is restarted unless `isRemoved` is
         /// set.
         var isStopping = false
@@ -117,7 +117,7 @@ package final class DeliveryService: Sendable {
             new.append(slot)
         }
         for var slot in old {
-            if !slot.isRemoved {
+            if !slot.isRemoved && slot.configured.destination.kind != .postgres {
                 logger.notice(
                     .destinationRemoved, "a destination was removed, but its queue is kept",
                     [("destination", slot.name), ("file", DeliveryQueue.path(of: slot.name, in: folder))])
@@ -136,7 +136,8 @@ package final class DeliveryService: Sendable {
     /// Starts the destinations that are not running, once their old threads have ended. Call it a few times a second.
     package func poll() {
         let current = slots.withLock { $0 }
-        if watch?.setActiveDestinations(Set(current.map(\.name))) == false { return }
+        let queued = current.filter { $0.configured.destination.kind != .postgres || $0.running is RunningDestination }
+        if watch?.setActiveDestinations(Set(queued.map(\.name))) == false { return }
         var next: [Slot] = []
         for var slot in current {
             if slot.isStopping, slot.running?.hasStopped == true { (slot.running, slot.isStopping) = (nil, false) }
@@ -155,13 +156,21 @@ package final class DeliveryService: Sendable {
         var erasures: (@Sendable () -> KnownErasures)?
         if let watch { erasures = { watch.known } }
         do throws(DatabaseFailure) {
-            let queue = try DeliveryQueue(path, overwritesDeleted: watch != nil)
-            let mayBePaused = try queue.wasRestored() || hasBackups
-            slot.running = RunningDestination(
-                destination, slot.configured.topics, queue,
-                FeedPorts(client, destination: slot.name), erasures: erasures,
-                refusals: destination.readsContactLedger ? refusalWatch.start(isRequired: mayBePaused) : nil
-            ) { log.record($0) }
+            let ports = FeedPorts(client, destination: slot.name)
+            if destination.kind == .postgres, let topic = slot.configured.topics.events.first {
+                slot.running = RunningTable(
+                    destination, topic: topic, ports,
+                    tombstoneRetention: { [client] in
+                        Int64(try client.admin().configuration(of: topic)["delete.retention.ms"] ?? "") ?? 86_400_000
+                    }, report: log.record)
+            } else {
+                let queue = try DeliveryQueue(path, overwritesDeleted: watch != nil)
+                let mayBePaused = try queue.wasRestored() || hasBackups
+                slot.running = RunningDestination(
+                    destination, slot.configured.topics, queue, ports, erasures: erasures,
+                    refusals: destination.readsContactLedger ? refusalWatch.start(isRequired: mayBePaused) : nil
+                ) { log.record($0) }
+            }
             slot.openingProblem = nil
             logger.notice(
                 .destinationStarted, "a destination has started",
@@ -178,7 +187,9 @@ package final class DeliveryService: Sendable {
 
     /// Whether every destination with an open queue has stored its starting offsets.
     var hasStartingOffsets: Bool {
-        slots.withLock { $0 }.allSatisfy { $0.isRemoved || $0.running == nil || $0.running?.status.lag != nil }
+        slots.withLock { $0 }.allSatisfy {
+            $0.isRemoved || !($0.running is RunningDestination) || $0.running?.status.lag != nil
+        }
     }
 
     var statuses: [DestinationStatus] {
@@ -187,8 +198,8 @@ package final class DeliveryService: Sendable {
         return slots.withLock { $0 }.filter { !$0.isRemoved }.map { slot in
             var running = slot.running?.status
             let problems: [String?] = [
-                slot.openingProblem, running?.queueProblem, running?.readingProblem, erasureProblem,
-                running?.lookupProblem,
+                slot.openingProblem, running?.queueProblem, running?.readingProblem,
+                slot.running is RunningTable ? nil : erasureProblem, running?.lookupProblem,
             ]
             let problem = problems.compactMap(\.self).first
             if running?.queueProblem != nil && running?.counts == QueueCounts() { running = nil }

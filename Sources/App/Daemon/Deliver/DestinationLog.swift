@@ -34,6 +34,12 @@ final class DestinationLog: Sendable {
             logger.log(
                 .warning, .deliveryRecordSkipped, "skipping a record that is not an rfmd event",
                 [destination, ("topic", topic), ("offset", String(offset))], id: "unreadable \(name)")
+        case .loadsTable(let reason):
+            logger.notice(.tableLoading, "loading all profiles into a table", [destination, ("reason", reason)])
+        case .rowSkipped(let partition, let offset):
+            logger.log(
+                .warning, .tableRowSkipped, "skipping a record that PostgreSQL cannot store",
+                [destination, ("partition", "\(partition)"), ("offset", String(offset))], id: "row \(name)")
         case .paused(let pause):
             logger.log(
                 .warning, .destinationPaused, "a destination is paused",

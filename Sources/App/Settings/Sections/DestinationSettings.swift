@@ -23,6 +23,7 @@ package struct DestinationSettings: Sendable {
     package var digestInterval: Int64?
     package var language: Language?
     package var keyword: String?
+    package var table: String?
     package var concurrency: Int?
     /// The request timeout, in milliseconds.
     package var timeout: Int64?
@@ -106,6 +107,11 @@ extension SettingsLoader {
                 keyword.utf8.count > 100
                     || keyword.unicodeScalars.contains { $0.properties.generalCategory == .control }
                     ? "expected one line of at most 100 bytes" : nil
+            }?.value
+        settings.table =
+            section.checked("table") { name in
+                name.wholeMatch(of: /([A-Za-z0-9_-]{1,63}\.)?[A-Za-z0-9_-]{1,55}/) == nil
+                    ? "expected TABLE or SCHEMA.TABLE, with up to 55 letters (a-z), digits, '_' and '-'" : nil
             }?.value
         settings.rate = section.nonEmpty("rate")
         settings.concurrency = section.integer("concurrency", in: 1...256)

@@ -85,7 +85,7 @@ package protocol ChatKind: DestinationKind {
 
 /// The value of `kind` in the configuration. To add a kind, write its file and add a case here.
 package enum KindName: String, Sendable, CaseIterable {
-    case webhook, dingtalk, wecom, feishu, slack, klaviyo, customerio, segment, braze
+    case webhook, dingtalk, wecom, feishu, slack, klaviyo, customerio, segment, braze, postgres
 
     package var implementation: any DestinationKind.Type {
         switch self {
@@ -98,6 +98,7 @@ package enum KindName: String, Sendable, CaseIterable {
         case .customerio: CustomerIO.self
         case .segment: Segment.self
         case .braze: Braze.self
+        case .postgres: RunningTable.self
         }
     }
 

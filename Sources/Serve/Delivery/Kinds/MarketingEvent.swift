@@ -12,7 +12,7 @@ extension KindName {
         case .customerio: ["id", "email", "cio_id"]
         case .segment: ["userId", "anonymousId"]
         case .braze: ["external_id", "email", "phone", "braze_id"]
-        case .webhook, .dingtalk, .wecom, .feishu, .slack: []
+        case .webhook, .dingtalk, .wecom, .feishu, .slack, .postgres: []
         }
     }
 }

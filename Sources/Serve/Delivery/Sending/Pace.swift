@@ -3,7 +3,7 @@
 
 /// Why a destination gets no requests, or only probes. A probe is a single request that tests whether the receiver
 /// works again.
-package enum Pause: Sendable, Equatable {
+package enum Pause: Error, Equatable {
     /// The receiver asked rfmd to slow down.
     case throttled
     case failing(String)

@@ -1,0 +1,209 @@
+// The SQL of a `postgres` destination (docs/development/formats/queue.md). Records are copied into a temporary table, and
+// merged from there in the transaction that stores their offsets.
+import Codec
+import Model
+import Worker
+
+package final class ProfileTable {
+    typealias Progress = (completeAt: Int64, lastRecords: [String])
+
+    private let connection: PostgresConnection
+    /// The quoted names of the table, of the table of offsets, and of the columns that rfmd writes.
+    private let table: String
+    private let offsets: String
+    private var columns: [String] = []
+    private var rows = CopyRows(columns: [])
+    private var isCopying = false
+    private var openedIdentity: [String] = []
+
+    /// No configured table has a dot in its name.
+    private let (staged, latest) = (#""rfmd.staged""#, #""rfmd.latest""#)
+
+    package init(_ destination: Destination, shouldWait: @escaping () -> Bool = { true }) throws(Pause) {
+        func quoted(_ name: String) -> String {
+            name.split(separator: ".").map(PostgresConnection.quoted).joined(separator: ".")
+        }
+        (table, offsets) = (quoted(destination.table), quoted(destination.table + "_offsets"))
+        connection = try PostgresConnection(destination, shouldWait: shouldWait)
+        // A waiting ALTER TABLE blocks all readers. Keepalives free the lock of a sender whose machine has failed.
+        try connection.run(
+            """
+            SET lock_timeout = '2s'; SET statement_timeout = 0; SET work_mem = '64MB'; SET jit = off;
+            SET tcp_keepalives_idle = 20; SET tcp_keepalives_interval = 5
+            """)
+    }
+
+    package func contains(_ id: String) throws(Pause) -> Bool {
+        guard !id.utf8.contains(0), try exists(table) else { return false }
+        return try !connection.run("SELECT 1 FROM \(table) WHERE customer_id = $1", id).isEmpty
+    }
+
+    /// Makes the sender load the whole topic again.
+    package func forgetOffsets() throws(Pause) {
+        if try exists(offsets) { try connection.run("LOCK \(offsets); DELETE FROM \(offsets)") }
+    }
+
+    /// Counts up to 100 rows of these partitions. Returns 0 after a sync, or if the table is more than a day old.
+    func recentRows(in partitions: [Int32]) throws(Pause) -> Int {
+        if partitions.isEmpty { return 0 }
+        return try connection.run(
+            """
+            SELECT 1 FROM \(table), \(offsets) o WHERE _partition = ANY (ARRAY\(partitions))
+                AND to_timestamp(o.complete_at / 1000) > now() - interval '1 day' LIMIT 100
+            """
+        ).count
+    }
+
+    private func exists(_ name: String) throws(Pause) -> Bool {
+        try connection.run("SELECT to_regclass($1)", name) != [""]
+    }
+
+    private func attributes(_ expression: String) throws(Pause) -> [String] {
+        try connection.run(
+            "SELECT \(expression) FROM pg_attribute WHERE attrelid = $1::regclass AND attnum > 0 AND NOT attisdropped ORDER BY attnum",
+            table)
+    }
+
+    /// Changes when the table is recreated or truncated, or gains or loses a column.
+    private func identity() throws(Pause) -> [String] {
+        try connection.run("SELECT pg_relation_filenode($1::regclass)", table) + attributes("attnum")
+    }
+
+    /// Creates whatever is missing, and tries every privilege. It leaves the transaction open, so a test changes nothing.
+    package func prepare(ladders wanted: [String]) throws(Pause) {
+        guard [["UTF8"], ["SQL_ASCII"]].contains(try connection.run("BEGIN; SHOW server_encoding")) else {
+            throw .misconfigured("the database cannot store every id: use one with the encoding UTF8")
+        }
+        let isNew = try !exists(table)
+        if isNew { try connection.run("CREATE TABLE \(table) (customer_id text PRIMARY KEY)") }
+        let existing = try attributes("attname")
+        guard isNew || existing.contains("_partition") else {
+            throw .misconfigured(
+                "rfmd did not create the table \(table), and would delete its rows: set 'table' to another name")
+        }
+        if try !exists(offsets) {
+            try connection.run(
+                "CREATE TABLE \(offsets) (source text PRIMARY KEY, complete_at bigint, last_records text)")
+        }
+        // The comment marks a ladder's column, so that it is set to null once the ladder has been removed.
+        let marked = try attributes("CASE col_description(attrelid, attnum) WHEN 'rfmd:ladder' THEN attname END")
+        var seen: Set = [""]
+        let ladders = (wanted + marked).map { String($0.prefix(CopyRows.nameBytes)) }.filter {
+            seen.insert($0).inserted
+        }
+        var fields = ProfileField.fixed.map { (name: $0.name, type: $0.kind.sqlType) }
+        fields.append(("_partition", "integer"))
+        fields.insert(contentsOf: ladders.map { ($0, "text") }, at: 1)
+        columns = fields.map { PostgresConnection.quoted($0.name) }
+        rows = CopyRows(columns: fields.dropLast().map(\.name))
+        for (field, column) in zip(fields, columns) where !existing.contains(field.name) {
+            try connection.run("ALTER TABLE \(table) ADD \(column) \(field.type)")
+            if ladders.contains(field.name) {
+                try connection.run("COMMENT ON COLUMN \(table).\(column) IS 'rfmd:ladder'")
+            }
+        }
+        // A recount can move a customer to another partition. A tombstone therefore counts only in its own partition, and
+        // the newest of the remaining values wins.
+        let id = #"customer_id COLLATE "C""#
+        try connection.run(
+            """
+            CREATE TEMP TABLE \(staged) (\(zip(columns, fields).map { "\($0) \($1.type)" }.joined(separator: ",")),
+                _offset bigint, _timestamp bigint, _tombstone boolean) ON COMMIT DELETE ROWS;
+            CREATE TEMP VIEW \(latest) AS SELECT DISTINCT ON (\(id)) \(list()) FROM (
+                SELECT DISTINCT ON (\(id), _partition) * FROM \(staged) ORDER BY \(id), _partition, _offset DESC
+            ) s WHERE NOT _tombstone ORDER BY \(id), _timestamp DESC;
+            \(deletion); \(upsert);
+            DELETE FROM \(offsets) WHERE false; INSERT INTO \(offsets) SELECT * FROM \(offsets) WHERE false
+            """)
+    }
+
+    /// Prepares the table, and keeps other senders out for as long as the connection lasts.
+    func open(ladders: [String]) throws(Pause) {
+        try prepare(ladders: ladders)
+        guard
+            try connection.run("SELECT pg_try_advisory_lock(hashtext('rfmd'), $1::regclass::oid::int)", table) == ["t"]
+        else {
+            throw .failing("another sender or destination writes to \(table): stop it, or set 'table' to another name")
+        }
+        openedIdentity = try identity()
+        try connection.run("COMMIT")
+    }
+
+    private func list(_ prefix: String = "") -> String { columns.map { prefix + $0 }.joined(separator: ",") }
+    private var insertion: String { "INSERT INTO \(table) AS t (\(list())) TABLE \(latest)" }
+
+    private var upsert: String {
+        "\(insertion) ON CONFLICT (customer_id) DO UPDATE SET (\(list())) = (\(list("excluded."))) "
+            + "WHERE (\(list("t."))) IS DISTINCT FROM (\(list("excluded.")))"
+    }
+
+    /// The array makes the planner use the primary key, and `IS TRUE` a hash, although the staged rows have no statistics.
+    private var deletion: String {
+        """
+        DELETE FROM \(table) WHERE customer_id = ANY (ARRAY(SELECT customer_id FROM \(staged) WHERE _tombstone))
+            AND ((customer_id, _partition) IN (SELECT customer_id, _partition FROM \(staged) WHERE _tombstone)) IS TRUE
+        """
+    }
+
+    private func key(_ source: String) -> String { ([source] + openedIdentity).joined(separator: " ") }
+
+    /// Returns nil unless the offsets were stored for this source and this very table.
+    func progress(in source: String) throws(Pause) -> Progress? {
+        let found = try connection.run(
+            "SELECT complete_at || ' ' || last_records FROM \(offsets) WHERE source = $1", key(source))
+        let words = found.flatMap { $0.split(separator: " ") }.map(String.init)
+        return words.first.flatMap { Int64($0) }.map { ($0, Array(words.dropFirst())) }
+    }
+
+    /// Returns false if the record cannot be stored.
+    func stage(_ record: RawRecord, partition: Int32) throws -> Bool {
+        if rows.buffer.count >= 64 << 10 { try sendRows() }
+        return try rows.append(record, partition: partition)
+    }
+
+    private func sendRows() throws(Pause) {
+        if !exchange(&isCopying, with: true) { try connection.run("BEGIN; COPY \(staged) FROM STDIN") }
+        try connection.copy(rows.buffer.bytes)
+        rows.buffer.removeAll()
+    }
+
+    func commit(_ progress: Progress, in source: String, isFullLoad: Bool) throws {
+        try sendRows()
+        try connection.endCopy()
+        isCopying = false
+        let timeout = connection.timeout
+        if isFullLoad { connection.timeout = 3_600_000 }
+        defer { connection.timeout = timeout }
+        let changed = TableFeed.Discontinuity(reason: "the table was changed, or a sync was requested")
+        guard try exists(table), try exists(offsets) else { throw changed }
+        let previous = try connection.run(
+            "LOCK \(table) IN ROW EXCLUSIVE MODE; DELETE FROM \(offsets) RETURNING source")
+        guard try identity() == openedIdentity, isFullLoad || previous == [key(source)] else { throw changed }
+        if !isFullLoad {
+            try connection.run("\(deletion); \(upsert)")
+        } else if try !connection.run("SELECT 1 FROM \(table) LIMIT 1").isEmpty {
+            try connection.run(
+                "DELETE FROM \(table) WHERE customer_id IN (SELECT customer_id FROM \(table) EXCEPT SELECT customer_id FROM \(latest)); \(upsert)"
+            )
+        } else {
+            try connection.run(insertion)
+        }
+        try connection.run(
+            "INSERT INTO \(offsets) VALUES ($1, $2, $3)", key(source), String(progress.completeAt),
+            progress.lastRecords.joined(separator: " "))
+        try connection.run("COMMIT")
+    }
+}
+
+extension ProfileField.Kind {
+    fileprivate var sqlType: String {
+        switch self {
+        case .text: "text"
+        case .names: "text[]"
+        case .integer: "bigint"
+        case .number, .money: "numeric"
+        case .time: "timestamptz"
+        case .boolean: "boolean"
+        }
+    }
+}

@@ -1,0 +1,81 @@
+// Runs a `postgres` destination on one thread, which starts a new feed after every failure.
+import Feed
+import HTTPClient
+import Synchronization
+import Worker
+
+package final class RunningTable: DestinationRunner {
+    let topic: String
+    let ports: FeedPorts
+    /// Fetches the topic's `delete.retention.ms`.
+    let tombstoneRetention: @Sendable () throws -> Int64
+    let report: @Sendable (DeliveryEvent) -> Void
+    private let thread = FeedThread()
+    private let state = Mutex(RunningDestination.Status())
+
+    package init(
+        _ destination: Destination, topic: String, _ ports: FeedPorts,
+        tombstoneRetention: @escaping @Sendable () throws -> Int64, report: @escaping @Sendable (DeliveryEvent) -> Void
+    ) {
+        (self.topic, self.ports, self.tombstoneRetention, self.report) = (topic, ports, tombstoneRetention, report)
+        thread.start("feed") { [self] in run(destination) }
+    }
+
+    package var status: RunningDestination.Status { state.withLock { $0 } }
+    package var hasStopped: Bool { !thread.isRunning }
+    /// The process may exit at any time, because rows and offsets are committed together.
+    package var hasStoppedSending: Bool { true }
+    package func requestStop() { thread.requestStop() }
+
+    private func run(_ destination: Destination) {
+        var (discontinuity, ladders) = (TableFeed.Discontinuity?.none, destination.ladders)
+        var (delay, retryAt) = (Int64(500), Int64.min)
+        var hasOpened = false
+        thread.repeatUntilStopped(pause: 100) {
+            if TrustedClock.monotonic() < retryAt { return }
+            let failedToOpen = !exchange(&hasOpened, with: false)
+            do {
+                let table = try ProfileTable(destination) { [thread] in thread.shouldRun }
+                try table.open(ladders: ladders)
+                let feed = try TableFeed(self, table, after: discontinuity)
+                hasOpened = true
+                // A problem that arose after opening counts as solved only by a commit.
+                if failedToOpen { recordSuccess(QueueCounts()) }
+                while thread.shouldRun {
+                    if let counts = try feed.step() {
+                        (discontinuity, delay) = (nil, 500)
+                        recordSuccess(counts)
+                    }
+                    let lag = feed.lag
+                    state.withLock { $0.lag = lag }
+                }
+            } catch let found as TableFeed.Discontinuity {
+                (discontinuity, ladders) = (found, ladders + found.newLadders)
+            } catch {
+                (delay, retryAt) = (min(2 * delay, 15_000), TrustedClock.monotonic() + delay)
+                let pause = error as? Pause
+                let problem = pause == nil ? "Kafka cannot be read: \(TransportFailure.text(of: error))" : nil
+                state.withLock { ($0.pause, $0.readingProblem, $0.lag) = (pause, problem, nil) }
+                if thread.shouldRun { report(pause.map { .paused($0) } ?? .stalled(problem ?? "")) }
+            }
+        }
+    }
+
+    private func recordSuccess(_ counts: QueueCounts) {
+        if status.pause != nil { report(.resumed) }
+        state.withLock {
+            $0.counts.read += counts.done + counts.skipped
+            $0.counts.done += counts.done
+            $0.counts.skipped += counts.skipped
+            ($0.pause, $0.readingProblem) = (nil, nil)
+        }
+    }
+}
+
+extension RunningTable: DestinationKind {
+    package static let traits = KindTraits(deduplicatesEvents: true)
+
+    package static func verdict(on response: WebPool.Response, count: Int, now: Int64) -> Verdict {
+        preconditionFailure("a table gets no HTTP requests")
+    }
+}
