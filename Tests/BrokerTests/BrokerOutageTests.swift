@@ -78,7 +78,11 @@ extension BrokerTests {
             try stoppedWhileWaiting.stop(seconds: promptStop)
             #expect(!stoppedWhileWaiting.isReady && stoppedWhileWaiting.log.contains("code=stopping_before_start"))
 
-            let startedWhileDown = try fixture.startDaemon { $0.snapshotEvery = "1h" }
+            let startedWhileDown = try fixture.startDaemon {
+                $0.snapshotEvery = "1h"
+                // The session must outlast the broker's shutdown, or the daemon gives up its shards first.
+                $0.properties[0] = ("session.timeout.ms", "30000")
+            }
             try startedWhileDown.awaitStatus("waiting for the brokers")
             try startedWhileDown.awaitLog("code=brokers_unreachable")
             #expect(!startedWhileDown.isReady)
