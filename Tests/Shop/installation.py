@@ -1,11 +1,9 @@
-"""The shop's machine: a broker, the mock receivers, and whatever the page tells its reader to write and run."""
+"""The shop's machine: a broker, a database, the mock receivers, and whatever the page tells its reader to run."""
 
 import json
 import os
 import pathlib
-import re
 import shlex
-import signal
 import subprocess
 import sys
 import time
@@ -24,15 +22,18 @@ ERP_EVENTS = {
     "tier": "rfm.tier-changes", "lifecycle": "rfm.lifecycle-changes", "warnings": "rfm.churn-warnings",
     "tags": "rfm.tags", "identity": "rfm.identity",
 }
-SERVICES = {"bridge.py": "bridge", "run": "daemon", "cockpit": "cockpit", "deliver": "sender"}
+SERVICES = {"receive": "receiver", "run": "daemon", "cockpit": "cockpit", "deliver": "sender"}
 
 
 class Installation:
     def __init__(self, folder: pathlib.Path, binary: pathlib.Path, report: Report) -> None:
         self.folder, self.report = folder, report
-        self.ports = free_ports(["broker", "controller", "new-broker", "new-controller", "second", *SERVICES.values()])
+        self.ports = free_ports([
+            "broker", "controller", "new-broker", "new-controller", "second", "webhooks", *SERVICES.values()])
+        self.database = f"postgresql://admin@/postgres?host={folder}/database&port=5432"
         self.page = Page({
-            "localhost:9092": self.address("broker"), "8080": str(self.ports["bridge"]), "Europe/London": ZONE_NAME})
+            "localhost:9092": self.address("broker"), "Europe/London": ZONE_NAME,
+            "postgresql://rfmd@localhost/bi": self.database})
         # Overrides of the `snapshots` section.
         self.snapshots: dict[str, str] = {}
         self.partitions = 3
@@ -44,7 +45,7 @@ class Installation:
         self.kafka = broker.Reader(self.ports["broker"])
         (folder / "rfmd").symlink_to(binary)
         tools = pathlib.Path(os.environ["KAFKA_HOME"], "bin").resolve()
-        self.environment = os.environ | SECRETS | {
+        self.environment = os.environ | {
             "PATH": f"{folder}:{os.path.dirname(sys.executable)}:{tools}:{os.environ['PATH']}",
             "LOG_DIR": str(folder / "broker-logs"), "KAFKA_HEAP_OPTS": "-Xms128m -Xmx512m",
         }
@@ -53,8 +54,12 @@ class Installation:
         return f"127.0.0.1:{self.ports[name]}"
 
     def open(self) -> None:
-        (self.folder / "klaviyo.key").touch(0o600)
-        (self.folder / "klaviyo.key").write_text("hush-key\n")
+        for name, secret in (SECRETS | {"klaviyo.key": "hush-key"}).items():
+            (self.folder / name).touch(0o600)
+            (self.folder / name).write_text(f"{secret}\n")
+        # PostgreSQL may run as another user.
+        self.folder.chmod(0o711)
+        self.start("database", f"{shlex.quote(str(ROOT))}/Tests/postgres.sh {self.folder}/database")
         self.start("receivers", f"python3 {shlex.quote(str(ROOT))}/Tests/Receivers/receivers.py . "
                    "erp=webhook klaviyo=klaviyo")
         self.start_broker("broker", "controller")
@@ -69,21 +74,21 @@ class Installation:
         self.start(name, f"kafka-server-start.sh {name}.properties")
 
     def change_cluster(self) -> None:
-        """Starts a second cluster, mirrors the inputs into it, and points the bridge and shop.yaml at it."""
+        """Starts a second cluster, mirrors the inputs into it, and points shop.yaml at it."""
         self.start_broker("new-broker", "new-controller")
         records = self.kafka.read([each["topic"] for each in self.settings["inputs"]])
         self.former_events = self.kafka.read(list(ERP_EVENTS.values()))
         self.kafka = broker.Reader(self.ports["new-broker"])
         self.wait("the new broker", self.kafka.is_up)
         broker.mirror(records, self.address("new-broker"))
-        for file in self.folder / "shop.yaml", self.folder / "bridge.py":
-            file.write_text(file.read_text().replace(self.address("broker"), self.address("new-broker")))
-        self.services["bridge"].stop()
-        self.services["bridge"].start()
+        file = self.folder / "shop.yaml"
+        file.write_text(file.read_text().replace(self.address("broker"), self.address("new-broker")))
+        self.services["receiver"].stop()
+        self.services["receiver"].start()
 
     def close(self) -> None:
         for service in self.services.values():
-            service.stop(signal.SIGKILL)
+            service.crash()
 
     # The page
 
@@ -92,8 +97,6 @@ class Installation:
         for language, text in self.page.blocks(step):
             if language == "yaml":
                 self.configure(yaml.safe_load(text))
-            elif language == "python":
-                (self.folder / "bridge.py").write_text(text)
             else:
                 for line in text.splitlines():
                     if line.endswith("&"):
@@ -116,6 +119,7 @@ class Installation:
         settings.setdefault("snapshots", {}).update(self.snapshots)
         settings["cockpit"]["listen"] = self.address("cockpit")
         settings["deliver"]["listen"] = self.address("sender")
+        settings["receive"] |= {"listen": self.address("webhooks"), "monitor": self.address("receiver")}
         if "destinations" in keys:
             settings["destinations"][0]["url"] = f"http://{self.address('klaviyo')}"
             settings["destinations"].append({
@@ -179,6 +183,13 @@ class Installation:
             raise LookupError(f"{path} answered {status}: {text}")
         return text
 
+    def sql(self, query: str) -> str:
+        result = subprocess.run(
+            ["psql", "-XAt", self.database, "-c", query], capture_output=True, text=True, timeout=TIMEOUT)
+        if result.returncode:
+            raise LookupError(result.stderr)
+        return result.stdout
+
     def set_erp(self, **mode: object) -> None:
         """Sets the webhook receiver's Mode (Tests/Receivers/receivers.py)."""
         (self.folder / "erp.new").write_text(json.dumps({"secrets": [ERP_SECRET]} | mode))
@@ -187,16 +198,3 @@ class Installation:
 
     def received(self, name: str) -> list[dict]:
         return [json.loads(line) for line in (self.folder / f"{name}.log").read_text().split("\n")[:-1]]
-
-
-class OldInstallation(Installation):
-    """Leaves out the options and settings that release 0.3.0 does not know, to show which checks it fails."""
-
-    def run(self, command: str) -> str:
-        return super().run(re.sub(r" --(format |to |keep-)\S+", "", command))
-
-    def configure(self, keys: dict) -> None:
-        if "identity" in keys:
-            keys |= {"identity": {}, "erasure": {}, "campaigns": {"feedback": True}}
-            keys["inputs"] = [{"topic": "webhooks.shopify", "format": "shopify"}]
-        super().configure(keys)

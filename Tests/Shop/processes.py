@@ -70,6 +70,10 @@ class Service:
         self.process.send_signal(how)
         self.process.wait(TIMEOUT)
 
+    def crash(self) -> None:
+        """After SIGKILL, PostgreSQL's children and shared memory would remain."""
+        self.stop(signal.SIGQUIT if self.name == "database" else signal.SIGKILL)
+
     @contextlib.contextmanager
     def frozen(self) -> Iterator[None]:
         self.process.send_signal(signal.SIGSTOP)

@@ -15,7 +15,10 @@ def customers(site: Installation) -> dict[str, dict]:
 
 
 def purchases(site: Installation, ledger: Ledger) -> Iterator[str]:
-    rows = customers(site)
+    return compare_purchases(customers(site), ledger)
+
+
+def compare_purchases(rows: dict[str, dict], ledger: Ledger) -> Iterator[str]:
     for person in ledger.people:
         sales, row = person.sales(), rows.get(person.id)
         wanted = (len(sales), sum(order.kept for order in sales), ledger.tier(person)) if sales else None

@@ -1,17 +1,19 @@
-"""Kills and freezes two daemons, the cockpit, the sender and the broker, while the shop keeps trading."""
+"""Kills and freezes the shop's processes while it keeps trading."""
 
 import concurrent.futures
+import contextlib
 import random
-import signal
 import threading
 import time
+from collections.abc import Iterator
 
 import trade
 import yaml
 from installation import Installation
 from shop import Shop
 
-VICTIMS = ["daemon", "second", "cockpit", "sender", "broker"]
+SERVICES = ["receiver", "daemon", "cockpit", "database", "sender"]
+VICTIMS = [*SERVICES, "second", "broker"]
 # The long freeze outlasts the daemons' session and the sender's timeout.
 FAULTS = [(name, seconds) for name in VICTIMS for seconds in (0, 22)] + [("sender", 0), ("sender", 2)] * 5
 
@@ -24,15 +26,35 @@ def strike(site: Installation, name: str, frozen_seconds: int) -> None:
         with service.frozen():
             time.sleep(frozen_seconds)
     else:
-        service.stop(signal.SIGKILL)
+        service.crash()
         service.start()
     site.wait("the broker", site.kafka.is_up)
 
 
-def keep_trading(shop: Shop, calm: threading.Event) -> None:
-    while not calm.wait(0.5):
-        trade.orders(shop, 50)
-        trade.clicks(shop, 10)
+@contextlib.contextmanager
+def trading(shop: Shop, orders: int, every: float) -> Iterator[None]:
+    def keep_trading() -> None:
+        while not calm.wait(every):
+            trade.orders(shop, orders)
+            trade.clicks(shop, orders // 5)
+
+    calm = threading.Event()
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        thread = pool.submit(keep_trading)
+        try:
+            yield
+        finally:
+            calm.set()
+        thread.result()
+
+
+def kill_each(site: Installation, shop: Shop) -> None:
+    site.report.begin("Kill every service")
+    trade.merges_and_erasures(shop)
+    with trading(shop, orders=1, every=0.03):
+        for name in SERVICES:
+            time.sleep(1)
+            strike(site, name, 0)
 
 
 def storm(site: Installation, shop: Shop) -> None:
@@ -42,18 +64,13 @@ def storm(site: Installation, shop: Shop) -> None:
     site.start("second", "rfmd run --config second.yaml")
     site.settle()
     site.set_erp(faults=["fail", "stall", "drop_before", "drop_after"], every=100)
-    chance, calm = random.Random(shop.chance.random()), threading.Event()
+    chance = random.Random(shop.chance.random())
     trade.opt_outs(shop)
     trade.merges_and_erasures(shop)
-    with concurrent.futures.ThreadPoolExecutor() as pool:
-        trading = pool.submit(keep_trading, shop, calm)
-        try:
-            for fault in chance.sample(FAULTS, len(FAULTS)):
-                strike(site, *fault)
-                time.sleep(chance.uniform(2, 8))
-        finally:
-            calm.set()
-        trading.result()
+    with trading(shop, orders=50, every=0.5):
+        for fault in chance.sample(FAULTS, len(FAULTS)):
+            strike(site, *fault)
+            time.sleep(chance.uniform(2, 8))
     site.set_erp()
     site.settle()
     site.stop("second")

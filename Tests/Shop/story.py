@@ -15,16 +15,17 @@ import traceback
 import delivery_checks
 import disasters
 import history
+import profile_checks
 import scenes
 import shopify
 import state_checks
 import trade
 from audit import Audit
-from installation import Installation, OldInstallation
+from installation import Installation
 from processes import request
 from report import Report
 from shop import Shop
-from storm import storm
+from storm import kill_each, storm
 from webhooks import Webhooks
 
 
@@ -39,11 +40,8 @@ def export(site: Installation, shop: Shop) -> None:
 
 def go_live(site: Installation, shop: Shop, audit: Audit, size: int) -> None:
     site.follow("Configure")
-    site.follow("Bridge the webhooks into Kafka")
+    site.follow("Receive the webhooks")
     trade.orders(shop, size // 20)
-    trade.earlier_clicks(shop, size)
-    unsigned = {path: request(site.ports["bridge"], path, b"{}")[0] for path in ("/shopify", "/segment")}
-    site.report.add("bridge", [f"unsigned {path} got {status}" for path, status in unsigned.items() if status != 401])
     export(site, shop)
     shop.ledger.note_early_refunds()
     site.follow("Go live with your history")
@@ -51,7 +49,11 @@ def go_live(site: Installation, shop: Shop, audit: Audit, size: int) -> None:
     audit(state_checks.churn_rate)
 
     site.stop("daemon")
+    site.stop("receiver")
     site.follow("Add the tracker")
+    trade.earlier_clicks(shop, size)
+    unsigned = {path: request(site.ports["webhooks"], path, b"{}")[0] for path in ("/shopify", "/segment")}
+    site.report.add("unsigned", [f"{path} got {status}" for path, status in unsigned.items() if status != 401])
     audit.checks.append(state_checks.visitors)
     audit(state_checks.churn_rate)
     trade.opt_outs(shop)
@@ -70,6 +72,10 @@ def go_live(site: Installation, shop: Shop, audit: Audit, size: int) -> None:
     site.follow("Add playbooks")
     scenes.play(scenes.first_mails, site, shop)
     trade.clicks(shop, size // 2)
+    audit()
+
+    site.follow("Share the profiles")
+    audit.checks += profile_checks.ALL
     audit()
 
 
@@ -97,7 +103,7 @@ def change_and_repair(site: Installation, shop: Shop, audit: Audit, size: int) -
 
 def tell(site: Installation, options: argparse.Namespace) -> None:
     size = 4_300 if options.long else 400
-    shop = Shop(Webhooks(site.ports["bridge"], site.page.webhooks, site.folder), random.Random(options.seed))
+    shop = Shop(Webhooks(site.ports["webhooks"], site.page.webhooks, site.folder), random.Random(options.seed))
     for orders in history.load(size, shop.chance):
         shop.add_history(orders)
     audit = Audit(site, shop.ledger, options.patience)
@@ -108,25 +114,25 @@ def tell(site: Installation, options: argparse.Namespace) -> None:
     go_live(site, shop, audit, size)
     if options.long:
         storm(site, shop)
-        audit()
+    else:
+        kill_each(site, shop)
+    audit()
     change_and_repair(site, shop, audit, size)
-    if not options.old:
-        disasters.survive(site, shop, audit, size)
+    disasters.survive(site, shop, audit, size)
     site.report.add("page", [f"the story leaves out '{step}'" for step in site.page.unread])
     site.report.begin(f"The end: {len(shop.ledger.buyers())} buyers, {len(site.received('erp'))} webhook requests")
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--long", action="store_true", help="ten times the customers, with kills and freezes")
+    parser.add_argument("--long", action="store_true", help="ten times the customers, with more kills, and freezes")
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--patience", type=float, default=180, help="the seconds for which an audit awaits agreement")
-    parser.add_argument("--old", action="store_true", help="leave out what release 0.3.0 does not know")
     options = parser.parse_args()
     binary = pathlib.Path(os.environ["RFMD_BINARY"]).resolve()
     folder = pathlib.Path(tempfile.mkdtemp(prefix="rfmd-shop-"))
     report = Report(folder)
-    site = (OldInstallation if options.old else Installation)(folder, binary, report)
+    site = Installation(folder, binary, report)
     try:
         tell(site, options)
     except Exception:

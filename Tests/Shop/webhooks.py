@@ -1,4 +1,4 @@
-"""Posts signed webhooks to the page's bridge, and retries them as Shopify and Segment do."""
+"""Posts signed webhooks to `rfmd receive`, and retries them as Shopify and Segment do."""
 
 import base64
 import datetime
@@ -10,7 +10,7 @@ import uuid
 
 from processes import request, wait_for
 
-SECRETS = {"SHOPIFY_SECRET": "hush-shopify", "SEGMENT_SECRET": "hush-segment"}
+SECRETS = {"shop-shopify.secret": "hush-shopify-client-secret", "segment.secret": "hush-segment-shared-secret"}
 
 
 class Webhooks:
@@ -21,15 +21,16 @@ class Webhooks:
     def shopify(self, topic: str, payload: dict) -> None:
         if topic in self.subscribed:
             body = json.dumps(payload, ensure_ascii=False).encode()
-            signature = base64.b64encode(hmac.digest(SECRETS["SHOPIFY_SECRET"].encode(), body, "sha256")).decode()
+            secret = SECRETS["shop-shopify.secret"].encode()
+            signature = base64.b64encode(hmac.digest(secret, body, "sha256")).decode()
             self.post("/shopify", body, {"X-Shopify-Topic": topic, "X-Shopify-Hmac-Sha256": signature})
 
     def segment(self, kind: str, at: float | None = None, **members: object) -> None:
         timestamp = datetime.datetime.fromtimestamp(at or time.time(), datetime.UTC).isoformat(timespec="milliseconds")
         body = json.dumps({"type": kind, "messageId": str(uuid.uuid4()), "timestamp": timestamp} | members).encode()
-        signature = hmac.digest(SECRETS["SEGMENT_SECRET"].encode(), body, "sha1").hex()
+        signature = hmac.digest(SECRETS["segment.secret"].encode(), body, "sha1").hex()
         self.post("/segment", body, {"X-Signature": signature})
 
     def post(self, path: str, body: bytes, headers: dict[str, str]) -> None:
-        wait_for("the bridge to take a webhook", lambda: request(self.port, path, body, headers)[0] == 200)
+        wait_for("the receiver to take a webhook", lambda: request(self.port, path, body, headers)[0] == 200)
         print(json.dumps({"at": time.time(), "headers": headers, "body": json.loads(body)}), file=self.log)
