@@ -1,4 +1,4 @@
-"""Compares `rfmd replay` with the oracle on one input: final states at several instants and every decision.
+"""Compares `rfmd replay` with the oracle on one input: final states at several instants, every decision and every profile.
 
     compare.py --dataset cdnow|online_retail [--of N]   real data (RFMD_TEST_DATA), or one customer of N
     compare.py --seed N [--seeds COUNT]             made-up workloads (random_events.py)
@@ -22,6 +22,8 @@ from datasets import CONFIGS, DATASETS, UNTIL
 from events import instant
 from fits import ADAPTIVE_SHOP, fit_file, read_fit, statistic
 from oracle import Oracle, stamp
+from profile_check import differences
+from profiles import with_profiles
 from random_events import Workload
 from random_scoring import ScoringWorkload
 
@@ -55,7 +57,7 @@ class Case:
         self.written = []
 
     def compare(self, mutate=False):
-        oracle, at = Oracle(self.given), 0
+        oracle, at = with_profiles(Oracle)(self.given), 0
         if mutate:
             del oracle.config.ladders[0].rungs[:-1]
         records = [oracle.read(line) for line in self.lines]
@@ -69,7 +71,24 @@ class Case:
                 self._compare_states(oracle, at, until)
         if at < len(self.lines):
             raise ValueError("the last --until is before the last event")
+        self.compare_profiles(oracle)
         return oracle
+
+    def compare_profiles(self, oracle):
+        """Returns the records of `rfmd replay --profiles` on the whole input, if the oracle agrees with them."""
+        run = self.replay(self.until[-1], "--profiles", self.events)
+        records = [json.loads(line) for line in run.stdout.splitlines()]
+        if difference := next(differences(oracle, records), None):
+            raise Difference(difference)
+        return records
+
+    def replay(self, until, *arguments):
+        command = [binary(), "replay", "--config", self.config, *self.options, "--until", until, *map(str, arguments)]
+        run = subprocess.run(command, capture_output=True, check=False)
+        self.command = " ".join(command)
+        if run.returncode != 0:
+            raise Difference(f"rfmd ended with {run.returncode}: {run.stderr.decode()[-2000:]}")
+        return run
 
     def _compare_states(self, oracle, at, until):
         """rfmd on the first `at` lines, its clock moved to `until`."""
@@ -77,11 +96,7 @@ class Case:
         with open(part, "wb") as file:
             file.writelines(self.lines[:at])
         state = os.path.join(self.folder, "state.ndjson")
-        command = [binary(), "replay", "--config", self.config, *self.options, "--until", until, "--state", state, part]
-        run = subprocess.run(command, capture_output=True, check=False)
-        self.command = " ".join(command)
-        if run.returncode != 0:
-            raise Difference(f"rfmd ended with {run.returncode}: {run.stderr.decode()[-2000:]}")
+        run = self.replay(until, "--state", state, part)
         compare_records(oracle, run.stderr.decode("utf-8").splitlines())
         compare_decisions(oracle, self._events(run.stdout.splitlines()))
         with open(state, encoding="utf-8") as file:

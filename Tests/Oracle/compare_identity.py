@@ -11,20 +11,20 @@ two files for a test of the daemon to the folder: the Kafka timestamp of each li
 import argparse
 import json
 import os
-import subprocess
 import sys
 import tempfile
 from collections import Counter
 from itertools import groupby, zip_longest
 from pathlib import Path
 
-from compare import Case, Difference, binary, by_customer
+from compare import Case, Difference, by_customer
 from compare_playbooks import check_trials, comparable
 from compare_portraits import compare_states
 from consent_oracle import ConsentOracle
 from events import instant
 from identity_oracle import ERASED, MERGE, MERGED, IdentityOracle
 from playbook_oracle import SKIPPED, WITHDRAWN
+from profiles import with_profiles
 from random_identities import IdentityWorkload
 from random_portraits import CONTACT_MARK
 
@@ -55,23 +55,21 @@ REQUIRED_CASES = [
 
 
 def run_oracle(workload: IdentityWorkload) -> IdentityOracle:
-    oracle = ConsentOracle(workload.given)
+    oracle = with_profiles(ConsentOracle)(workload.given)
     for number, line in enumerate(workload.lines, 1):
         oracle.apply(oracle.read(line), number)
     oracle.advance_all(instant(workload.until[-1]))
     return oracle
 
 
-def compare(workload: IdentityWorkload, oracle: IdentityOracle, folder: str) -> None:
+def compare(workload: IdentityWorkload, oracle: IdentityOracle, folder: str) -> list[dict]:
+    """Returns rfmd's profile records, which a test of the daemon does not need."""
     case, state = Case(folder, workload.given, workload.lines, workload.until), Path(folder, "state.ndjson")
     document = json.loads(Path(case.config).read_bytes())
     keys = ("playbooks", "contact", "identity", "erasure", "visitors")
     document.update({key: workload.given[key] for key in keys if workload.given.get(key)})
     Path(case.config).write_text(json.dumps(document, indent=1, ensure_ascii=False), encoding="utf-8")
-    run = subprocess.run([binary(), "replay", "--config", case.config, *case.options, "--until", workload.until[-1],
-                          "--state", state, case.events], capture_output=True, check=False)
-    if run.returncode != 0:
-        raise Difference(f"rfmd exited with {run.returncode}: {run.stderr.decode()[-2000:]}")
+    run = case.replay(workload.until[-1], "--state", state, case.events)
     if CONTACT_MARK.encode() in run.stdout + run.stderr:
         raise Difference("the output contains a contact")
     reports = [json.loads(line) for line in run.stderr.splitlines()]
@@ -83,6 +81,7 @@ def compare(workload: IdentityWorkload, oracle: IdentityOracle, folder: str) -> 
     compare_events(oracle.decisions, events)
     check_trials(events)
     compare_states(oracle.state_lines(), state.read_bytes().splitlines())
+    return [] if workload.for_daemon else case.compare_profiles(oracle)
 
 
 def in_fixed_order(events: list[dict]) -> list[dict]:

@@ -7,18 +7,18 @@ fails if it never reaches some event type, reason or trigger."""
 import argparse
 import json
 import os
-import subprocess
 import sys
 import tempfile
 from collections import Counter
 from itertools import zip_longest
 from pathlib import Path
 
-from compare import Case, Difference, binary, by_customer, compare_records, simple
+from compare import Case, Difference, by_customer, compare_records, simple
 from compare_portraits import compare_states
 from events import instant
 from playbook import bucket
 from playbook_oracle import DUE, ENTERED, FEEDBACK, FEEDBACK_KINDS, SKIPPED, WITHDRAWN, PlaybookOracle
+from profiles import with_profiles
 from random_playbooks import PlaybookWorkload
 from random_portraits import CONTACT_MARK
 
@@ -47,7 +47,7 @@ def check_vectors():
 
 
 def run_oracle(workload):
-    oracle = PlaybookOracle(workload.given)
+    oracle = with_profiles(PlaybookOracle)(workload.given)
     for number, line in enumerate(workload.lines, 1):
         oracle.apply(oracle.read(line), number)
     oracle.advance_all(instant(workload.until[-1]))
@@ -59,10 +59,7 @@ def compare(workload, oracle, folder):
     document = json.loads(Path(case.config).read_bytes())
     document.update({key: workload.given[key] for key in ("playbooks", "contact", "campaigns") if workload.given[key]})
     Path(case.config).write_text(json.dumps(document, indent=1, ensure_ascii=False), encoding="utf-8")
-    run = subprocess.run([binary(), "replay", "--config", case.config, *case.options, "--until", workload.until[-1],
-                          "--state", state, case.events], capture_output=True, check=False)
-    if run.returncode != 0:
-        raise Difference(f"rfmd exited with {run.returncode}: {run.stderr.decode()[-2000:]}")
+    run = case.replay(workload.until[-1], "--state", state, case.events)
     if CONTACT_MARK.encode() in run.stdout + run.stderr:
         raise Difference("the output contains a contact")
     events = [json.loads(line) for line in run.stdout.splitlines()]
@@ -70,6 +67,7 @@ def compare(workload, oracle, folder):
     compare_events(oracle.decisions, events)
     check_trials(events)
     compare_states(oracle.state_lines(), state.read_bytes().splitlines())
+    case.compare_profiles(oracle)
 
 
 def comparable(event, episodes):

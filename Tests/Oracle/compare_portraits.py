@@ -6,21 +6,21 @@ It exits with code 1 if they differ, and prints the first difference of each see
 import argparse
 import json
 import os
-import subprocess
 import sys
 import tempfile
 from pathlib import Path
 
-from compare import Case, Difference, binary, compare_decisions, compare_records
+from compare import Case, Difference, compare_decisions, compare_records
 from events import instant
 from portrait_oracle import PortraitOracle
+from profiles import with_profiles
 from random_portraits import CONTACT_MARK, PortraitWorkload
 
 TAG_FIELDS = {"customer_id", "tag", "consents", "values", "cause", "rule", "rules_version", "decided_at"}
 
 
 def run_oracle(workload):
-    oracle = PortraitOracle(workload.given)
+    oracle = with_profiles(PortraitOracle)(workload.given)
     for number, line in enumerate(workload.lines, 1):
         oracle.apply(oracle.read(line), number)
     oracle.advance_all(instant(workload.until[-1]))
@@ -43,10 +43,7 @@ def compare(workload, folder):
     case, state = Case(folder, workload.given, workload.lines, workload.until), Path(folder, "state.ndjson")
     if workload.given["route"] == "debezium":
         convert_to_debezium(case)
-    run = subprocess.run([binary(), "replay", "--config", case.config, *case.options, "--until", workload.until[-1],
-                          "--state", state, case.events], capture_output=True, check=False)
-    if run.returncode != 0:
-        raise Difference(f"rfmd exited with {run.returncode}: {run.stderr.decode()[-2000:]}")
+    run = case.replay(workload.until[-1], "--state", state, case.events)
     states = state.read_bytes()
     for name, output in (("standard output", run.stdout), ("standard error", run.stderr), ("the state file", states)):
         if CONTACT_MARK.encode() in output:
@@ -58,6 +55,7 @@ def compare(workload, folder):
         if "tag" in event["data"] and event["data"].keys() != TAG_FIELDS:
             raise Difference(f"a tag event has the wrong fields: {json.dumps(event)}")
     compare_states(oracle.state_lines(), states.splitlines())
+    case.compare_profiles(oracle)
     return oracle
 
 

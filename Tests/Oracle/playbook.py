@@ -29,10 +29,14 @@ class Contact:
 
     def __init__(self, given, zone):
         own = given.get("contact", {})
-        declared = [name for name, kind in given["attributes"].items() if kind == "consent"]
+        declared = [name for name, kind in given.get("attributes", {}).items() if kind == "consent"]
         self.consents = as_list(own.get("consent", declared))
         self.requires_consent = own.get("requires_consent", False)
         self.cap, self.quiet, self.zone = own.get("at_most"), own.get("quiet"), zone
+
+    def allows(self, attributes, respected):
+        values = [attributes.get(name) for name in respected]
+        return False not in values and (True in values or not self.requires_consent)
 
     def is_quiet(self, t):
         if self.quiet is None:
@@ -99,8 +103,7 @@ class Playbook:
         self.when = PortraitRule(given["when"], ladders, config.scorer, None, config.given) if "when" in given else None
 
     def may_contact(self, facts):
-        values = [facts.portrait.attributes.get(name) for name in self.consents]
-        return False not in values and (True in values or not self.contact.requires_consent)
+        return self.contact.allows(facts.portrait.attributes, self.consents)
 
     def arm_of(self, customer_id):
         """Returns None for a customer who is held out."""

@@ -17,7 +17,7 @@ private func compare(_ arguments: [String], script: String = "compare.py") throw
     try python(script, ["--binary", Repository.binary()] + arguments)
 }
 
-@Suite("State and every decision equal an independent oracle")
+@Suite("State, profiles and every decision equal an independent oracle")
 struct OracleTests {
     /// Covers every zone, rule form, kind of bad record and collision that Tests/Oracle/random_events.py can generate.
     @Test("generated workloads", arguments: [(1, 11), (21, 31), (41, 51)])
@@ -101,5 +101,11 @@ struct OracleTests {
         let run = try compare(["--seed", "7", "--mutate"])
         #expect(run.status == 1, "\(run.outputText) \(run.errorText)")
         #expect(run.errorText.contains("to see it again: python3 Tests/Oracle/compare.py --seed 7 --mutate"))
+    }
+
+    @Test("wrong, missing and repeated profile records are detected")
+    func profileFaultsAreDetected() throws {
+        let run = try compare([], script: "profile_faults.py")
+        #expect(run.status == 0, "\(run.errorText)")
     }
 }
