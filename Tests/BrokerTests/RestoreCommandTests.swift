@@ -187,6 +187,10 @@ extension BrokerTests {
                 try shop.fixture.awaitProfiles(rows, partitions: 3)
                 try daemon.stop()
             }
+            #expect(
+                try shop.fixture.read(shop.fixture.outputs.versions, partitions: 1).contains {
+                    $0.valueText.hasPrefix("fill ")
+                })
             #expect(try shop.announced(partitions: 3) == announced)
         }
     }

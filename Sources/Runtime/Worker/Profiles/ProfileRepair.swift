@@ -48,10 +48,12 @@ final class ProfileRepair {
         (step, topic, goal) = (Step(rawValue: words[0]) ?? .purge, words[1], words[2])
     }
 
+    private var marker: String { "\(step.rawValue) \(topic) \(goal)" }
     private var newScan: Scan { Scan(afterBatch: shard.sealed.batch) }
     /// True if the rules version must be installed again, so that its sweep fills a recreated or renamed topic.
-    var needsSweep: Bool { step == .fill }
-    var needsBatch: Bool { scan?.unwritten != nil && shard.pending.isEmpty }
+    /// The marker goes first, because even aborted profiles would hide that the partition was empty.
+    var needsSweep: Bool { step == .fill && storedMarker == marker }
+    var needsBatch: Bool { (step == .fill ? !needsSweep : scan?.unwritten != nil) && shard.pending.isEmpty }
     var isReading: Bool { scan?.page != nil }
 
     func checkWhetherEmpty() throws(TransportFailure) {
@@ -77,12 +79,12 @@ final class ProfileRepair {
             // The end of a restore's gap rewrites everybody anyway.
             step = hasProfiles && shard.engine.gapEnd == nil ? .fill : wasEmpty ? .done : .purge
         }
-        if step != .done { scan = scan ?? newScan }
+        if step == .purge { scan = scan ?? newScan }
     }
 
     func noteInstall() {
         followVersion()
-        if step == .fill { step = .purge }
+        if step == .fill { (step, scan) = (.purge, newScan) }
     }
 
     /// Takes a page that has been read, or requests the next one if `mayRead`.
@@ -142,7 +144,7 @@ final class ProfileRepair {
     func seal() -> SealedBatch.Part {
         followVersion()
         // The topic may be gone as soon as the setting is off, even if the shard has yet to install that version.
-        if !isOn { shard.engine.trackProfiles(false) }
+        if !isOn || step == .fill { shard.engine.trackProfiles(false) }
         if goal.isEmpty { return shard.seal() }
         // A broker compacts erased ids away only if further writes close their segment. So each of the intake's periodic
         // fillers rewrites a profile. If there is none, a scan that still finds ids writes a tombstone with an empty key.
@@ -150,14 +152,13 @@ final class ProfileRepair {
             if hasProfiles { shard.engine.markAnyProfile() } else { scan = scan ?? newScan }
         }
         var part = shard.seal()
-        if let unwritten = scan?.unwritten {
+        if step != .fill, let unwritten = scan?.unwritten {
             let written = Set(part.tombstones)
             part.tombstones += unwritten.prefix(pageSize).filter { isStale($0) && !written.contains($0) }
             part.profilesTopic = topic
             scan?.unwritten = unwritten.dropFirst(pageSize)
-            if unwritten.count <= pageSize && step != .fill { (step, scan) = (.done, nil) }
+            if unwritten.count <= pageSize { (step, scan) = (.done, nil) }
         }
-        let marker = "\(step.rawValue) \(topic) \(goal)"
         if exchange(&storedMarker, with: marker) != marker {
             part.contacts.append((Array(markerKey.utf8), Array(marker.utf8)))
         }
