@@ -11,9 +11,7 @@ extension BrokerTests {
         private func yaml(_ fixture: DaemonFixture) -> String {
             """
             kafka: { bootstrap: "\(fixture.cluster.bootstrap)", group: \(fixture.group) }
-            inputs: [{ topic: \(fixture.inputs[0]), format: segment }]
-            snapshots: { folder: \(fixture.folder.url.path) }
-            outputs: { topics: { journal: \(fixture.outputs.journal), versions: \(fixture.outputs.versions) } }
+            inputs: [{ topic: \(fixture.inputs[0]), format: segment, intake: true }]
             receive:
               listen: "127.0.0.1:0"
               monitor: "127.0.0.1:0"
@@ -43,14 +41,9 @@ extension BrokerTests {
             let events = (0..<100).map { "{ \"messageId\": \($0) }" }
             try wait(for: "an acknowledgement", context: logged()) { try post(events) == "stored\n" }
             receiver.signal(SIGKILL)
-            #expect(try Array(fixture.read(fixture.inputs[0]).map(\.valueText).suffix(100)) == events)
-        }
-
-        @Test func theDaemonRefusesACompactedWebhookTopic() throws {
-            let fixture = try DaemonFixture("receive-compacted", createsInputs: false)
-            try fixture.cluster.create(fixture.inputs, partitions: 1, configuration: [("cleanup.policy", "compact")])
-            let daemon = try DaemonProcess(yaml(fixture))
-            #expect(try daemon.waitForExit() == 1 && daemon.log.contains("would delete the webhooks"), "\(daemon.log)")
+            let stored = try fixture.read(fixture.inputs[0])
+            #expect(Array(stored.map(\.valueText).suffix(100)) == events)
+            #expect(Set(stored.map(\.key)).count == stored.count, "compaction would delete webhooks")
         }
     }
 }

@@ -55,11 +55,9 @@ import Testing
         #expect(routes == [["/\(format)", "hooks", format]])
     }
 
-    @Test func theServicesRouteUsesACredentialAndACompactedTopicGetsNoRoute() {
-        var draft = ConfigurationDraft(brokers: "b", topic: "t", zone: "UTC", chosenFormat: "shopify")
+    @Test func theServicesRouteUsesACredential() {
+        let draft = ConfigurationDraft(brokers: "b", topic: "t", zone: "UTC", chosenFormat: "shopify")
         #expect(draft.text.contains("secrets: [{ credential: shopify }]"))
-        draft.isCompacted = true
-        #expect(!draft.text.contains("receive"))
     }
 
     @Test func statePathsSuitTheFolder() throws {

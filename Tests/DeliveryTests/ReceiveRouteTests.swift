@@ -46,7 +46,6 @@ import Testing
         case .ping: return ["ping"]
         case .refused(let refusal): return [refusal.rawValue]
         case .records(let records):
-            #expect(records.allSatisfy { $0.key == Array("webhook".utf8) })
             return records.flatMap { [String(decoding: $0.value, as: UTF8.self)] + $0.headers.map { "\($0)=\($1)" } }
         }
     }

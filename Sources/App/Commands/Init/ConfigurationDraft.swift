@@ -43,9 +43,9 @@ struct ConfigurationDraft {
     /// Whether the user must write a mapping before rfmd can read the topic.
     var needsMapping: Bool { chosenFormat == nil && hasRecords && match == nil }
 
-    /// The route for a vendor's --format. A compacted topic gets none, because it would keep only the latest webhook.
+    /// The route for a vendor's --format.
     var webhookSetup: WebhookSetup? {
-        isCompacted ? nil : chosenFormat.flatMap { WebhookSetup(format: $0, topic: topic, state: state) }
+        chosenFormat.flatMap { WebhookSetup(format: $0, topic: topic, state: state) }
     }
 
     // MARK: The file

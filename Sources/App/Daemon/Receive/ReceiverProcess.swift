@@ -131,7 +131,7 @@ package final class ReceiverProcess {
             guard let producer, !isStopping else { return respond(503, "unavailable") }
             var unconfirmed = records.count
             for record in records {
-                producer.send(record.value, key: record.key, headers: record.headers, to: route.topic) { [self] in
+                producer.send(record.value, headers: record.headers, to: route.topic) { [self] in
                     if let failure = $0 {
                         logUnconfirmed(failure.text)
                         return respond(503, "unavailable")

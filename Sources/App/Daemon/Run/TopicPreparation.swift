@@ -67,8 +67,6 @@ package struct TopicPreparation: Sendable {
     /// Runs first, with the existing topics. Returns the reason if a restore is unfinished, or is needed.
     var checkRestore: @Sendable ([String: Int32]) throws(TransportFailure) -> String? = { _ in nil }
     var retention: ErasureRetention?
-    /// The topics that `rfmd receive` writes. All of their records have the same key.
-    var webhookTopics: [String] = []
     /// If this is false, the existing topics are only checked.
     package var createsTopics = true
 
@@ -132,14 +130,7 @@ package struct TopicPreparation: Sendable {
                             + "it: docs/tasks/secure.md lists the required ACLs"))
             }
             result.sourcePartitions += Int(partitions)
-            let configuration = try admin.configuration(of: source)
-            result.updateMaxInputMessageBytes(configuration)
-            if webhookTopics.contains(source), configuration["cleanup.policy"]?.contains("compact") == true {
-                return .failure(
-                    .refused(
-                        "compaction would delete the webhooks in '\(source)': set cleanup.policy=delete, or remove its route"
-                    ))
-            }
+            result.updateMaxInputMessageBytes(try admin.configuration(of: source))
         }
         if inputs.isEmpty {
             // No direct input determines the partition count, so use the first count that is known. The intake's output
@@ -344,7 +335,6 @@ extension TopicPreparation {
             ladders: configuration.version.ladders, optionalOutputs: configuration.optionalOutputs,
             snapshotIntervalMilliseconds: configuration.settings.snapshots.interval, admin: admin)
         retention = ErasureRetention(configuration)
-        webhookTopics = configuration.settings.receive.routes.map(\.topic.value)
         let client = ClientOptions(configuration, instance: configuration.instance)
         checkRestore = { [outputs, folder = BackupFolder(configuration.settings)] existing throws(TransportFailure) in
             let (journal, backup) = (existing.partitions(of: outputs.journal), folder.onlyState)

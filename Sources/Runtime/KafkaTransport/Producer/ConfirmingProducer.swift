@@ -8,6 +8,7 @@ package final class ConfirmingProducer {
     private let wakeup = Wakeup()
     private var completions: [Int: (TransportFailure?) -> Void] = [:]
     private var lastID = 0
+    private let keyPrefix = Array("webhook-\(UInt64.random(in: 0...UInt64.max))-".utf8)
 
     init(_ options: ClientOptions, timeout: Int64) throws(TransportFailure) {
         client = try Client(
@@ -36,16 +37,20 @@ package final class ConfirmingProducer {
     /// Whether librdkafka has given up, so that only a new producer can write.
     package var hasFailed: Bool { rd_kafka_fatal_error(client.pointer, nil, 0) != RD_KAFKA_RESP_ERR_NO_ERROR }
 
-    /// Enqueues a record for its key's partition. `completion` gets nil once all in-sync replicas have it.
+    /// Enqueues a record. `completion` gets nil once all in-sync replicas have it.
+    ///
+    /// All records go to partition 0. That keeps a refund behind its order and an erasure behind the customer's records,
+    /// although they share no id. Each has a unique key, so that compaction deletes none.
     package func send(
-        _ value: [UInt8], key: [UInt8], headers: [(name: String, value: String)], to topic: String,
+        _ value: [UInt8], headers: [(name: String, value: String)], to topic: String,
         completion: @escaping (TransportFailure?) -> Void
     ) {
         let list = rd_kafka_headers_new(headers.count)
         for (name, value) in headers { rd_kafka_header_add(list, name, -1, value, value.utf8.count) }
         lastID += 1
+        let key = keyPrefix + String(lastID).utf8
         let id = UnsafeMutableRawPointer(bitPattern: lastID)
-        let error = rfmd_produce(client.pointer, topic, -1, key, key.count, value, value.count, list, 0, id)
+        let error = rfmd_produce(client.pointer, topic, 0, key, key.count, value, value.count, list, 0, id)
         guard error == RD_KAFKA_RESP_ERR_NO_ERROR else {
             rd_kafka_headers_destroy(list)
             return completion(TransportFailure(error, "produce to \(topic)"))

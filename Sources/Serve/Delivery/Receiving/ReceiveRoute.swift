@@ -3,7 +3,6 @@ import Intake
 
 package struct ReceiveRoute: Sendable {
     package struct Record: Sendable {
-        package var key: [UInt8]
         package var value: [UInt8]
         package var headers: [(name: String, value: String)]
     }
@@ -23,10 +22,6 @@ package struct ReceiveRoute: Sendable {
     private let splitsArrays: Bool
     /// The headers that go into each record, with their names in the request and in Kafka.
     private let keptHeaders: [(request: String, record: String)]
-
-    /// All records have one key, and so one partition. That keeps a refund behind its order and an erasure behind the
-    /// customer's records, although they share no id. The intake is a single thread, and repartitions them.
-    private static let recordKey = Array("webhook".utf8)
 
     /// `source` is the input to which the route writes. A request may use any of the `secrets`.
     package init(path: String, kind: Kind, secrets: [Secret], source: SourceMapping) {
@@ -51,7 +46,7 @@ package struct ReceiveRoute: Sendable {
         if let refusal = kind.refusal(headers: headers, body: body, keys: keys, now: now) { return .refused(refusal) }
         let kept = keptHeaders.compactMap { names in headers[names.request].map { (name: names.record, value: $0) } }
         let values = batch(in: body) ?? [body]
-        return values.isEmpty ? .ping : .records(values.map { Record(key: Self.recordKey, value: $0, headers: kept) })
+        return values.isEmpty ? .ping : .records(values.map { Record(value: $0, headers: kept) })
     }
 
     /// Returns the source text of each element if the body is an array of objects that the mapping cannot read whole.
