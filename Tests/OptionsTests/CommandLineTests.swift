@@ -231,7 +231,7 @@ private func usageError(_ arguments: String...) -> String {
         #expect(try bashCompletions("completion", "") == ["bash", "zsh", "fish"])
         #expect(
             try bashCompletions("help", "r").sorted() == [
-                "recount", "reload", "replay", "report", "restore", "resume", "run",
+                "receive", "recount", "reload", "replay", "report", "restore", "resume", "run",
             ])
         #expect(
             try bashCompletions("bench", "") == [
