@@ -111,6 +111,16 @@ private final class NoMembership: Membership {}
         #expect(try commit() == [])
     }
 
+    @Test func turningProfilesOnDoesNotEndTheBackfill() throws {
+        var version = tagged.version
+        let end = Self.wallTime + 1
+        shard.applier = RecordApplier(engine: Engine(rules: tagged.rules, hashKey: 1, emitFrom: end), version: version)
+        try applyProfile(born: "1980-05-17")
+        version.writesProfiles = true
+        #expect(shard.mustEndBackfill(before: untagged.version, wallTime: end))
+        #expect(!shard.mustEndBackfill(before: version, wallTime: end))
+    }
+
     @Test func theTopicIsListedOnlyForAVersionWithTags() {
         #expect(topics.eventTopics(of: tagged.version) == ["w", "rfm.tags"])
         #expect(topics.eventTopics(of: untagged.version) == ["w"])

@@ -29,7 +29,7 @@ extension Shard {
     /// clock is still before `emitFrom` even after the wall clock has passed that time, so a rules version installed
     /// now would emit no events.
     ///
-    /// Returns false if `next` changes only the inputs, `identity` or `erasure`. Such a version has no events to emit.
+    /// Returns false if `next` changes only the inputs, `identity`, `erasure` or profiles, which emits no events.
     /// Besides, the change may reroute an input through the intake, rfmd's repartitioning stage, while that input still
     /// holds unread backfill.
     func mustEndBackfill(before next: Version, wallTime: Int64) -> Bool {
@@ -37,9 +37,10 @@ extension Shard {
         guard clock < engine.emitFrom && engine.emitFrom <= wallTime && inputs.allSatisfy({ $0.bufferedCount == 0 })
         else { return false }
         var changed = applier.version
-        (changed.mappings, changed.mergesCustomers, changed.erasesCustomers) = (
-            next.mappings, next.mergesCustomers, next.erasesCustomers
-        )
+        changed.mappings = next.mappings
+        changed.mergesCustomers = next.mergesCustomers
+        changed.erasesCustomers = next.erasesCustomers
+        changed.writesProfiles = next.writesProfiles
         return changed.digest != next.digest
     }
 
