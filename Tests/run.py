@@ -37,7 +37,7 @@ CALCULATING_LANES = 2 if IS_LONG else 3
 # These start first, so that the lanes end together. Add what the table shows to be slow.
 SLOW = {
     "IntakePipeline", "IdentityCommands", "DeliverFaults", "IdentityKills", "BrokerOutages", "OrderImport", "ContactLedgerRecovery",
-    "WallClockTime", "TransactionFailures", "StartupErrors", "RandomKills", "Tutorial",
+    "WallClockTime", "TransactionFailures", "StartupErrors", "RandomKills", "Tutorial", "Repairs",
     "DaemonTests", "CockpitTests", "OracleTests", "DemoTests", "EngineTests", "SimulatorTests",
 }
 # These run one at a time, after all others: they list everything on the broker, measure speed, or need the whole machine.
