@@ -98,6 +98,15 @@ import Testing
         #expect(summary.contains(#""from":"2025-04-21T12:00:00"#) && summary.contains(#""estimate":false"#))
     }
 
+    @Test func aLaterErasureLeavesTheEntriesCounted() throws {
+        let orders = try String(contentsOfFile: file(Self.smallShop), encoding: .utf8)
+        let events = try folder.write(orders + #"{"type":"erase","customer_id":"c8"}"#, to: "erased.ndjson")
+        let configuration = try folder.write(Self.rules + Self.playbooks + "erasure: {}", to: "erasure.yaml")
+        let counts = try reach(rfmd("replay", "--config", configuration, events).errorText)[0]
+        #expect(["entered", "customers"].map { counts[$0] as? Int } == [4, 3])
+        #expect(counts["conversion"] as? Double == 0)
+    }
+
     @Test func reachAgreesWithThePrintedEventsAndWithWhatIf() throws {
         let replayed = try replay(Self.largeShop, proposed)
         let day = CivilTime.millisecondsPerDay

@@ -12,7 +12,8 @@ package final class ReachCounter {
 
     private struct Record {
         var time: Int64
-        var ordinal: Int
+        /// Merges and erasures change ordinals, so the id is kept.
+        var customer: [UInt8]
         var result: Result
     }
 
@@ -35,13 +36,13 @@ package final class ReachCounter {
     /// effect is a decision made by the engine. Call this only while the engine is not applying events.
     package func record(_ effect: Effect) {
         guard effect.kind == .trialEntered || effect.kind == .trialSkipped,
-            let index = playbooks.firstIndex(where: { $0.name.utf8.elementsEqual(effect.name) }),
-            let ordinal = reader.ordinal(of: effect.customer)
+            let index = playbooks.firstIndex(where: { $0.name.utf8.elementsEqual(effect.name) })
         else { return }
         let reason = effect.from.flatMap { PlaybookReason(rawValue: String(decoding: $0, as: UTF8.self)) }
         let entry: Result = Assignment.holdoutName.utf8.elementsEqual(effect.to) ? .heldOut : .action
         records[index].append(
-            Record(time: effect.decidedAt, ordinal: ordinal, result: reason.map(Result.skipped) ?? entry))
+            Record(
+                time: effect.decidedAt, customer: Array(effect.customer), result: reason.map(Result.skipped) ?? entry))
         guard records[index].count >= trimAt[index] else { return }
         let oldest = effect.decidedAt - playbooks[index].window - PlaybookReach.period
         records[index].removeAll { $0.time <= oldest }
@@ -52,7 +53,7 @@ package final class ReachCounter {
     package func reach(until end: Int64) -> PlaybookReach {
         let counts = zip(playbooks, records).map { playbook, records in
             var counts = PlaybookReach.Counts(playbook: playbook)
-            var customers: Set<Int> = []
+            var customers: Set<[UInt8]> = []
             for record in records where record.time > end - PlaybookReach.period {
                 switch record.result {
                 case .action: counts.actions += 1
@@ -61,7 +62,7 @@ package final class ReachCounter {
                     counts.skipped[reason, default: 0] += 1
                     continue
                 }
-                customers.insert(record.ordinal)
+                customers.insert(record.customer)
             }
             counts.customers = customers.count
             counts.conversion = conversion(records, window: playbook.window, until: end)
@@ -72,15 +73,17 @@ package final class ReachCounter {
 
     /// Returns the share of enrolled customers who ordered within `window` of their entry. A window that is still open
     /// would understate that share, so this uses the latest 90 days of entries whose windows have all closed. As in a
-    /// campaign's results, only a customer's first entry counts.
+    /// campaign's results, only a customer's first entry counts. Merged and erased ids are left out.
     private func conversion(_ records: [Record], window: Int64, until end: Int64) -> Double? {
         let start = end - min(window + PlaybookReach.period, ReachCounter.orderRetention)
         var (measured, buyers) = (Set<Int>(), 0)
         for record in records where record.time > start && record.time <= end - window {
             if case .skipped = record.result { continue }
-            guard measured.insert(record.ordinal).inserted else { continue }
+            guard let ordinal = record.customer.withUnsafeBytes({ reader.ordinal(of: $0) }),
+                measured.insert(ordinal).inserted
+            else { continue }
             let times = record.time..<record.time + window
-            if reader.orders(of: record.ordinal).contains(where: { !$0.isRefunded && times.contains($0.at) }) {
+            if reader.orders(of: ordinal).contains(where: { !$0.isRefunded && times.contains($0.at) }) {
                 buyers += 1
             }
         }
