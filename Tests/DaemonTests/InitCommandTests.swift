@@ -2,6 +2,7 @@
 import Delivery
 import Foundation
 import Model
+import Rules
 import Settings
 import TestSupport
 import Testing
@@ -46,6 +47,7 @@ import Testing
         let output = try rfmd("init", path, "--format", format, "--topic", "hooks", "--zone", "UTC").outputText
         #expect(output.contains("https://YOUR-HOST/\(format)\n") && output.contains("shop-\(format).secret"))
         let configuration = try Configuration.load(path)
+        #expect(configuration.rules.schema.isEmpty == ["woocommerce", "stripe"].contains(format))
         #expect(configuration.receiveProblems().map(\.isUnavailable) == [true])
         try #require(
             FileManager.default.createFile(

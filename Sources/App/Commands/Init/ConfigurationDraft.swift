@@ -25,7 +25,12 @@ struct ConfigurationDraft {
     /// The attributes, dimensions and actions found in the topic's records.
     private var sampledNames: PortraitSchema { match?.schema ?? PortraitSchema() }
 
-    private var schema: PortraitSchema { sampledNames.adding(exportedNames ?? PortraitSchema()) }
+    private var schema: PortraitSchema {
+        let found = sampledNames.adding(exportedNames ?? PortraitSchema())
+        // Without a consent, the opt-outs that the route receives would be dropped.
+        guard webhookSetup?.receivesOptOuts == true, found.fields(of: .consent).isEmpty else { return found }
+        return found.adding(PortraitSchema(attributes: [.init("marketing", .consent)]))
+    }
 
     private var match: FormatDetection.Match? { if case .found(let match)? = detection { match } else { nil } }
     var currency: String? { chosenCurrency ?? match?.currencies.first }

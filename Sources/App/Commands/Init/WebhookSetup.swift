@@ -44,6 +44,8 @@ struct WebhookSetup {
         }
     }
 
+    var receivesOptOuts: Bool { name == "shopify" || BuiltInFormats.trackers.contains(name) }
+
     var configurationLines: [String] {
         let source = secretFile.map { "file: \(YAMLText.quoted($0))" } ?? "credential: \(name)"
         return [
