@@ -34,7 +34,11 @@ final class ProfileLookup: Sendable {
         if match == nil, principal.canEdit, let address = Array(id.utf8).plainAddress {
             match = try find(address: address)
         }
-        guard let match else { throw Problem(404, "there is no customer '\(id)'") }
+        guard let match else {
+            let isUnsearched = !principal.canEdit && id.contains("@")
+            throw Problem(
+                404, "there is no customer '\(id)'", isUnsearched ? "only an editor can search by address" : nil)
+        }
         // Until a shard has first caught up, it shows a past of unknown age, with people who were erased since.
         guard let journalLag = status.first(where: { $0.index == match.shard })?.journalLag(at: now) else {
             throw notCaughtUp
