@@ -149,6 +149,36 @@ import Testing
         #expect(try recovery.recover().point == .newGenesis)
     }
 
+    /// The snapshot has read `u` up to 5, and the lost shard up to 14. The group keeps 14 while `u` is no input.
+    @Test func inputThatWasRemovedDuringARebuildIsReportedAndCanReturn() throws {
+        let folder = try TestFolder()
+        let storage = try FileSnapshotStorage(folder: folder.path, instance: "one")
+        let (both, one) = (RecoveryTests.version(["t", "u"]), RecoveryTests.version(["t"]))
+        let genesis = Genesis(
+            id: Digest(high: 1, low: 2), group: "rfmd", createdAt: 0, emitFrom: .min, startOffsets: [:])
+        var last = try storage.publishFirstBatch(
+            Engine(rules: try both.ruleset(), hashKey: genesis.hashKey), of: genesis, after: genesis, shard: 0,
+            offsets: ["t": 5, "u": 5], version: (both.digest, nil, ["t", "u"]), pause: {}
+        ).record
+        (last.batch, last.offsets["u"]) = (9, 14)
+        func recover(_ version: Version, _ record: [UInt8], committed: Int64?) throws -> RecoveredShard {
+            let log = FixedLog([record])
+            let history = try JournalHistory.read(TopicPartition(topic: "journal", partition: 0), of: "rfmd", log) {}
+            let cache = VersionCache(source: "/rfmd/test")
+            try cache.setConfigured(version)
+            cache.stored = [both.digest: both.encoded, one.digest: one.encoded]
+            var recovery = RecoveryTests.recovery(
+                version, storage, log, RecordingObserver(), history, cache, allowsRebuild: true,
+                committed: committed.map { [TopicPartition(topic: "u", partition: 0): $0] } ?? [:])
+            return try recovery.recover()
+        }
+        let rebuilt = try recover(one, last.seal(after: .zero), committed: nil)
+        #expect(rebuilt.rebuildReason?.hasSuffix("It lacks records of u[0], which is no longer an input") == true)
+        let returned = try recover(both, rebuilt.shard.sealed.record, committed: 14)
+        #expect(returned.rebuildReason == nil && returned.shard.offsets["u"] == 5)
+        #expect(throws: WorkerFailure.self) { _ = try recover(both, rebuilt.shard.sealed.record, committed: 15) }
+    }
+
     /// Adds so many customers that the engine cannot fire all their timers in one step, then advances the clock past
     /// every customer's first timer.
     static func createTimerBacklog(_ engine: Engine) {
@@ -265,7 +295,8 @@ import Testing
 
     private static func recovery(
         _ version: Version, _ storage: FileSnapshotStorage, _ log: any LogReader, _ observer: RecordingObserver,
-        _ journal: JournalHistory, _ versions: VersionCache, allowsRebuild: Bool = false
+        _ journal: JournalHistory, _ versions: VersionCache, allowsRebuild: Bool = false,
+        committed: [TopicPartition: Int64] = [:]
     ) -> ShardRecovery {
         let options = WorkerOptions(
             number: 0, group: "rfmd", partitions: 1,
@@ -278,7 +309,7 @@ import Testing
             executors: ThreadExecutorFactory(),
             observe: { observer.observe($0, worker: 0) }, reader: log, versions: versions, progress: {}, pause: {},
             feedWatchdog: {}, replaysOlderEngines: true)
-        let recoveryInputs = ShardRecoveryInputs(index: 0, committed: [:], journal: journal, retained: nil)
+        let recoveryInputs = ShardRecoveryInputs(index: 0, committed: committed, journal: journal, retained: nil)
         return ShardRecovery(context, options, recoveryInputs, randomID: { Digest(high: 3, low: 4) })
     }
 }

@@ -86,7 +86,7 @@ extension ShardRecovery {
         settle()
         if source.version != configured.digest { engine.install(configured.rules, limits: configured.version.limits) }
         settle()
-        if offsets != source.offsets {
+        if offsets != source.offsets || !empty.removedTopics(readAfter: source).isEmpty {
             do {
                 try context.applyLostControlRecords(engine, genesis, shard: empty.index, of: options.partitions)
             } catch {
@@ -106,6 +106,13 @@ extension ShardRecovery {
             let reason = (error as? SnapshotFailure)?.text ?? "\(error)"
             throw refusal("it cannot save its rebuilt state: \(reason)")
         }
+    }
+}
+
+extension Shard {
+    /// Returns the topics that this new shard does not read, and of which the lost one had read more than `state` holds.
+    func removedTopics(readAfter state: JournalRecord?) -> [String] {
+        genesis.rebuiltOffsets.filter { offsets[$0.key] == nil && $0.value > state?.offsets[$0.key] ?? 0 }.keys.sorted()
     }
 }
 

@@ -119,6 +119,12 @@ struct ShardRecovery {
         for (topic, offset) in last.offsets.sorted(by: { $0.key < $1.key }) {
             let partition = input(topic)
             guard let committedOffset = recoveryInputs.committed[partition], committedOffset != offset else { continue }
+            // A rebuild from an older state also rewinds the removed inputs, for which it cannot commit an offset.
+            if last.genesis.beginsWithState && offset == last.genesis.startOffsets[topic]
+                && committedOffset <= last.genesis.rebuiltOffsets[topic] ?? .min
+            {
+                continue
+            }
             throw .failure(
                 .refused(
                     "\(partition): the group's committed offset is \(committedOffset), but the journal's is \(offset) (batch \(last.batch)). Someone "
@@ -157,10 +163,13 @@ struct ShardRecovery {
             let empty = try newShard(after: previous, latestSentAt: latestSentAt)
             let salvaged = try salvage(for: empty, after: previous)
             let start = salvaged.map { "the \($0.shard.engine.customerCount.counted("customer")) of its newest state" }
+            let removed = empty.removedTopics(readAfter: salvaged?.source).map {
+                ". It lacks records of \(input($0)), which is no longer an input"
+            }
+            let losses = gap(after: salvaged?.source, previous) + removed.joined()
             return RecoveredShard(
                 shard: salvaged?.shard ?? empty, point: .newGenesis,
-                rebuildReason:
-                    "\(reason). It starts from \(start ?? "nothing")\(gap(after: salvaged?.source, previous))")
+                rebuildReason: "\(reason). It starts from \(start ?? "nothing")\(losses)")
         } catch {
             guard case .failure(let failure) = error else {
                 preconditionFailure("creating a new genesis failed with an unexpected error")
