@@ -29,6 +29,12 @@ import Testing
         #expect(outcome.passed, "make simulate SEED=\(seed): \(outcome.violations)")
     }
 
+    /// Seeds with rebuilds from a state that has a removed input, and after a start that found no trace of the shard.
+    @Test(arguments: [5_439, 5_524, 5_453] as [UInt64]) func rebuildRegressionSeedsStillPass(seed: UInt64) {
+        let outcome = Simulation.run(seed)
+        #expect(outcome.passed && outcome.statistics.rebuilds > 0, "make simulate SEED=\(seed): \(outcome.violations)")
+    }
+
     /// Seeds that once found bugs in the intake, the stage that maps and repartitions records. They involve a machine
     /// that starts with its clock days behind, a clock that was temporarily ahead, and a hanging transaction on a
     /// broker.

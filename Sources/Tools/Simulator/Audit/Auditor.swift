@@ -46,6 +46,7 @@ struct Expected {
     /// The state digest after each batch that has a snapshot or was queried on a follower. The key is the batch's chain
     /// digest, a hash of the journal up to that batch.
     var states: [Digest: Digest] = [:]
+    /// The last offset of each topic that was an input at some time since its shard's last genesis.
     var offsets: [TopicPartition: Int64] = [:]
 }
 
@@ -89,6 +90,8 @@ struct Auditor {
             let journal = world.cluster.log(TopicPartition(topic: World.outputs.journal, partition: index))
             var shardAudit: ShardAudit?
             var fitAudit = FitAudit(world.fitPublisher.published)
+            var readTopics: Set<String> = []
+            var forgottenEvents: [TopicPartition: Int] = [:]
             for (offset, entry) in journal.everCommitted() {
                 guard let value = entry.value, let record = JournalRecord(value), record.shard == index else {
                     throw Violation("\(journal.partition), offset \(offset): not a valid journal record of this shard")
@@ -100,7 +103,9 @@ struct Auditor {
                     if shardAudit != nil && world.statistics.rebuilds == 0 && !wasJournalRecreated(index) {
                         throw Violation("shard \(index) has a second genesis")
                     }
-                    try checkRebuildDoesNotRepeatTimers(record, versions, expected)
+                    if record.genesis.rebuiltOffsets.isEmpty { forgottenEvents = expected.events.mapValues(\.count) }
+                    try checkRebuildDoesNotRepeatTimers(record, versions, expected, skipping: forgottenEvents)
+                    readTopics = []
                     if let violation = shardAudit?.suspensions.violation { throw Violation(violation) }
                     shardAudit = try ShardAudit(record, versions, model, world)
                 } else {
@@ -111,6 +116,7 @@ struct Auditor {
                     try shardAudit?.apply(record, &expected)
                     world.statistics.batches += 1
                 }
+                readTopics.formUnion(versions[record.version]?.mappings.map(\.topic) ?? [])
                 guard let shardAudit, chainsToCheck.contains(record.chain) else { continue }
                 expected.states[record.chain] = shardAudit.engine.stateDigest()
                 for observation in observations where observation.chain == record.chain {
@@ -121,7 +127,7 @@ struct Auditor {
                 if isComplete { throw Violation("shard \(index) has no journal") }
                 continue
             }
-            for (topic, nextOffset) in shardAudit.last.offsets {
+            for (topic, nextOffset) in shardAudit.last.offsets where readTopics.contains(topic) {
                 expected.offsets[TopicPartition(topic: topic, partition: index)] = nextOffset
             }
             if isComplete { try fitAudit.checkFinal(shardAudit) }
@@ -159,18 +165,17 @@ struct Auditor {
     }
 
     /// Checks that a rebuild cannot re-emit a timer event. A rebuilt shard suppresses the timers that were due up to
-    /// its genesis's `rebuiltUpTo`, so no emitted timer event may have been due later than that.
+    /// its genesis's `rebuiltUpTo`, so no emitted timer event may have been due later than that. `forgotten`
+    /// counts the events before the last start that found no trace of the shard. No later rebuild can know of them.
     private func checkRebuildDoesNotRepeatTimers(
-        _ genesis: JournalRecord, _ versions: [Digest: Version], _ expected: Expected
-    )
-        throws(Violation)
-    {
-        if genesis.genesis.rebuiltOffsets.isEmpty { return }
+        _ genesis: JournalRecord, _ versions: [Digest: Version], _ expected: Expected,
+        skipping forgotten: [TopicPartition: Int]
+    ) throws(Violation) {
         // A ladder (segmentation) that was removed from the rules cannot emit anything again.
         let topics = versions[genesis.version].map(World.outputs.eventTopics(of:)) ?? [World.outputs.warnings]
         for (partition, events) in expected.events
         where partition.partition == genesis.shard && topics.contains(partition.topic) {
-            for event in events {
+            for event in events.dropFirst(forgotten[partition] ?? 0) {
                 let text = String(decoding: event.value ?? [], as: UTF8.self)
                 guard let due = text.firstMatch(of: #/"kind":"deadline","due":"([^"]+)"/#)?.1,
                     let dueAt = CivilTime.parse(String(due)), dueAt > genesis.genesis.rebuiltUpTo
@@ -294,7 +299,7 @@ struct Auditor {
             $0.key.description < $1.key.description
         })
         where expected.offsets[partition] != nextOffset {
-            // A rebuild drops any inputs that are not listed in the current rules.
+            // A rebuild commits no offsets for inputs that are not listed in the current rules.
             if world.statistics.rebuilds > 0 && expected.offsets[partition] == nil { continue }
             throw Violation(
                 "\(partition): the committed offset is \(nextOffset), but the journal has \(expected.offsets[partition] ?? -1)"
