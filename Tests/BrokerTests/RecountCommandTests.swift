@@ -55,6 +55,26 @@ extension BrokerTests {
             try fixture.awaitDrained(daemon, inputs: [fixture.outputs.events])
         }
 
+        @Test func aRecountPublishesNoEarlierProfile() throws {
+            let fixture = try DaemonFixture("withheld", partitions: 2)
+            fixture.hasProfiles = true
+            let options = mappingOptions(fixture, amount: "total")
+            try fixture.producer().send((0..<25_000).map { order("c\($0 % 250)", $0) }, to: fixture.inputs[0])
+            func run() throws -> [StoredRecord] {
+                let daemon = try fixture.startDaemon {
+                    options(&$0)
+                    $0.properties = [("session.timeout.ms", "2000"), ("heartbeat.interval.ms", "500")]
+                }.awaitReady()
+                try fixture.awaitProfiles(Set((0..<250).map { "c\($0) 100" }))
+                try daemon.stop()
+                return try fixture.read(fixture.outputs.profiles)
+            }
+            _ = try run()
+            #expect(try recount(fixture, options).status == 0)
+            try fixture.cluster.delete(fixture.outputs.profiles)
+            #expect(try run().count { !$0.valueText.contains(#""orders_total":100,"#) } == 0)
+        }
+
         @Test func recountAppliesAFixedMappingWithoutEmittingEvents() throws {
             let fixture = try DaemonFixture("recounted", partitions: 2)
             fixture.hasProfiles = true

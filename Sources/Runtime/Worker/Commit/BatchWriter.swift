@@ -75,7 +75,7 @@ final class BatchWriter: TransactionWriter {
         messageWriter.reset()
         deadLetterWriter.beginAttempt()
         (events, sent) = (0, SentCounts())
-        for (key, value) in batch.parts.flatMap(\.contacts) {
+        for (key, value) in batch.parts.flatMap(\.contacts) + batch.parts.compactMap(\.profileMarker) {
             try messageWriter.add(
                 topic: messageWriter.topicIndex(topics.versions), partition: 0, key: key, value: value)
         }

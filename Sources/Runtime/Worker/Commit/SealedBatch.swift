@@ -34,6 +34,8 @@ struct SealedBatch: @unchecked Sendable {
         var tombstones: [[UInt8]] = []
         /// Overrides the configured name, which may have been removed together with `outputs.profiles`.
         var profilesTopic: String?
+        /// The record for `rfm.versions`, if the `ProfileMarker` has changed.
+        var profileMarker: (key: [UInt8], value: [UInt8])?
     }
 
     var parts: [Part]

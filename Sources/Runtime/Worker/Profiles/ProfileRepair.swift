@@ -2,15 +2,13 @@
 //
 // The engine deletes only the customers whom it removes while profiles are on. After a new genesis or a pause, the
 // partition is therefore scanned, and every key that is no customer gets a tombstone. With erasure, a topic that was
-// switched off is emptied in the same way. A marker in `rfm.versions` is committed with each step, so a restart repeats
-// only unfinished work (docs/development/formats/version.md).
+// switched off is emptied in the same way. A `ProfileMarker` is committed with each step, so a restart repeats only
+// unfinished work.
 import Codec
 import Engine
 import Model
 
 final class ProfileRepair {
-    private enum Step: String { case fill, purge, done }
-
     private struct Scan {
         /// The scan waits for this batch, the last that can hold a profile from before it.
         let afterBatch: UInt64
@@ -23,16 +21,11 @@ final class ProfileRepair {
         var unwritten: ArraySlice<[UInt8]>?
     }
 
-    static func markerPrefix(group: String) -> String { "profiles:\(group):" }
-
     private let shard: Shard
     private let session: SessionContext
     private let markerKey: String
-    private var storedMarker: String?
-    private var step = Step.done
-    private var topic = ""
-    /// What the topic should hold: the customers of this genesis, `nobody`, or `anything`. It is empty if never used.
-    private var goal = ""
+    private var storedMarker: ProfileMarker?
+    private var marker: ProfileMarker
     private var followedVersions = (Digest.zero, Digest.zero)
     private var isOn = false
     private var erases = false
@@ -42,18 +35,19 @@ final class ProfileRepair {
 
     init(_ shard: Shard, _ session: SessionContext) {
         (self.shard, self.session) = (shard, session)
-        markerKey = Self.markerPrefix(group: session.options.group) + String(shard.index)
+        markerKey = ProfileMarker.keyPrefix(group: session.options.group) + String(shard.index)
         storedMarker = session.versions.profileMarkers[markerKey]
-        guard let words = storedMarker?.split(separator: " ").map(String.init), words.count == 3 else { return }
-        (step, topic, goal) = (Step(rawValue: words[0]) ?? .purge, words[1], words[2])
+        marker = storedMarker ?? ProfileMarker()
     }
 
-    private var marker: String { "\(step.rawValue) \(topic) \(goal)" }
+    private var isWithholding: Bool { marker.step == .wait || marker.step == .fill }
     private var newScan: Scan { Scan(afterBatch: shard.sealed.batch) }
     /// True if the rules version must be installed again, so that its sweep fills a recreated or renamed topic.
     /// The marker goes first, because even aborted profiles would hide that the partition was empty.
-    var needsSweep: Bool { step == .fill && storedMarker == marker }
-    var needsBatch: Bool { (step == .fill ? !needsSweep : scan?.unwritten != nil) && shard.pending.isEmpty }
+    var needsSweep: Bool { marker.step == .fill && storedMarker == marker }
+    var needsBatch: Bool {
+        (marker != storedMarker ?? ProfileMarker() || !isWithholding && scan?.unwritten != nil) && shard.pending.isEmpty
+    }
     var isReading: Bool { scan?.page != nil }
 
     func checkWhetherEmpty() throws(TransportFailure) {
@@ -66,25 +60,31 @@ final class ProfileRepair {
 
     /// Decides what the active and the configured version require. Call it before every live slice.
     func followVersion() {
+        if marker.step == .wait && hasCaughtUp { marker.step = .fill }
         let versions = (shard.versionDigest, session.configuredVersion.digest)
         guard exchange(&followedVersions, with: versions) != versions else { return }
         let (configured, wasEmpty) = (session.configuredVersion.version, exchange(&wasEmpty, with: false))
-        let wasOff = ["", "nobody", "anything"].contains(goal)
         isOn = configured.writesProfiles && shard.applier.version.writesProfiles
         erases = configured.erasesCustomers
-        guard isOn || !goal.isEmpty else { return }
-        let next = isOn ? "\(shard.genesis.id)" : erases && !configured.writesProfiles ? "nobody" : "anything"
-        if exchange(&goal, with: next) != next { (step, scan) = (wasEmpty || goal == "anything" ? .done : .purge, nil) }
-        if isOn, exchange(&topic, with: session.options.topics.profiles) != topic || wasEmpty || wasOff {
+        guard isOn || !marker.topic.isEmpty else { return }
+        let old = marker
+        marker.goal =
+            isOn
+            ? .customers(genesis: "\(shard.genesis.id)") : erases && !configured.writesProfiles ? .nobody : .anything
+        if isOn { marker.topic = session.options.topics.profiles }
+        if marker.goal != old.goal { (marker.step, scan) = (marker.goal == .anything ? .done : .purge, nil) }
+        if isOn && marker.step != .wait && (marker != old || wasEmpty) {
+            // A recount or rebuild passes through states that are older than what the group has published.
+            let isBehind = marker.goal != old.goal && !session.versions.profileMarkers.isEmpty
             // The end of a restore's gap rewrites everybody anyway.
-            step = hasProfiles && shard.engine.gapEnd == nil ? .fill : wasEmpty ? .done : .purge
+            marker.step = shard.engine.gapEnd != nil ? .purge : isBehind ? .wait : hasProfiles ? .fill : .purge
         }
-        if step == .purge { scan = scan ?? newScan }
+        if marker.step == .purge { scan = scan ?? newScan }
     }
 
     func noteInstall() {
         followVersion()
-        if step == .fill { (step, scan) = (.purge, newScan) }
+        if marker.step == .fill { (marker.step, scan) = (.purge, newScan) }
     }
 
     /// Takes a page that has been read, or requests the next one if `mayRead`.
@@ -101,10 +101,10 @@ final class ProfileRepair {
             }
             return
         }
-        guard mayRead(), scan?.unread != nil || !isOn || hasCaughtUp,
+        guard mayRead(), scan?.unread != nil || !isOn || hasCaughtUp && hasWrittenEveryone,
             session.ports.clock.elapsed() >= scan?.retryAt ?? 0
         else { return }
-        let (partition, limit) = (TopicPartition(topic: topic, partition: shard.index), pageSize)
+        let (partition, limit) = (TopicPartition(topic: marker.topic, partition: shard.index), pageSize)
         let executor = session.ports.executors.makeExecutor("profile-keys", .normal)
         scan?.page = Mailbox()
         executor.run { [page = scan?.page, unread = scan?.unread, ports = session.ports] in
@@ -126,6 +126,11 @@ final class ProfileRepair {
             }
     }
 
+    /// A sweep, a restore and a merge each write their profiles late. The end of a scan must mean that none is missing.
+    private var hasWrittenEveryone: Bool {
+        shard.engine.isSettled && !shard.engine.isCatchingUp && shard.engine.suspendedCount == 0
+    }
+
     private func isStale(_ key: [UInt8]) -> Bool { !isOn || !key.withUnsafeBytes(shard.engine.hasCustomer) }
 
     private var hasProfiles: Bool { isOn && shard.engine.customerCount > 0 }
@@ -144,23 +149,24 @@ final class ProfileRepair {
     func seal() -> SealedBatch.Part {
         followVersion()
         // The topic may be gone as soon as the setting is off, even if the shard has yet to install that version.
-        if !isOn || step == .fill { shard.engine.trackProfiles(false) }
-        if goal.isEmpty { return shard.seal() }
+        if !isOn || isWithholding { shard.engine.trackProfiles(false) }
+        if marker.topic.isEmpty { return shard.seal() }
         // A broker compacts erased ids away only if further writes close their segment. So each of the intake's periodic
         // fillers rewrites a profile. If there is none, a scan that still finds ids writes a tombstone with an empty key.
-        if shard.pending.hasFiller && erases && goal != "anything" {
+        if shard.pending.hasFiller && erases && marker.goal != .anything {
             if hasProfiles { shard.engine.markAnyProfile() } else { scan = scan ?? newScan }
         }
         var part = shard.seal()
-        if step != .fill, let unwritten = scan?.unwritten {
+        if !isWithholding, let unwritten = scan?.unwritten {
             let written = Set(part.tombstones)
             part.tombstones += unwritten.prefix(pageSize).filter { isStale($0) && !written.contains($0) }
-            part.profilesTopic = topic
+            part.profilesTopic = marker.topic
             scan?.unwritten = unwritten.dropFirst(pageSize)
-            if unwritten.count <= pageSize { (step, scan) = (.done, nil) }
+            if unwritten.count <= pageSize { (marker.step, scan) = (.done, nil) }
         }
+        marker.hasCustomers = shard.engine.customerCount > 0
         if exchange(&storedMarker, with: marker) != marker {
-            part.contacts.append((Array(markerKey.utf8), Array(marker.utf8)))
+            part.profileMarker = (Array(markerKey.utf8), Array(marker.text.utf8))
         }
         return part
     }

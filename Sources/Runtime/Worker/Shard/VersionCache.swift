@@ -23,7 +23,7 @@ final class VersionCache {
     /// The contents of `rfm.versions` when it was last read, by digest. An entry is only decoded when it is needed.
     var stored: [Digest: [UInt8]] = [:]
     /// The markers of `ProfileRepair` at that time, by key.
-    private(set) var profileMarkers: [String: String] = [:]
+    private(set) var profileMarkers: [String: ProfileMarker] = [:]
     private var written: Set<Digest> = []
     /// The configured rules version, both as given and with the active fit applied.
     private var configuredVersion: (given: KnownVersion, fitted: KnownVersion)?
@@ -100,14 +100,14 @@ final class VersionCache {
         (stored, profileMarkers) = ([:], [:])
         var published = PublishedFits(group: group)
         published.end = end
-        let (prefix, markerPrefix) = ("\(Version.kind):", ProfileRepair.markerPrefix(group: group))
+        let (prefix, markerPrefix) = ("\(Version.kind):", ProfileMarker.keyPrefix(group: group))
         try reader.read(partition, from: first, end: end, progress: progress) {
             (raw: RawRecord) throws(TransportFailure) in
             published.add(raw)
             ledger?.load(key: raw.key, value: raw.value)
             guard let key = raw.key, let value = raw.value else { return }
             let name = String(decoding: key, as: UTF8.self)
-            if name.hasPrefix(markerPrefix) { profileMarkers[name] = String(decoding: value, as: UTF8.self) }
+            if name.hasPrefix(markerPrefix) { profileMarkers[name] = ProfileMarker(value) }
             guard name.hasPrefix(prefix), let digest = Digest(hex: name.dropFirst(prefix.count)) else { return }
             stored[digest] = [UInt8](value)
         }
