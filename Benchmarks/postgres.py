@@ -34,9 +34,9 @@ def measure(rfmd: str, bootstrap: str, rows: int, stack: ExitStack) -> None:
     topic, url = f"bench-{uuid.uuid4()}", f"postgresql://admin@/postgres?host={folder}&port=5432"
     psql = ["/usr/lib/postgresql/15/bin/psql", "-XAtq", url, "-c"]
 
-    def kafka(tool: str, *arguments: str) -> list[str]:
+    def kafka(tool: str, *arguments: str, name: str = topic) -> list[str]:
         return [f"{os.environ['KAFKA_HOME']}/bin/kafka-{tool}.sh", "--bootstrap-server", bootstrap,
-                "--topic", topic, *arguments]
+                "--topic", name, *arguments]
 
     def start(*command: str | Path, until: str) -> None:
         process = stack.enter_context(subprocess.Popen(command))
@@ -49,12 +49,13 @@ def measure(rfmd: str, bootstrap: str, rows: int, stack: ExitStack) -> None:
 
     (folder / "rfmd.yaml").write_text(json.dumps({
         "kafka": {"bootstrap": bootstrap}, "inputs": [{"topic": "orders"}],
-        "outputs": {"profiles": True, "topics": {"profiles": topic}},
+        "outputs": {"profiles": True, "topics": {"profiles": topic, "versions": f"{topic}.versions"}},
         "deliver": {"folder": f"{folder}/deliver", "listen": "127.0.0.1:0"},
         "destinations": [{"name": "bi", "kind": "postgres", "url": url}]}))
     write_profiles(rfmd, folder, rows)
-    subprocess.check_call(kafka("topics", "--create", "--partitions", "4"))
-    stack.callback(subprocess.call, kafka("topics", "--delete"))
+    for name, partitions in [(topic, "4"), (f"{topic}.versions", "1")]:
+        subprocess.check_call(kafka("topics", "--create", "--partitions", partitions, name=name))
+        stack.callback(subprocess.call, kafka("topics", "--delete", name=name))
     subprocess.check_call(
         kafka("console-producer", "--reader-property", "parse.key=true", "--reader-property", "parse.headers=true"),
         stdin=stack.enter_context((folder / "profiles").open()))

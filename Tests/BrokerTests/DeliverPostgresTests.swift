@@ -46,6 +46,23 @@ private final class TableFixture {
         try topics.producer().send(records, to: topic, partition: partition)
     }
 
+    /// Creates the topics as the daemon would, and reports the profiles as filled.
+    func createTopics(_ configuration: [(String, String)] = []) throws {
+        try topics.cluster.create([topic], partitions: 2, configuration: configuration)
+        try topics.cluster.create([topics.outputs.versions], partitions: 1)
+        try mark(0, "done")
+        try mark(1, "done", " empty")
+    }
+
+    func mark(_ shard: Int, _ step: String, _ suffix: String = "") throws {
+        try announce((Array("profiles:\(topics.group):\(shard)".utf8), Array("\(step) \(topic) 1\(suffix)".utf8)))
+    }
+
+    func announce(_ record: ([UInt8], [UInt8])) throws {
+        try topics.producer().send(
+            [NewRecord(key: record.0, value: record.1, headers: [])], to: topics.outputs.versions, partition: 0)
+    }
+
     func awaitRows(_ expected: String, of sql: String = "SELECT customer_id, tier FROM rfm_profiles ORDER BY 1") throws
     {
         var rows = ""
@@ -101,6 +118,10 @@ extension BrokerTests {
             #expect(
                 try fixture.rfmd("erase", "--verify", "ann", "--json").contains(
                     #"destination bi","copies":0,"error":null"#))
+            // The daemon's own markers let a load delete a stale row.
+            try fixture.database.run("INSERT INTO rfm_profiles VALUES ('stale')")
+            #expect(try fixture.rfmd("deliver", "sync", "bi").contains("will load"))
+            try fixture.awaitRows("1", of: "SELECT count(*) FROM rfm_profiles")
             try sender.stop()
             try daemon.kill9()
         }
@@ -108,7 +129,7 @@ extension BrokerTests {
         @Test func aTableSurvivesKillsCrashesAndMissingPrivileges() throws {
             let fixture = try TableFixture()
             let database = fixture.database
-            try fixture.topics.cluster.create([fixture.topic], partitions: 2)
+            try fixture.createTopics()
             try database.run("CREATE USER sender; CREATE TABLE orders (customer_id text PRIMARY KEY)")
             fixture.keys = ", table: orders"
             #expect(try fixture.rfmd("deliver", "test", "bi").contains("rfmd did not create"))
@@ -164,7 +185,7 @@ extension BrokerTests {
 
         @Test func aTableFollowsOddTextsNewLaddersAndMovedCustomers() throws {
             let fixture = try TableFixture()
-            try fixture.topics.cluster.create([fixture.topic], partitions: 2)
+            try fixture.createTopics()
             var invalid = profile("", "x")
             invalid.key = [0xFF]
             let odd = "\\.\n\t'\"客"
@@ -197,9 +218,6 @@ extension BrokerTests {
             try sender.stop()
             try fixture.topics.cluster.delete(fixture.topic)
             try fixture.topics.cluster.create([fixture.topic], partitions: 2)
-            let waiting = try fixture.start()
-            try fixture.awaitPage("/status", "the table keeps its rows")
-            try waiting.kill9()
             try fixture.topics.producer().send(
                 (0..<10).map { _ in profile("c", "x", genesis: 2) }, to: fixture.topic, partition: 0)
             try fixture.send(profile("d", "x"), to: 1)
@@ -209,8 +227,7 @@ extension BrokerTests {
 
         @Test func aTableLosesTheRowsWhoseTombstonesHaveExpired() throws {
             let fixture = try TableFixture()
-            try fixture.topics.cluster.create(
-                [fixture.topic], partitions: 2, configuration: [("delete.retention.ms", "3600000")])
+            try fixture.createTopics([("delete.retention.ms", "3600000")])
             try fixture.send(profile("a", "x"))
             let sender = try fixture.start()
             try fixture.awaitRows("a|x")
@@ -221,14 +238,41 @@ extension BrokerTests {
             )
             try fixture.start().awaitLog("tombstones may have expired")
             try fixture.awaitRows("a|x")
+        }
 
-            // Many rows of a partition that is empty hold up a load, until a sync.
-            try fixture.database.run(
-                "INSERT INTO rfm_profiles (customer_id, _partition) SELECT generate_series(1, 100), 1")
-            try fixture.send(profile("a", "y", genesis: 2))
-            try fixture.awaitPage("/status", "the table keeps its rows")
-            #expect(try fixture.rfmd("deliver", "sync", "bi").contains("will load"))
-            try fixture.awaitRows("a|y")
+        @Test func aRestoreNeitherDropsALivingCustomerNorUndoesARefusal() throws {
+            let fixture = try TableFixture()
+            let (yes, no) = (#","contactable":true"#, #","contactable":false"#)
+            func awaitRows(_ rows: String) throws {
+                try fixture.awaitRows(rows, of: "SELECT customer_id, tier, contactable FROM rfm_profiles ORDER BY 1")
+            }
+            try fixture.createTopics()
+            try fixture.send(profile("a", "x", more: no), profile("b", "x", more: yes), profile("stale", "x"))
+            var sender = try fixture.start()
+            try awaitRows("a|x|f b|x|t stale|x|")
+
+            var pause = ActionPause(group: fixture.topics.group)
+            try fixture.announce(RestoreMarker.record(group: fixture.topics.group, isSet: false))
+            try fixture.announce(pause.beginAfterRestore())
+            try fixture.topics.cluster.delete(fixture.topic)
+            try fixture.awaitPage("/status", "is not visible")
+            try fixture.topics.cluster.create([fixture.topic], partitions: 2)
+            try fixture.mark(0, "done")
+            try fixture.send(profile("a", "y", genesis: 2, more: yes))
+            try awaitRows("a|y|f b|x|t stale|x|")
+            #expect(!sender.log.contains("stalled"), "\(sender.log)")
+
+            try fixture.mark(1, "purge")
+            try fixture.send(profile("b", "y", genesis: 2, more: yes), to: 1)
+            try awaitRows("a|y|f b|y|t stale|x|")
+            try sender.kill9()
+            sender = try fixture.start()
+            try fixture.send(profile("b", "y", genesis: 2, more: no), to: 1)
+            try awaitRows("a|y|f b|y|f stale|x|")
+            try fixture.mark(1, "done")
+            try awaitRows("a|y|f b|y|f")
+            try fixture.announce(pause.confirmation)
+            try awaitRows("a|y|t b|y|f")
         }
     }
 }

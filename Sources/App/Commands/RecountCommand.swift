@@ -71,14 +71,18 @@ struct RecountCommand {
         }
         printOut(losses.commands(invocation))
         if keepsMerges { try losses.requestMergesAgain(client, in: outputs.requests) }
-        if try movesProfiles() { try deletion.deleteTopics([outputs.profiles]) }
+        let deletesProfiles = try movesProfiles()
+        if deletesProfiles { try deletion.deleteTopics([outputs.profiles]) }
         let topics = stateTopics(includingRequests: losses.ownsTopics)
         try deletion.deleteTopics(topics.filter { !keepsMerges || $0 != outputs.requests })
         try deletion.deleteSnapshots()
         // This step comes last, because the daemon may resume from the old state if the recount is interrupted.
         try client.ask(deletion.supersedeDeadLetters())
         try restoreOrders?()
-        if isRestoring { try versions?.write([RestoreMarker.record(group: client.group, isSet: false)]) }
+        // This record also voids the profile markers before it.
+        if isRestoring || deletesProfiles {
+            try versions?.write([RestoreMarker.record(group: client.group, isSet: false)])
+        }
         deletion.deleteKeptFiles()
         printOut(
             "On its next start, rfmd rebuilds the state from the inputs without emitting events for past records.\n"

@@ -160,6 +160,9 @@ package final class DeliveryService: Sendable {
             if destination.kind == .postgres, let topic = slot.configured.topics.events.first {
                 slot.running = RunningTable(
                     destination, topic: topic, ports,
+                    markers: { [client, versions = refusalWatch.partition.topic] in
+                        DaemonMarkers(try client.reader("markers"), topic: versions, group: client.group)
+                    },
                     tombstoneRetention: { [client] in
                         Int64(try client.admin().configuration(of: topic)["delete.retention.ms"] ?? "") ?? 86_400_000
                     }, report: log.record)

@@ -8,7 +8,7 @@ import Worker
 final class RefusalWatch: Sendable {
     private let known: KnownRefusals
     private let client: ClientOptions
-    private let partition: TopicPartition
+    let partition: TopicPartition
     private let logger: Logger
     private let clock = TrustedClock()
     private let thread = FeedThread()

@@ -15,6 +15,10 @@ package final class ProfileTable {
     private var rows = CopyRows(columns: [])
     private var isCopying = false
     private var openedIdentity: [String] = []
+    /// While this is true, no row becomes contactable. Set it before reading the progress.
+    var withholdsConsent = false
+    /// True if the full load has kept rows that were not in the topic.
+    private(set) var hasUnseenRows = false
 
     /// No configured table has a dot in its name.
     private let (staged, latest) = (#""rfmd.staged""#, #""rfmd.latest""#)
@@ -41,17 +45,6 @@ package final class ProfileTable {
     /// Makes the sender load the whole topic again.
     package func forgetOffsets() throws(Pause) {
         if try exists(offsets) { try connection.run("LOCK \(offsets); DELETE FROM \(offsets)") }
-    }
-
-    /// Counts up to 100 rows of these partitions. Returns 0 after a sync, or if the table is more than a day old.
-    func recentRows(in partitions: [Int32]) throws(Pause) -> Int {
-        if partitions.isEmpty { return 0 }
-        return try connection.run(
-            """
-            SELECT 1 FROM \(table), \(offsets) o WHERE _partition = ANY (ARRAY\(partitions))
-                AND to_timestamp(o.complete_at / 1000) > now() - interval '1 day' LIMIT 100
-            """
-        ).count
     }
 
     private func exists(_ name: String) throws(Pause) -> Bool {
@@ -145,7 +138,10 @@ package final class ProfileTable {
         """
     }
 
-    private func key(_ source: String) -> String { ([source] + openedIdentity).joined(separator: " ") }
+    private func key(_ source: String) -> String {
+        ([source] + openedIdentity).joined(separator: " ") + (withholdsConsent ? " paused" : "")
+            + (hasUnseenRows ? " unfilled" : "")
+    }
 
     /// Returns nil unless the offsets were stored for this source and this very table.
     func progress(in source: String) throws(Pause) -> Progress? {
@@ -167,7 +163,8 @@ package final class ProfileTable {
         rows.buffer.removeAll()
     }
 
-    func commit(_ progress: Progress, in source: String, isFullLoad: Bool) throws {
+    /// A full load deletes the rows that it has not seen, but only if the topic `isFilled`.
+    func commit(_ progress: Progress, in source: String, isFullLoad: Bool, isFilled: Bool) throws {
         try sendRows()
         try connection.endCopy()
         isCopying = false
@@ -179,12 +176,17 @@ package final class ProfileTable {
         let previous = try connection.run(
             "LOCK \(table) IN ROW EXCLUSIVE MODE; DELETE FROM \(offsets) RETURNING source")
         guard try identity() == openedIdentity, isFullLoad || previous == [key(source)] else { throw changed }
+        if withholdsConsent {
+            let stored = "SELECT contactable FROM \(table) t WHERE t.customer_id = s.customer_id"
+            try connection.run("UPDATE \(staged) s SET contactable = false WHERE (\(stored)) IS NOT TRUE")
+        }
         if !isFullLoad {
             try connection.run("\(deletion); \(upsert)")
         } else if try !connection.run("SELECT 1 FROM \(table) LIMIT 1").isEmpty {
-            try connection.run(
-                "DELETE FROM \(table) WHERE customer_id IN (SELECT customer_id FROM \(table) EXCEPT SELECT customer_id FROM \(latest)); \(upsert)"
-            )
+            let unseen = "SELECT customer_id FROM \(table) EXCEPT SELECT customer_id FROM \(latest)"
+            try connection.run(isFilled ? "DELETE FROM \(table) WHERE customer_id IN (\(unseen))" : deletion)
+            try connection.run(upsert)
+            hasUnseenRows = try !isFilled && !connection.run("\(unseen) LIMIT 1").isEmpty
         } else {
             try connection.run(insertion)
         }

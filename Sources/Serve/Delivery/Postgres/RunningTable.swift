@@ -7,6 +7,7 @@ import Worker
 package final class RunningTable: DestinationRunner {
     let topic: String
     let ports: FeedPorts
+    let markers: @Sendable () throws -> DaemonMarkers
     /// Fetches the topic's `delete.retention.ms`.
     let tombstoneRetention: @Sendable () throws -> Int64
     let report: @Sendable (DeliveryEvent) -> Void
@@ -15,9 +16,11 @@ package final class RunningTable: DestinationRunner {
 
     package init(
         _ destination: Destination, topic: String, _ ports: FeedPorts,
+        markers: @escaping @Sendable () throws -> DaemonMarkers,
         tombstoneRetention: @escaping @Sendable () throws -> Int64, report: @escaping @Sendable (DeliveryEvent) -> Void
     ) {
         (self.topic, self.ports, self.tombstoneRetention, self.report) = (topic, ports, tombstoneRetention, report)
+        self.markers = markers
         thread.start("feed") { [self] in run(destination) }
     }
 
@@ -53,7 +56,9 @@ package final class RunningTable: DestinationRunner {
                 (discontinuity, ladders) = (found, ladders + found.newLadders)
             } catch {
                 (delay, retryAt) = (min(2 * delay, 15_000), TrustedClock.monotonic() + delay)
-                let pause = error as? Pause
+                var pause = error as? Pause
+                // A restore or recount deletes the topic for a while.
+                if case TransportFailure.missing(let text) = error { pause = .failing(text) }
                 let problem = pause == nil ? "Kafka cannot be read: \(TransportFailure.text(of: error))" : nil
                 state.withLock { ($0.pause, $0.readingProblem, $0.lag) = (pause, problem, nil) }
                 if thread.shouldRun { report(pause.map { .paused($0) } ?? .stalled(problem ?? "")) }

@@ -1,7 +1,8 @@
 // Copies the profiles topic into a PostgreSQL table. The topic is the queue, and the offsets are stored with the rows.
 //
 // A feed continues from the stored offsets only if it can prove that it has missed nothing. Otherwise it makes a full
-// load, which reads the whole topic and replaces the table's contents in one transaction.
+// load, which reads the whole topic and replaces the table's contents in one transaction. While the daemon is filling the
+// topic, a load keeps the rows that it does not see, and another load follows.
 import Codec
 import Feed
 import Model
@@ -27,6 +28,7 @@ final class TableFeed {
 
     private let owner: RunningTable
     private let table: ProfileTable
+    private let markers: DaemonMarkers
     private let source: String
     private let tail: TopicTail
     private var ranges: FeedPorts.Ranges
@@ -47,7 +49,7 @@ final class TableFeed {
 
     /// The intervals between commits of changes, and between checks of the topic and of an idle table, in ms.
     private static let (commitInterval, checkInterval): (Int64, Int64) = (250, 3_000)
-    private static let replaced = Discontinuity(reason: "the topic was replaced, or the daemon's state was rebuilt")
+    static let replaced = Discontinuity(reason: "the topic was replaced, or the daemon's state was rebuilt")
     private static var now: Int64 { TrustedClock.systemClocks().real }
 
     init(_ owner: RunningTable, _ table: ProfileTable, after discontinuity: Discontinuity?) throws {
@@ -55,6 +57,9 @@ final class TableFeed {
         ranges = try owner.ports.ranges([owner.topic])
         source = try TableFeed.source(ranges, of: owner.topic)
         tombstoneRetention = try owner.tombstoneRetention()
+        markers = try owner.markers()
+        try markers.refresh()
+        table.withholdsConsent = markers.pause.holdsMarketing
         let progress = discontinuity == nil ? try table.progress(in: source) : nil
         isLoading = progress == nil
         completeAt = progress?.completeAt ?? TableFeed.now
@@ -66,12 +71,6 @@ final class TableFeed {
             let offset = Int64(stored[Int(partition.partition)].prefix { $0 != "/" })
             if let offset, offset >= range.end { throw TableFeed.replaced }
             committedOffsets[partition] = offset ?? range.first
-        }
-        // The daemon may still be refilling a recreated topic. In a small shop, some partitions rightly stay empty.
-        let empty = ranges.filter { $0.value.first == $0.value.end }.map(\.key.partition)
-        if isLoading, try table.recentRows(in: empty) >= (empty.count == ranges.count ? 1 : 100) {
-            throw TransportFailure.retriable(
-                "\(owner.topic) is not filled yet: the table keeps its rows for a day, or until 'rfmd deliver sync'")
         }
         tail = try TopicTail(owner.ports, from: committedOffsets)
         if isLoading {
@@ -120,7 +119,16 @@ final class TableFeed {
         guard isLoading ? isComplete : stored.indices.allSatisfy(isConfirmed), time - committedAt >= interval else {
             return nil
         }
-        try table.commit((completeAt, lastRecords.map { $0?.text ?? "-" }), in: source, isFullLoad: isLoading)
+        // The markers describe the staged records only if they were the same before and after the read.
+        let isFilled =
+            try !markers.refresh()
+            && lastRecords.enumerated().allSatisfy { markers[$0]?.isFilled(owner.topic, hasRecords: $1 != nil) == true }
+        if isFilled && table.hasUnseenRows { throw Discontinuity(reason: "the daemon has filled the topic") }
+        if markers.pause.holdsMarketing != table.withholdsConsent {
+            throw Discontinuity(reason: "a restore's pause has begun or ended")
+        }
+        let progress = (completeAt, lastRecords.map { $0?.text ?? "-" })
+        try table.commit(progress, in: source, isFullLoad: isLoading, isFilled: isFilled)
         if isLate && isLoading { throw expired }
         (isLoading, committedOffsets, committedAt) = (false, tail.offsets, TrustedClock.monotonic())
         progressAt += committedAt - time
