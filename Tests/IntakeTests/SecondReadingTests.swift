@@ -79,14 +79,24 @@ private struct Input {
         for _ in 1...2 { #expect(try read(inputs + [Input("purchase", "a", at: 7, partition: partition)]) == ["a 7"]) }
     }
 
+    @Test(arguments: [[], ["shop"]], [9, 3_600] as [Int64])
+    func anOrderFromAFastClockStaysErasedWithAnyOffsets(kept: [String], second: Int64) throws {
+        let farAhead = Input("purchase", "b", at: 9_999_999, placed: 1)
+        let inputs = [farAhead, Input("purchase", "a", at: second), Input("erase", "a", at: 5)]
+        #expect(try read(inputs).last == "a erase")
+        erased.keepOffsets(in: kept)
+        let again = try read(inputs + [Input("purchase", "a", at: second + 1)])
+        #expect(again.filter { $0.hasPrefix("a ") } == ["a \(second + 1)"])
+    }
+
     @Test func aRecreatedTopicLetsTheCustomerReturn() throws {
         _ = try read([Input("erase", "a", at: 5)])
         #expect(try read([Input("purchase", "a", at: 90)]) == ["a 90"])
     }
 
-    @Test func withNewOffsetsTheTimestampDecidesAndAReturnIsKept() throws {
+    @Test func withNewOffsetsAReturnKeepsOnlyItsOwnOrders() throws {
         let inputs = [
-            Input("purchase", "a", at: 3, placed: 6), Input("erase", "a", at: 5),
+            Input("purchase", "a", at: 3, placed: 6), Input("purchase", "a", at: 9), Input("erase", "a", at: 5),
             Input("purchase", "a", at: 4, placed: 7),
         ]
         _ = try read([Input("purchase", "b", at: 1)] + inputs)

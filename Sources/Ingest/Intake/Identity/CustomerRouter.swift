@@ -54,6 +54,8 @@ package final class CustomerRouter {
     package var position: (topic: String, partition: Int, offset: Int64, timestamp: Int64)?
     /// Returns the next offset in each partition of each source. That of `position`'s partition may lag.
     package var sourceOffsets: () -> [String: [Int64]] = { [:] }
+    /// The latest Kafka timestamp that has been read from any source.
+    package var latestRead: Int64?
     package var requestsTopic: String?
     var book: AddressBook
     var changes = Changes()
@@ -304,17 +306,26 @@ package final class CustomerRouter {
         guard let offsets = erasure.offsets[topic] else {
             return timestamp > CivilTime.millisecondsPerDay && timestamp < erasure.cutoff
         }
-        // A topic that was recreated uses its offsets again, but later than any producer's clock is ahead.
+        // A topic that was recreated uses its offsets again, but with later timestamps.
         return offset < offsets.dropFirst(partition).first ?? 0
-            && timestamp <= max(erasure.cutoff, erasure.erasedAt) + 60_000
+            && timestamp <= max(erasure.latestRead ?? .min, max(erasure.cutoff, erasure.erasedAt) + 60_000)
     }
 
     /// Returns true if an erasure covers an event of the current record.
     func drops(_ erasure: ErasedList.Erasure?, at time: Int64, isOrder: Bool = false) -> Bool {
         guard let erasure else { return false }
-        // Without offsets the order of reading is a guess, which must not cost a returning customer their orders.
-        let isReturn = time >= erasure.returnedAt ?? .max && erasure.offsets[position?.topic ?? ""] == nil
-        return erasure.drops(at: time, isOrder: isOrder) || !isReturn && precedes(erasure)
+        if erasure.drops(at: time, isOrder: isOrder) { return true }
+        guard let position else { return false }
+        let hasOffsets = erasure.offsets[position.topic] != nil
+        guard position.timestamp > CivilTime.millisecondsPerDay, position.timestamp <= erasure.latestRead ?? .min else {
+            return precedes(erasure) && (hasOffsets || time < erasure.returnedAt ?? .max)
+        }
+        // Only its offset shows that such a record followed the erasure, so that is noted before a move changes it.
+        let coverage = Digest(of: Array("\(erasure.cutoff) \(position.timestamp) \(time)".utf8))
+        if !hasOffsets { return erased.declined[coverage] == nil }
+        if precedes(erasure) { return true }
+        decline(coverage, nil)
+        return false
     }
 
     /// Returns true if any reading of this record has declined to move the order to `id`. `now` makes this one do so.
@@ -399,7 +410,8 @@ package final class CustomerRouter {
                 var record = ControlRecord(.erase, time: time)
                 record.announcesUnknown = earlier == nil || earlier?.returnedAt != nil
                 let new = ErasedList.Erasure(
-                    cutoff: cutoff, erasedAt: now, count: (earlier?.count ?? 0) + 1, offsets: offsets)
+                    cutoff: cutoff, erasedAt: now, count: (earlier?.count ?? 0) + 1, offsets: offsets,
+                    latestRead: latestRead)
                 var erasure = record.announcesUnknown ? new : earlier ?? new
                 erasure.cutoff = max(cutoff, earlier?.cutoff ?? .min)
                 if erasure != earlier { changes.erasedRecords += erased.set(erasure, for: id) }

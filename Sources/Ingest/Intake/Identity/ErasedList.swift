@@ -17,6 +17,8 @@ package struct ErasedList: Sendable {
         package var count = 1
         /// The next offset in each partition of each source when the erasure was carried out.
         var offsets: [String: [Int64]] = [:]
+        /// The latest Kafka timestamp that had been read by then. Unlike offsets, it survives a move.
+        var latestRead: Int64?
 
         /// Returns true if an event dated `time` must be dropped. `isOrder` is true for a purchase or a paid order.
         /// After the cutoff, only such an event can bring the customer back.
@@ -40,6 +42,7 @@ package struct ErasedList: Sendable {
         fileprivate func record(_ digest: Digest) -> Record {
             var words = [cutoff, erasedAt, returnedAt].compactMap { $0?.description }
             if count > 1 { words.append("#=\(count)") }
+            if let latestRead { words.append("@=\(latestRead)") }
             words += offsets.map { "\($0)=\($1.map(\.description).joined(separator: ","))" }.sorted()
             return (Array(digest.description.utf8), Array(words.joined(separator: " ").utf8))
         }
@@ -52,6 +55,7 @@ package struct ErasedList: Sendable {
     private var formerSalts: [[UInt8]] = []
     private var erasures: [Digest: Erasure] = [:]
     /// Why each merge, erasure or move of an order was declined, by its digest. The reason is nil if it was dropped.
+    /// It also lists the events that an erasure declined to cover.
     private(set) var declined: [Digest: RejectionReason?] = [:]
     private static let saltKey = Array("salt".utf8)
 
@@ -100,6 +104,7 @@ package struct ErasedList: Sendable {
             erasure.offsets[String(pair[0])] = pair[1].split(separator: ",").map { Int64($0) ?? 0 }
         }
         erasure.count = Int(UInt16(clamping: erasure.offsets.removeValue(forKey: "#")?.first ?? 1))
+        erasure.latestRead = erasure.offsets.removeValue(forKey: "@")?.first
         erasures[digest] = erasure
     }
 

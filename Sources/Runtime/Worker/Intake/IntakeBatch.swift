@@ -29,6 +29,8 @@ struct IntakeBatch: @unchecked Sendable {
     /// The time that the intake assigns to order updates without `updated_at`, if this batch has advanced that time. It
     /// is stored with the state records.
     var clock: Int64?
+    /// The router's `latestRead`, if this batch has advanced it.
+    var latestRead: Int64?
     /// The records for the topic that lists erased customer ids.
     var erasedRecords: [ErasedList.Record] = []
     var contactRecords: [ContactLedger.Record] = []
@@ -121,7 +123,8 @@ final class IntakeWriter: TransactionWriter {
     private func write(_ batch: IntakeBatch) throws(TransportFailure) {
         messageWriter.reset()
         deadLetterWriter.beginAttempt()
-        for record in batch.stateRecords + (batch.clock.map { [.clock($0)] } ?? []) {
+        let times = [batch.clock.map(IntakeStateRecord.clock), batch.latestRead.map(IntakeStateRecord.latestRead)]
+        for record in batch.stateRecords + times.compactMap(\.self) {
             let (topic, keyStart) = (messageWriter.topicIndex(topics.intake), messageWriter.bytes.count)
             // Every new order has such a record, so its key is written in place.
             if case .owner(let source, let order, _, _) = record, let value = record.value {

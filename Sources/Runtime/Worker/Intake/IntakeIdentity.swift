@@ -52,7 +52,7 @@ final class IntakeIdentity {
         router = CustomerRouter(
             identity: options.identity, erasure: options.erasure, aliases: AliasTable(state.aliases.values),
             erased: erased, book: AddressBook(state.book.values))
-        router.requestsTopic = options.topics.requests
+        (router.requestsTopic, router.latestRead) = (options.topics.requests, state.latestRead)
         (topics, owners, clock) = (options.topics, state.owners, state.clock)
         (needsFormat, hasStoredErasure, repeatsOpenMerges) = (state.format < 2, state.hasErased, isRebuild)
     }
@@ -76,6 +76,14 @@ final class IntakeIdentity {
         }
         nextLedgerReadAt =
             (0..<options.partitions).allSatisfy(router.ledger.isComplete) ? .max : clock.elapsed() + 1_000
+    }
+
+    /// Ignores a timestamp from the far future, which would keep erased ids from returning after a move.
+    func noteRead(_ timestamp: Int64, now: Int64, _ batch: inout IntakeBatch) {
+        guard router.erasure != nil, timestamp > router.latestRead ?? .min,
+            timestamp <= now + RecordApplier.clockTolerance
+        else { return }
+        (router.latestRead, batch.latestRead) = (timestamp, timestamp)
     }
 
     func advanceClock(to time: Int64, _ batch: inout IntakeBatch) {

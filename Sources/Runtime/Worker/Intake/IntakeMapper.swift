@@ -67,6 +67,7 @@ final class IntakeMapper {
                 return (count, "its timestamp is days ahead of this machine's clock, which may still be corrected")
             }
             identity?.router.position = (partition.topic, Int(partition.partition), record.offset, timestamp)
+            identity?.noteRead(timestamp, now: now.wallTime, &batch)
             if headers.isEmpty, let value = record.value, passThrough(value, timestamp, now.wallTime, mapper, &batch) {
                 used += 1
                 continue

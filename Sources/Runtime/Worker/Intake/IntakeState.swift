@@ -17,6 +17,8 @@ package enum IntakeStateRecord: Equatable {
     /// The time, in ms, that the intake assigns to order updates without `updated_at`. It is stored only if `identity`
     /// is configured.
     case clock(Int64)
+    /// The latest Kafka timestamp that has been read. It is stored only if `erasure` is configured.
+    case latestRead(Int64)
     /// The next offset to read in each partition of a source, in partition order.
     case positions(source: String, [Int64])
     /// The customer who placed an order. A nil customer is written as a tombstone. If `identity` is configured,
@@ -44,6 +46,7 @@ package enum IntakeStateRecord: Equatable {
         case .placement: Array("placement".utf8)
         case .readUntil: Array("read-until".utf8)
         case .clock: Array("clock".utf8)
+        case .latestRead: Array("latest-read".utf8)
         case .positions(let source, _): Array("positions/\(source)".utf8)
         case .owner(let source, let order, _, _):
             IntakeStateRecord.appendOwnerKey(source, order, to: ByteBuffer()).array
@@ -75,7 +78,8 @@ package enum IntakeStateRecord: Equatable {
 
     package var value: [UInt8]? {
         switch self {
-        case .format(let number), .readUntil(let number), .clock(let number): Array(String(number).utf8)
+        case .format(let number), .readUntil(let number), .clock(let number), .latestRead(let number):
+            Array(String(number).utf8)
         case .group(let name): Array(name.utf8)
         case .placement(let placement): Array(placement.rawValue.utf8)
         case .positions(_, let offsets): Array(offsets.map { String($0) }.joined(separator: " ").utf8)
@@ -175,6 +179,7 @@ package enum IntakeStateRecord: Equatable {
         case "format": self = .format(number)
         case "read-until": self = .readUntil(number)
         case "clock": self = .clock(number)
+        case "latest-read": self = .latestRead(number)
         case "erased": self = .hasErased
         default: return nil
         }
@@ -186,6 +191,7 @@ struct IntakeState {
     var positions: [String: [Int64]] = [:]
     var readUntil: Int64?
     var clock = Int64.min
+    var latestRead: Int64?
     var partitioner: KeyPartitioner?
     var group: String?
     let owners = OrderOwnerIndex()
@@ -216,6 +222,7 @@ struct IntakeState {
                 case .placement(let partitioner): state.partitioner = partitioner
                 case .readUntil(let time): state.readUntil = time
                 case .clock(let time): state.clock = time
+                case .latestRead(let time): state.latestRead = time
                 case .positions(let source, let offsets): state.positions[source] = offsets
                 case .owner(let source, let order, let customer, let updatedAt):
                     let writtenAt = record.timestamp ?? now
