@@ -9,7 +9,7 @@ import Worker
 
 /// A cluster with one input, whose records consist of a timestamp in seconds.
 private final class InputCluster: RestoreCluster, LogReader {
-    let (id, clock) = ("new", TrustedClock())
+    var (id, clock) = ("new", TrustedClock())
     var reader: any LogReader { self }
     private let times: [[Int64]]
     private let start: Int64
@@ -40,18 +40,22 @@ private final class InputCluster: RestoreCluster, LogReader {
     func close() {}
 
     /// Plans for a backup that had read nothing in partition 0, and up to the second 500 at offset 1 in partition 1.
-    func plan(knowsInput: Bool = true) throws -> RestorePlan {
+    func plan(knowsInput: Bool = true, requestsFrom origin: InputCluster? = nil) throws -> RestorePlan {
         let last = BackupRecord(
             RawRecord(offset: 1, timestamp: 500_000, key: nil, value: nil, message: nil), headers: [])
         var backup = BackupManifest()
         if knowsInput { backup.sources["shop"] = [.init(offset: 0), .init(offset: 2, previous: .init(last))] }
-        let names = OutputTopics(ladders: [:], warnings: "w", deadLetters: "d", journal: "j", versions: "v")
+        var names = OutputTopics(ladders: [:], warnings: "w", deadLetters: "d", journal: "j", versions: "v")
+        if let origin {
+            (origin.id, backup.clusterID, backup.time) = ("old", "old", 500_000)
+            (names.requests, backup.topics["requests"]) = ("shop", "shop")
+        }
         let version = Version(
             engineNumber: Engine.revision, ladders: [], warnings: [], halfLives: [], zone: .utc, clockMode: .event,
             maxFuture: 0, money: MoneyRules(currency: "EUR", exponent: 2), mappings: [.native(topic: names.events)])
         var options = RestoreOptions(group: "g", topics: names, version: version, sources: ["shop"])
         options.partitions = 1
-        return try RestorePlan(backup, ShardSurvey(), placement: nil, options, self, origin: self)
+        return try RestorePlan(backup, ShardSurvey(), placement: nil, options, self, origin: origin ?? self)
     }
 }
 
@@ -64,6 +68,11 @@ private final class InputCluster: RestoreCluster, LogReader {
     @Test func aMirrorWithOtherOffsetsIsRenumbered() throws {
         let plan = try InputCluster([[100], [500, 200]]).plan()
         #expect(plan.offsets["shop"] == [0, 1] && plan.renumbered == ["shop"])
+    }
+
+    @Test(arguments: [0, 5] as [Int64]) func requestsThatExpiredAfterAMoveAreReported(start: Int64) throws {
+        let plan = try InputCluster([[600]], start: start).plan(requestsFrom: InputCluster([[], [499, 500]]))
+        #expect(plan.doubts.contains { $0.contains("'erase'") } == (start > 0))
     }
 
     @Test func resumingByTimeAllowsForSlowClocksAndUnreadPartitions() throws {

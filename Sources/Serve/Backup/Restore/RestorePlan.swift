@@ -101,19 +101,21 @@ package struct RestorePlan {
             originOffsets[topic] = try origin.offsets(in: topic, of: backup)
         }
         let ignored = ["events", "dead_letters", "journal", "intake", "relay", "requests"].map { backup.topics[$0] }
-        unreadable = try backup.outputs.keys.sorted().filter { topic in
-            if ignored.contains(topic) { return false }
-            // After an earlier restore from this backup, the gap continues in the restored cluster.
-            let since = origin.id == cluster.id ? [] : try cluster.offsets(in: topic, at: backup.time)
+        func lacksGap(_ topic: String, continuedIn name: String) throws -> Bool {
+            // After an earlier restore from this backup, the gap continues in the restored topic.
+            let since = origin.id == cluster.id && name == topic ? [] : try cluster.offsets(in: name, at: backup.time)
             return try originOffsets[topic].map { try origin.expired(in: topic, from: $0) } != []
-                || cluster.expired(in: topic, from: since.map { max(0, $0 - 1) }) != []
+                || cluster.expired(in: name, from: since.map { max(0, $0 - 1) }) != []
+        }
+        unreadable = try backup.outputs.keys.sorted().filter {
+            try !ignored.contains($0) && lacksGap($0, continuedIn: $0)
         }
         if backup.topics["requests"] == nil, let events = backup.topics["events"], try lacksImports(events, in: origin)
         {
             doubts.append("\(events): repeat any 'rfmd import --send' since \(backup.timeText)")
         }
         guard let requests = backup.topics["requests"], backup.sources[requests] != nil,
-            try originOffsets[requests].map({ try origin.expired(in: requests, from: $0) }) != []
+            try lacksGap(requests, continuedIn: options.topics.requests)
         else { return }
         doubts.append("\(requests): repeat any 'rfmd merge', 'erase' or 'import --send' since \(backup.timeText)")
     }
