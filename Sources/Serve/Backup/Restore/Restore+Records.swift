@@ -42,12 +42,13 @@ extension Restore {
     }
 
     /// Returns the offsets at which the shards begin. The topic is trimmed instead of recreated, and only after the
-    /// imports of the gap have been appended again, so that no kill can lose them.
+    /// imports and erased ids of the gap have been appended again, so that no kill can lose them.
     func restoreEvents(_ writer: RecordWriter, _ ports: any RestorePorts) throws -> [Int64] {
         // The intake takes a topic that has never had a record for a deleted one.
         try writer.add(([], ControlRecord(.filler).encoded), to: topics.events)
         try settle(topics.events, writer)
-        let starts = try cluster.offsets(in: topics.events, at: .max)
+        let kept = try cluster.offsets(in: topics.events, at: .max)
+        let starts = try keepErasedIDs(writer) ?? kept
         var written: Set<Digest> = []
         func isFromCommand(_ record: BackupRecord) -> Bool {
             record.has(header: SourceRecord.importHeader) || record.has(header: SourceRecord.replayHeader)
@@ -63,13 +64,25 @@ extension Restore {
             if kind == .erase || record.key?.withUnsafeBytes(isErased) != true { try add(record) }
         }
         try scanGap("events", topics.events) { record, _ in
-            if record.control?.kind == .erase { record.key?.withUnsafeBytes(noteIfNewlyErased) }
             guard isFromCommand(record), !isErasedSince(record) else { return }
             if written.insert(record.digest).inserted { try add(record) }
         }
         try settle(topics.events, writer)
-        try ports.deleteRecords(before: Array(zip(cluster.partitions(of: topics.events), starts)))
+        try ports.deleteRecords(before: Array(zip(cluster.partitions(of: topics.events), kept)))
         return starts
+    }
+
+    /// Appends the ids that the intake erased in the gap, for a later run. Returns the offsets after them, if any.
+    private func keepErasedIDs(_ writer: RecordWriter) throws -> [Int64]? {
+        if erased.isEmpty { return nil }
+        try scanGap("events", topics.events) { record, _ in
+            if record.control?.kind == .erase { record.key?.withUnsafeBytes(noteIfNewlyErased) }
+        }
+        for id in newlyErased.sorted(by: { $0.lexicographicallyPrecedes($1) }) {
+            try writer.add((id, ControlRecord(.erase).encoded), to: topics.events)
+        }
+        try settle(topics.events, writer)
+        return try cluster.offsets(in: topics.events, at: .max)
     }
 
     func noteIfNewlyErased(_ id: UnsafeRawBufferPointer) {
