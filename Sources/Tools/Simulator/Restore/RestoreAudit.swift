@@ -37,11 +37,12 @@ struct RestoreAudit {
     private let model: IdentityModel?
     private let records: [LogEntry]
     private let exemptions: Exemptions
+    private let firstRestore: Int64
     private let ledger = ContactLedger(group: World.group)
     private var erased = ErasedList()
 
     init(_ world: World, _ restores: [RestoreAttempt], _ exemptions: Exemptions, isRebuilt: Bool) throws(Violation) {
-        (self.world, self.exemptions) = (world, exemptions)
+        (self.world, self.exemptions, firstRestore) = (world, exemptions, restores.first?.beganAt ?? .max)
         for entry in world.cluster.everCommitted(in: World.outputs.journal)
         where entry.timestamp > restores.first?.beganAt ?? .max && entry.timestamp < world.rebuildTimes.first ?? .max {
             if entry.value.flatMap({ JournalRecord($0) })?.batch != 0 { continue }
@@ -51,8 +52,7 @@ struct RestoreAudit {
         records = (world.producedLogs.flatMap { $0.everCommitted().map(\.entry) } + world.imports).filter {
             !exemptions.incomplete.contains(world.customer(of: $0))
         }
-        let model = isRebuilt ? nil : IdentityModel(world, reading: records)
-        self.model = model?.hasLateReturn == true ? nil : model
+        model = isRebuilt ? nil : IdentityModel(world, reading: records)
         for (_, entry) in world.cluster.committed(in: World.outputs.versions) {
             ledger.load(key: entry.key, value: entry.value)
         }
@@ -77,6 +77,7 @@ struct RestoreAudit {
         guard let model else { return }
         // A shard that is short of bytes rolls orders up.
         if world.options.rules.allSatisfy({ world.options.limits[$0].bytes == nil }),
+            !model.hasLateReturn,
             let violation = model.difference(from: orders.filter { !exemptions.incomplete.contains($0.key) })
         {
             throw Violation(violation)
@@ -87,9 +88,10 @@ struct RestoreAudit {
             let expected = model.erasures[id]?.count ?? 0
             let isNeeded = subscriber.knownSince[id] ?? .max < model.erasures[id]?.returnedAt ?? .max
             let isExact = subscriber.isComplete && world.rebuildTimes.isEmpty
-            // Only the intake's events name an erased id that no shard has seen.
-            let least = isExact && !world.options.disasters.contains(.stateTopics) ? expected : 1
-            if count < least && isNeeded || count > expected && isExact {
+            // If the intake's events are lost, nothing names an erased id of which subscribers had not heard.
+            let mayBeUnnamed =
+                world.options.disasters.contains(.stateTopics) && subscriber.knownSince[id] ?? .max > firstRestore
+            if count < (isExact && !mayBeUnnamed ? expected : 1) && isNeeded || count > expected && isExact {
                 throw Violation("the erasure of \(id) was announced \(count) times instead of \(expected)")
             }
         }
@@ -109,7 +111,8 @@ struct RestoreAudit {
             }
             guard action.customer.hasPrefix("v"), keep > 0, !world.options.hasLimits else { continue }
             let engine = engines[Int(world.shard(of: action.customer))]
-            if action.time + keep > engine.clock ?? .min
+            // With the wall clock, a visit counts from its Kafka timestamp, which a slow producer sets earlier.
+            if min(action.time, record.timestamp) + keep > engine.clock ?? .min
                 && !Array(action.customer.utf8).withUnsafeBytes(engine.hasVisitor)
             {
                 throw Violation("the visitor \(action.customer) is forgotten")

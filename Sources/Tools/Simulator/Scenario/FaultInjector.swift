@@ -13,6 +13,8 @@ final class FaultInjector {
     private var rulesIndex = 0
     /// True if a fault may have made data unavailable that recovery needs. A process may then refuse to start.
     private(set) var mayRefuseToStart = false
+    /// True if a worker learnt only in its final commit that it was fenced. It then leaves no snapshot, as if killed.
+    private var hasFailedToStop = false
     private var usesRebuild = false
     /// True if an input was deleted and recreated. `--rebuild` cannot recover from that, so a process must refuse to
     /// start.
@@ -89,7 +91,8 @@ final class FaultInjector {
     private func handleExit(_ process: SimulatedProcess, _ endings: [WorkerEnding]) {
         for ending in endings {
             switch ending {
-            case .stopped, .stoppedUncommitted: break
+            case .stopped: break
+            case .stoppedUncommitted: if isHealed && areStartsBlocked { hasFailedToStop = true }
             case .defect(let text): world.report("a worker detected a bug: \(text)")
             case .misconfigured(let text): world.report("the rules of the run were unexpectedly rejected: \(text)")
             case .fenced(let text):
@@ -422,7 +425,7 @@ final class FaultInjector {
         // In runs with erasure, leave the intake's events topic alone. The intake may write a no-op filler record to it
         // at any time, and only the workers may trim it.
         for (partition, log) in world.cluster.logs
-        where options.topics.contains(partition.topic) && !options.hasIdentity {
+        where options.topics.contains(partition.topic) && !options.hasIdentity && !hasFailedToStop {
             log.delete(before: log.lastStableOffset)
         }
         for partition in world.sourcePartitions {
