@@ -1,5 +1,7 @@
 """Configures a single Kafka broker, and reads from it with a client of the test's own."""
 
+import contextlib
+
 import confluent_kafka as kafka
 from confluent_kafka import admin
 from processes import TIMEOUT
@@ -41,11 +43,12 @@ class Reader:
     """It names the intake's group to see its offsets, but never joins it or commits."""
 
     def __init__(self, port: int) -> None:
-        self.consumer = kafka.Consumer({
+        self.settings = {
             "bootstrap.servers": f"127.0.0.1:{port}", "group.id": "rfmd-intake", "enable.auto.commit": False,
             "isolation.level": "read_committed", "enable.partition.eof": True, "fetch.wait.max.ms": 20,
             "reconnect.backoff.max.ms": 500, "log_level": 0,
-        })
+        }
+        self.consumer = kafka.Consumer(self.settings)
 
     def partitions(self, topics: list[str]) -> list[kafka.TopicPartition]:
         known = self.consumer.list_topics(timeout=TIMEOUT).topics
@@ -70,14 +73,15 @@ class Reader:
     def read(self, topics: list[str]) -> list[kafka.Message]:
         """Returns all committed records, in order within each partition."""
         partitions, records, ended = self.partitions(topics), [], set()
-        self.consumer.assign(partitions)
-        while len(ended) < len(partitions):
-            record = self.consumer.poll(TIMEOUT)
-            if record is None:
-                raise TimeoutError(f"cannot read {topics} to the end")
-            if not record.error():
-                records.append(record)
-            elif record.error().code() == kafka.KafkaError._PARTITION_EOF:
-                ended.add((record.topic(), record.partition()))
-        self.consumer.unassign()
+        # A consumer remembers leader epochs, and cannot read a topic that a restore has recreated with a lower one.
+        with contextlib.closing(kafka.Consumer(self.settings)) as consumer:
+            consumer.assign(partitions)
+            while len(ended) < len(partitions):
+                record = consumer.poll(TIMEOUT)
+                if record is None:
+                    raise TimeoutError(f"cannot read {topics} to the end")
+                if not record.error():
+                    records.append(record)
+                elif record.error().code() == kafka.KafkaError._PARTITION_EOF:
+                    ended.add((record.topic(), record.partition()))
         return records
