@@ -35,6 +35,7 @@ package enum LogCode: String, Sendable, CaseIterable {
     case topicMinInsyncReplicas = "topic_min_insync_replicas"
     case topicUncleanElection = "topic_unclean_election"
     case topicSettingsLimited = "topic_settings_limited"
+    case partitionsIgnored = "partitions_ignored"
     case topicTieredStorage = "topic_tiered_storage"
     case deadLetterTopicTooSmall = "dead_letter_topic_too_small"
     case stateBounded = "state_bounded"

@@ -160,6 +160,12 @@ package struct TopicPreparation: Sendable {
                         + "customers no longer map to the partitions that hold their state. To continue, "
                         + Worker.repartitionInstructions))
         }
+        if let eventPartitions, eventPartitions != result.partitions {
+            let message =
+                "'partitions: \(eventPartitions)' is ignored, because the \(inputs.isEmpty ? "existing topics" : "inputs that are read directly") "
+                + "have \(result.partitions): to change the number, follow docs/tasks/move.md"
+            result.warnings.append(Warning(code: .partitionsIgnored, message: message))
+        }
         let brokers = admin.brokerConfiguration() ?? [:]
         let requiredTopics = specifications(result, brokers)
         var configurations: [String: [String: String]] = [:]
