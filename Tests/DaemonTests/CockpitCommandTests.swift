@@ -110,7 +110,9 @@ import Testing
             let request = ["-si", "--noproxy", "*", "-H", "Authorization: bearer \(token)", "\(address)/v1/session"]
             #expect(try WebResponse.fetch("\(address)/healthz").status == 200)
             #expect(try Command.run("curl", request).outputText.contains(#""name":"token:shop""#))
-            #expect(try cockpit("token revoke shop").status == 0 && cockpit("token create shop").status == 0)
+            let revocation = try cockpit("token revoke shop")
+            #expect(revocation.status == 0 && revocation.outputText == "The token 'shop' is revoked.\n")
+            #expect(try cockpit("token create shop").status == 0)
             #expect(try Command.run("curl", request).outputText.contains("WWW-Authenticate: Bearer"))
         }
     }

@@ -46,6 +46,7 @@ enum CockpitCommand {
         }
         let text = try CockpitClient(invocation.configuration(isForKafka: false)).send(request).successText()
         if action == "list" { UserCommand.printTable(["name", "role", "created"], text) }
+        if action == "revoke" { printOut("The token '\(words[1])' is revoked.\n") }
         if action == "create" {
             printOut(text)
             NextStep.printAtTerminal(

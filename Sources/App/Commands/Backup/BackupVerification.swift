@@ -13,8 +13,8 @@ enum BackupVerification {
         let waiting = [BackupTopic.events, .relay, .requests].reduce(0) { $0 &+ (manifest.records[$1.rawValue] ?? 0) }
         let counts: KeyValuePairs = [
             "partitions": manifest.partitions, "customers": manifest.customers, "aliases": manifest.aliases,
-            "open merges": manifest.openMerges, "erased ids": manifest.erased, "refusals": manifest.refusals,
-            "fits": manifest.fits, "records in flight": waiting,
+            "open merges": manifest.openMerges, "erased ids": manifest.erased,
+            "ids that refuse any consent": manifest.refusals, "fits": manifest.fits, "records in flight": waiting,
         ]
         var rows = [
             ["taken at", CivilTime.text(manifest.time)], ["release", manifest.release], ["group", manifest.group],
