@@ -156,8 +156,14 @@ extension BrokerTests {
             let shop = try Shop("regrown", "partitions: 2\nidentity: {}\nerasure: {}")
             shop.fixture.hasProfiles = true
             var daemon = try shop.start()
+            mkdir(shop.files.url("cockpit").path, 0o700)
+            _ = try shop.files.write("ann\twork\thash\n", to: "cockpit/people")
+            _ = try shop.files.write("till\tviewer\t1\t\(String(repeating: "0", count: 32))\n", to: "cockpit/tokens")
             try shop.order("a", "b", "gone")
             try shop.awaitOrders("a,1 b,1 gone,1", savingTo: shop.backup)
+            try FileManager.default.removeItem(at: shop.files.url("cockpit"))
+            let plan = try shop.rfmd("restore", shop.backup, "--dry-run")
+            #expect(plan.contains(/token revoke.*\n  till\n\n.*--remove.*\n  ann\n\n.*Stop every daemon/), "\(plan)")
             try shop.rfmd("merge", "a", "b", "--yes")
             try shop.rfmd("erase", "gone", "--yes")
             try shop.order("c")
@@ -179,6 +185,9 @@ extension BrokerTests {
                 try shop.rfmd("erase", "--verify", "b", "--json", status: 1).contains(
                     Regex("\(profiles)\",\"copies\":[1-9]")))
 
+            #expect(!daemon.log.contains("partitions_ignored"))
+            shop.features.replace("partitions: 3", with: "partitions: 4")
+
             // A deleted topic is filled again, and with erasure one that is switched off is emptied.
             try shop.fixture.cluster.delete(profiles)
             for rows: Set in [["b 2", "c 1"], []] {
@@ -192,6 +201,7 @@ extension BrokerTests {
                     $0.valueText.hasPrefix("fill ")
                 })
             #expect(try shop.announced(partitions: 3) == announced)
+            #expect(daemon.log.contains("'partitions: 4' is ignored, because the existing topics have 3"))
         }
     }
 }

@@ -38,8 +38,12 @@ enum RestoreCommand {
             try ports.checkTopics(restore.plan)
             return restore
         }
-        printOut(text(of: restore.plan, files: files.plan, ports))
-        if invocation.flags.contains("dry-run") { return printOut("This was a dry run: nothing was changed.\n") }
+        printOut(text(of: restore.plan, files: files.plan, ports) + accessWarning(files))
+        if invocation.flags.contains("dry-run") {
+            return printOut(
+                "This was a dry run: nothing was changed. Stop every daemon, the cockpit and the sender before the restore.\n"
+            )
+        }
         try restore.checkLosses()
         try files.checkServicesAreStopped()
         try invocation.confirm("Restore this backup?")
@@ -121,10 +125,21 @@ enum RestoreCommand {
             now: ports.clock.now(), translate: restore.translate)
     }
 
+    private static func section(_ title: String, _ lines: [String]) -> String {
+        lines.isEmpty ? "" : "\(title)\n\(lines.map { "  \($0)\n" }.joined())\n"
+    }
+
+    private static func accessWarning(_ files: ServiceFileRestore) -> String {
+        section(
+            "These tokens REGAIN ACCESS. Once the cockpit runs, repeat any 'rfmd cockpit token revoke NAME' since the backup:",
+            files.revivedTokens.map { IDText.word($0.utf8) })
+            + section(
+                "These users REGAIN ACCESS, with the backup's passwords and roles. Once the cockpit runs, repeat any "
+                    + "'rfmd cockpit user NAME [--remove]' since the backup:",
+                files.revivedUsers.map { IDText.word($0.utf8) })
+    }
+
     private static func text(of plan: RestorePlan, files: [String], _ ports: KafkaRestorePorts) -> String {
-        func section(_ title: String, _ lines: [String]) -> String {
-            lines.isEmpty ? "" : "\(title)\n\(lines.map { "  \($0)\n" }.joined())\n"
-        }
         let (backup, client) = (plan.backup, ports.deletion.client)
         let isElsewhere = backup.clusterID != ports.id
         var steps = [
@@ -133,7 +148,7 @@ enum RestoreCommand {
             "Put the customers into \(plan.partitions.counted("partition")), with snapshots in \(ports.folder).",
         ]
         if case let profiles = ports.configuration.outputs.profiles, plan.recreatedTopics.contains(profiles) {
-            steps.append("Recreate '\(profiles)', which its consumers must then reload.")
+            steps.append("Recreate '\(profiles)', whose consumers must then restart and reload it.")
         }
         if plan.pausesActions {
             steps.append(

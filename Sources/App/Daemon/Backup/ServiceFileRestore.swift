@@ -35,6 +35,9 @@ package final class ServiceFileRestore {
     private var staged: [String: String] = [:]
     /// One sentence for each file of the backup.
     package private(set) var plan: [String] = []
+    /// The names that regain access. Only the lost files knew whether it was withdrawn after the backup.
+    package private(set) var revivedTokens: [String] = []
+    package private(set) var revivedUsers: [String] = []
 
     package init(_ configuration: Configuration, cluster: String) throws(TextFailure) {
         (self.configuration, files) = (configuration, ServiceFile.all(configuration.settings))
@@ -54,10 +57,10 @@ package final class ServiceFileRestore {
             return plan.append("\(file.path) is intact, and stays.")
         }
         staged[name] = copy
+        if file.kind == .users { revivedUsers = try UserStore(copy).all.compactMap(\.name) }
         if file.kind == .tokens {
-            return plan.append(
-                "\(file.path) \(reason), and gets the backup's tokens, except those that it lists as revoked. "
-                    + "Check them afterwards with 'rfmd cockpit token list'.")
+            revivedTokens = try TokenStore(copy).names(missingFrom: try? TokenStore(file.path))
+            return plan.append("\(file.path) \(reason), and gets \(revivedTokens.count.counted("token")) back.")
         }
         plan.append("\(file.path) \(reason), and is \(file.exists ? "replaced" : "restored").")
         if file.kind == .queue(deduplicates: false) {

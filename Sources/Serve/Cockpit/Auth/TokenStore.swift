@@ -59,6 +59,13 @@ package final class TokenStore: Sendable {
 
     package func revoke(_ name: String, now: Int64) throws(TextFailure) { try set(name, .revoked, "", now) }
 
+    /// The names of the valid tokens that `other` would gain by a merge.
+    package func names(missingFrom other: TokenStore?) -> [String] {
+        let known = other?.entries.withLock { $0 } ?? [:]
+        return entries.withLock { $0 }.filter { $1.access != .revoked && $1.changedAt > known[$0]?.changedAt ?? .min }
+            .keys.sorted()
+    }
+
     /// Keeps the later change of each name in the two stores.
     package func merge(_ other: TokenStore) throws(TextFailure) {
         let others = other.entries.withLock { $0 }
