@@ -21,4 +21,14 @@ import Testing
         // The reported duration is the time since the last successful request was sent.
         #expect(event(30_301) == .inputsSilent([partition], milliseconds: 15_001))
     }
+
+    @Test func timeWithoutTheAssignmentDoesNotCount() {
+        var detector = UnresponsiveInputDetector()
+        let orders = [TopicPartition(topic: "orders", partition: 0)]
+        let steps: [(Int64, [TopicPartition])] = [(0, orders), (1_000, []), (200_000, orders), (216_000, orders)]
+        let reports = steps.map { now, assigned in
+            detector.event(of: assigned, at: now, wallTime: now, endOffset: { _ in nil }) != nil
+        }
+        #expect(reports == [false, false, false, true])
+    }
 }

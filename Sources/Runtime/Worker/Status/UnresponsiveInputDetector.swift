@@ -18,6 +18,8 @@ struct UnresponsiveInputDetector {
     ) -> WorkerEvent? {
         var unresponsive: [TopicPartition] = []
         var longestWait: Int64 = 0
+        // A partition that is revoked and later assigned again gets a new grace period.
+        missingSince = missingSince.filter { partitions.contains($0.key) }
         for partition in partitions {
             let age: Int64
             if let sample = endOffset(partition) {
