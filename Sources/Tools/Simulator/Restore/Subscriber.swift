@@ -75,7 +75,7 @@ struct Subscriber {
         return event
     }
 
-    /// Returns what is wrong with the event, if anything.
+    /// Returns what is wrong with the event, if anything. The views change regardless, as a rebuild waives the problem.
     private mutating func fold(_ event: Event, after restore: RestoreAttempt?) -> String? {
         let id = event["subject", default: ""]
         func change(_ kind: String, _ field: String, from old: String?, to new: String?) -> String? {
@@ -108,6 +108,7 @@ struct Subscriber {
             return nil
         default:
             views[id]?["downgrade \(event["ladder", default: ""])"] = ""
+            let problem = change("ladder", "ladder", from: event["from"], to: event["to"])
             // Only the first change after a restore may be caused by a record that was there before it.
             let isFirst = facts[id, default: []].insert([event["ladder"], "\(restore?.beganAt ?? 0)"]).inserted
             if !isFirst, !id.hasPrefix("x"), let cause = event["event_id"],
@@ -115,7 +116,7 @@ struct Subscriber {
             {
                 return "a rung was published ahead of the inputs, before \(cause) was applied"
             }
-            return change("ladder", "ladder", from: event["from"], to: event["to"])
+            return problem
         }
     }
 
