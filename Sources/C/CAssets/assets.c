@@ -38,6 +38,12 @@ static const rfmd_asset assets[] = {
     {"Page/dialog.js", (const unsigned char[]){
 #embed "../../Serve/Cockpit/Page/dialog.js"
     , 0}},
+    {"Page/difference.js", (const unsigned char[]){
+#embed "../../Serve/Cockpit/Page/difference.js"
+    , 0}},
+    {"Page/edits.js", (const unsigned char[]){
+#embed "../../Serve/Cockpit/Page/edits.js"
+    , 0}},
     {"Page/en.json", (const unsigned char[]){
 #embed "../../Serve/Cockpit/Page/en.json"
     , 0}},
@@ -112,6 +118,9 @@ static const rfmd_asset assets[] = {
     , 0}},
     {"Page/risk.js", (const unsigned char[]){
 #embed "../../Serve/Cockpit/Page/risk.js"
+    , 0}},
+    {"Page/rule-edits.js", (const unsigned char[]){
+#embed "../../Serve/Cockpit/Page/rule-edits.js"
     , 0}},
     {"Page/rules.js", (const unsigned char[]){
 #embed "../../Serve/Cockpit/Page/rules.js"

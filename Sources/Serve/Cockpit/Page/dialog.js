@@ -44,7 +44,8 @@ export const download = target => h('a', { href: target, download: true }).click
 /**
  * Opens the form. It closes when `submit` succeeds, and otherwise shows the reason.
  * @param {{title: string, text?: string, action: string, fields?: HTMLElement[]}} content
- * @param {(values: Object<string, string>) => (void | Promise<void>)} submit
+ * @param {(values: Object<string, string>) => *} submit It can return false to keep the form open.
+ * @returns {HTMLDialogElement}
  */
 export function openDialog({ title, text, action, fields }, submit) {
   const problem = h('p', { id: 'dialog-problem', class: 'problem', role: 'alert' }),
@@ -55,8 +56,7 @@ export function openDialog({ title, text, action, fields }, submit) {
     form.classList.add('busy');
     for (const control of form.elements) control.removeAttribute('aria-invalid');
     try {
-      await submit(Object.fromEntries(new FormData(form)));
-      close();
+      if ((await submit(Object.fromEntries(new FormData(form)))) !== false) close();
     } catch (error) {
       if (!(error instanceof Refusal || error instanceof InvalidField)) throw error;
       problem.textContent = error.status === 0 ? t('unanswered') : error.message;
@@ -70,7 +70,7 @@ export function openDialog({ title, text, action, fields }, submit) {
   const form = h(
     'form',
     { onsubmit },
-    h('h2', { id: 'dialog-title' }, title),
+    h('h2', {}, title),
     text && h('p', {}, text),
     fields,
     problem,
@@ -89,8 +89,9 @@ export function openDialog({ title, text, action, fields }, submit) {
   };
   // The page's keyboard shortcuts do not apply inside the form.
   const onkeydown = event => event.stopPropagation(),
-    dialog = h('dialog', { class: 'card', 'aria-labelledby': 'dialog-title', onclose, onkeydown }, form);
+    dialog = h('dialog', { class: 'card', 'aria-label': title, onclose, onkeydown }, form);
   addEventListener('hashchange', close);
   document.body.append(dialog);
   dialog.showModal();
+  return dialog;
 }

@@ -25,6 +25,8 @@ import {
 import { fault, inWords, meaning, numbers } from './meaning.js';
 import { caution, fitCard, fitNotes } from './fit.js';
 import { backtestParts } from './backtest.js';
+import { loadEdits, mayManage, tagChange } from './edits.js';
+import { applyButton, editNotices, historyCard, presetButton, ruleButton } from './rule-edits.js';
 
 // A draft holds the rules that differ from those in force, by the names they have in the address.
 const rungKey = (ladder, name) => `rung.${ladder}.${name}`,
@@ -160,9 +162,6 @@ export function imbalance(entry, customers, rungs) {
   return caution(t(share < 0.02 ? 'rules.few' : 'rules.most', { x: pct(Math.floor(share * 1000) / 1000 || share, 1) }));
 }
 
-const tagChange = ({ tag, entering, leaving }) =>
-  h('li', {}, h('span', { class: 'tag persona' }, tagName(tag)), ' ', t('preview.tag', { a: entering, b: leaving }));
-
 // What the draft would do.
 function effects(x) {
   const p = x.preview;
@@ -246,8 +245,14 @@ function effects(x) {
     p.prospects_moved ? h('p', { class: 'small' }, t('preview.prospects', { n: p.prospects_moved })) : null,
     p.tags?.length ? [h('h3', {}, t('tags')), h('ul', { class: 'moves' }, p.tags.map(tagChange))] : null,
     p.events && !isFiles() ? h('p', { class: 'warning' }, icon('alert'), t('preview.events', { n: p.events })) : null,
-    h('div', { class: 'buttons' }, copier(p.configuration, t('rules.copy'), 'primary'), discard()),
-    h('p', { class: 'small' }, t('preview.how')),
+    h(
+      'div',
+      { class: 'buttons' },
+      x.edits && applyButton(x.edits, () => draftOf(x, address().q)),
+      copier(p.configuration, t('rules.copy'), x.edits ? 'button' : 'primary'),
+      discard(),
+    ),
+    !x.edits && h('p', { class: 'small' }, t('preview.how')),
     h(
       'details',
       {},
@@ -293,8 +298,10 @@ const headline = x =>
 
 export default {
   async load({ q }) {
-    const x = await ask('rules');
-    return { ...x, preview: await preview(x, q) };
+    // The edits come first, so that a draft never names a later revision than the rules that it began from.
+    const edits = mayManage() ? await loadEdits() : null,
+      x = await ask('rules');
+    return { ...x, edits, preview: await preview(x, q) };
   },
   figures: () => true,
   render(x) {
@@ -309,7 +316,7 @@ export default {
       title.textContent = headline(x);
     };
     const change = (key, text, isFirst) => {
-      const q = { ...address().q, [key]: text };
+      const q = { revision: x.edits?.revision, ...address().q, [key]: text };
       keep(q, isFirst);
       clearTimeout(waiting);
       turn += 1;
@@ -343,6 +350,7 @@ export default {
           { class: 'rule-head' },
           head,
           one?.button,
+          ruleButton(x.edits, rule),
           h('a', { class: 'text', href: behind(rule) }, t('n.customers', { n: rule.customers })),
         ),
         warning,
@@ -395,8 +403,9 @@ export default {
           'p',
           { class: 'lead' },
           since && !isFiles() ? [t('rules.since', { day: day(since, true) }), ' '] : null,
-          rules.length ? t('rules.hint') : t('rules.none.note'),
+          rules.length ? t(x.edits ? 'edit.hint' : 'rules.hint') : t('rules.none.note'),
         ),
+        x.edits && [editNotices(x.edits), h('div', { class: 'buttons' }, presetButton(x.edits))],
       ),
       h(
         'div',
@@ -412,11 +421,11 @@ export default {
             folded(
               ladderName(l.name),
               rules.filter(r => r.ladder === l.name),
-              [h('p', { class: 'small' }, evaluation(l)), rungs(l)],
+              [h('p', { class: 'small' }, evaluation(l)), rungs(l), ruleButton(x.edits, { ladder: l.name })],
             ),
           ),
         ),
-        h('div', { class: 'column beside' }, panel, fitCard(x), backtest.card),
+        h('div', { class: 'column beside' }, panel, x.edits && historyCard(x.edits), fitCard(x), backtest.card),
       ),
       about(
         x.ladders.map(delays),

@@ -56,7 +56,7 @@ export const tagName = name => known('tag', name);
 // Returns the server's description of a rule feature, or undefined if it is unknown or the catalog has no text for it.
 export const describedFeature = name =>
   [...names.features, { name: 'horizon', unit: 'days' }].find(f => f.name === name && `feature.${name}` in catalog);
-const labelled = ({ name, labels, display_labels: shown = labels }) =>
+export const labelled = ({ name, labels, display_labels: shown = labels }) =>
   shown?.[locale] ?? shown?.[zh() ? 'zh' : 'en'] ?? known('rung', name);
 export function rungName(ladder, name) {
   const place = names.ladders.findIndex(l => l.name === ladder),

@@ -1,0 +1,55 @@
+// Describes in words how an edit changes a ladder, a warning, a tag or a playbook.
+import { h, t, labelled, ladderName, rungName, tagName, warningName } from './ui.js';
+import { inWords } from './meaning.js';
+
+/** @typedef {{kind: string, name: string, before: ?Object, after: ?Object}} Change */
+
+// The keys of a definition that have words. Others appear as the configuration spells them.
+const SETTINGS = ['when', 'label', 'trigger', 'to', 'holdout', 'wait', 'again', 'with'];
+
+/** @type {(object: {kind: string, name: string}) => string} */
+export const objectName = ({ kind, name }) =>
+  ({ ladder: ladderName, warning: warningName, tag: tagName })[kind]?.(name) ?? name;
+
+/** @type {(trigger: Object) => string} */
+function triggerName({ warning, tag, ladder, from, to }) {
+  const rungs = list => [list ?? []].flat().map(name => rungName(ladder, name)).join(t('comma')) || '…';
+  if (ladder) return `${rungs(from)} → ${rungs(to)}`;
+  return warning ? warningName(warning) : tag ? tagName(tag) : t('edit.once');
+}
+
+/** @type {(key: string, value: *) => (string | HTMLElement)} */
+function valueInWords(key, value) {
+  if (key === 'when') return inWords(String(value));
+  if (key === 'trigger') return triggerName(value);
+  if (typeof value !== 'object') return String(value).replace(/^(\d+)d$/, (_, n) => t('n.days', { n: +n }));
+  if (key === 'label') return [...new Set(Object.values(value))].join(' / ');
+  return Object.entries(value).map(([name, x]) => name + t('colon') + valueInWords('', x)).join(t('comma'));
+}
+
+/** @type {(before: ?Object, after: ?Object, rung?: string) => HTMLElement[]} One row for each key that differs. */
+function rows(before, after, rung) {
+  return Object.keys({ ...before, ...after }).flatMap(key => {
+    const [was, is] = [before?.[key], after?.[key]],
+      hasWords = SETTINGS.includes(key);
+    if (JSON.stringify(was) === JSON.stringify(is)) return [];
+    if (key === 'rungs')
+      return [...new Set([...(is ?? []), ...(was ?? [])].map(({ name }) => name))].flatMap(name => {
+        const [old, next] = [was, is].map(list => list?.find(each => each.name === name));
+        return rows(old, next, labelled({ name, labels: (old ?? next).label }));
+      });
+    // What is added or removed as a whole is summarised.
+    if (!(before && after) && (!hasWords || key === 'label')) return [];
+    const side = (tag, x) => x !== undefined && h(tag, {}, valueInWords(key, x)),
+      subject = [rung, hasWords ? t(`setting.${key}`) : key].filter(Boolean).join(' · ');
+    return [h('dt', {}, subject), h('dd', {}, side('del', was), side('ins', is))];
+  });
+}
+
+/** @type {(change: Change) => HTMLElement} */
+export function difference(change) {
+  const { kind, before, after } = change,
+    verb = kind === 'pause' ? (after ? 'paused' : 'resumed') : !after ? 'removed' : before ? 'changed' : 'added',
+    title = h('b', {}, t(`edit.${verb}`, { name: objectName(change) }));
+  return h('div', { class: 'difference' }, title, h('dl', {}, rows(before, after)));
+}

@@ -1,0 +1,131 @@
+// Previews, confirms and applies a change to the rules or playbooks.
+import { ask, learn, renew, session, Refusal } from './api.js';
+import { h, t, icon, note, rung, tagName } from './ui.js';
+import { openDialog } from './dialog.js';
+import { difference } from './difference.js';
+import { caution } from './fit.js';
+
+/**
+ * @typedef {{kind: string, name: string, definition: ?Object}} Edit
+ * @typedef {{revision: number, changes?: Edit[], preset?: string, undo?: number}} Draft `revision` is the one that the
+ *   user saw when they began.
+ * @typedef {{revision: number, settled: boolean, objects: Object[], presets: string[], history: Object[]}} Edits
+ */
+
+const POLL_MS = 1000,
+  MOST_MOVES = 12;
+let poll = 0;
+
+/** @type {() => boolean} */
+export const mayManage = () => Boolean(session.editing && session.can_manage);
+
+/** @type {() => void} Refreshes the view once every shard runs the latest revision. */
+function renewWhenSettled() {
+  clearTimeout(poll);
+  poll = setTimeout(async () => {
+    try {
+      if ((await loadEdits())?.settled) await learn().then(renew);
+    } catch (error) {
+      if (!(error instanceof Refusal)) throw error;
+      if (error.isPassing) renewWhenSettled();
+    }
+  }, POLL_MS);
+}
+
+/** @type {() => Promise<?Edits>} Null while editing is off. */
+export async function loadEdits() {
+  const edits = session.editing ? await ask('edits') : null;
+  if (edits && !edits.settled) renewWhenSettled();
+  return edits;
+}
+
+/** @type {(path: string, draft: Draft, onConflict?: () => void) => Promise<Object>} */
+async function post(path, draft, onConflict) {
+  try {
+    return await ask(path, {}, draft);
+  } catch (error) {
+    if (error.status !== 409 || !error.problem.author) throw error;
+    onConflict?.();
+    renew();
+    throw new Refusal(409, { detail: t('edit.conflict', { name: error.problem.author }) });
+  }
+}
+
+/** @type {(draft: Draft, onConflict?: () => void) => Promise<void>} Applies a draft without a preview. */
+export async function apply(draft, onConflict) {
+  await post('edits', draft, onConflict);
+  note(t('edit.applied'));
+  renew();
+  renewWhenSettled();
+}
+
+/** @type {(change: {tag: string, entering: number, leaving: number}) => HTMLElement} */
+export const tagChange = ({ tag, entering, leaving }) =>
+  h('li', {}, h('span', { class: 'tag persona' }, tagName(tag)), ' ', t('preview.tag', { a: entering, b: leaving }));
+
+/** @type {(move: {ladder: string, from: ?string, to: string, customers: number}) => HTMLElement} */
+function move({ ladder, from, to, customers: n }) {
+  const count = h('b', {}, t('n.customers', { n }));
+  return h('li', { class: 'happening' }, from && rung(ladder, from), icon('right', 12), rung(ladder, to), count);
+}
+
+/** @type {(preview: Object) => Array} Who moves, and which destinations get events. */
+function impact({ changes, moves, moved, customers, tags = [], events, fit }) {
+  if (changes.every(({ kind }) => kind === 'playbook' || kind === 'pause') && !moved) return [];
+  const sent = events.filter(({ count }) => count > 0);
+  return [
+    h('h3', {}, t(tags.length ? 'rules.draft.tags' : 'rules.draft', { n: moved, all: customers })),
+    h('ul', { class: 'moves' }, moves.slice(0, MOST_MOVES).map(move), tags.map(tagChange)),
+    fit?.private && caution(t('preview.refit')),
+    sent.map(({ destination: name, count: n }) => caution(t('edit.events', { name, n }))),
+    !sent.length && h('p', {}, t('edit.events.none')),
+  ];
+}
+
+/**
+ * Shows what a draft would do, and applies it when the user agrees. Throws a Refusal if the draft is invalid.
+ * @param {Draft} draft
+ * @param {{title: string, action?: string, body?: (preview: Object) => *, onConflict?: () => void}} options
+ * @returns {Promise<boolean>} Whether it was applied. A form whose `submit` returns this stays open on Cancel.
+ */
+export async function review(draft, { title, action = t('rule.apply'), body, onConflict }) {
+  const preview = await post('edits/preview', draft, onConflict),
+    checkbox = h('input', { type: 'checkbox', name: 'confirm', required: true }),
+    comment = h('span', { class: 'entry' }, h('input', { name: 'comment', maxlength: 100, autocomplete: 'off' })),
+    summary = h('div', { class: 'review', tabindex: -1, autofocus: true }, preview.changes.map(difference));
+  summary.append(h('div', {}, impact(preview), body?.(preview)));
+  const requireConfirmation = () => summary.append(h('label', { class: 'warning' }, checkbox, t('edit.confirm')));
+  if (preview.needs_confirmation) requireConfirmation();
+  const fields = [summary, h('label', { class: 'field' }, h('span', {}, t('edit.comment')), comment)];
+  let isApplied = false;
+  const dialog = openDialog({ title, action, fields }, async ({ comment, confirm }) => {
+    try {
+      await apply({ ...draft, comment, confirm: Boolean(confirm) }, onConflict);
+      isApplied = true;
+    } catch (error) {
+      // More customers would move now than at the time of the preview.
+      if (error.status !== 428) throw error;
+      requireConfirmation();
+    }
+    return isApplied;
+  });
+  await new Promise(resolve => dialog.addEventListener('close', resolve));
+  return isApplied;
+}
+
+/** @type {(label: *, kind: string, act: () => *) => HTMLElement} It acts once at a time, and reports a refusal. */
+export function editButton(label, kind, act) {
+  const onclick = async ({ currentTarget: button }) => {
+    if (button.hasAttribute('aria-busy')) return;
+    button.setAttribute('aria-busy', 'true');
+    try {
+      await act();
+    } catch (error) {
+      if (!(error instanceof Refusal)) throw error;
+      note(error.status === 0 ? t('unanswered') : error.message);
+    } finally {
+      button.removeAttribute('aria-busy');
+    }
+  };
+  return h('button', { type: 'button', class: kind, onclick }, label);
+}

@@ -1,0 +1,116 @@
+// A manager's tools in the Rules view: Apply, labels, presets, removal, and the history with Undo.
+import { address, ask, href, keep, typed } from './api.js';
+import { h, t, card, clock, day, rungName, zh } from './ui.js';
+import { inputField, openDialog, selectField } from './dialog.js';
+import { difference, objectName } from './difference.js';
+import { editButton, review } from './edits.js';
+import { caution } from './fit.js';
+
+/**
+ * @typedef {import('./edits.js').Edits} Edits
+ * @typedef {{key?: string, ladder?: string, rung?: string, warning?: string, tag?: string}} Rule
+ */
+
+const PAGE_SIZE = 5;
+
+/** @type {(edits: Edits, rule: Rule) => (Object | undefined)} The ladder, warning or tag that a rule belongs to. */
+const objectOf = (edits, rule) => edits.objects.find(({ kind, name, definition }) => definition && rule[kind] === name);
+
+/** @type {(edits: Edits, rules: Rule[], alter: (part: Object, rule: Rule) => void) => import('./edits.js').Edit[]} */
+const changesTo = (edits, rules, alter) =>
+  edits.objects.flatMap(object => {
+    const own = rules.filter(rule => objectOf(edits, rule) === object),
+      { kind, name, definition } = JSON.parse(JSON.stringify(object));
+    for (const rule of own) alter(definition.rungs?.find(({ name }) => name === rule.rung) ?? definition, rule);
+    return own.length ? [{ kind, name, definition }] : [];
+  });
+
+/** @type {(edits: Edits, changed: () => Rule[]) => HTMLElement} Applies the draft that the address holds. */
+export const applyButton = (edits, changed) =>
+  editButton(t('edit.apply'), 'primary', async () => {
+    const { q } = address(),
+      changes = changesTo(edits, changed(), (part, rule) => (part.when = typed(q[rule.key]))),
+      revision = /^\d+$/.test(q.revision) ? Math.min(+q.revision, edits.revision) : edits.revision;
+    // Once the user knows of the other change, their draft continues from it.
+    const onConflict = () => keep({ ...q, revision: null });
+    if (await review({ revision, changes }, { title: t('edit.review'), onConflict })) location.hash = href('rules');
+  });
+
+/** @type {(edits: Edits, rule: Rule) => void} */
+function rename(edits, rule) {
+  const language = zh() ? 'zh' : 'en',
+    title = t('edit.rename.title', { name: rungName(rule.ladder, rule.rung) }),
+    labels = objectOf(edits, rule).definition.rungs.find(({ name }) => name === rule.rung)?.label ?? {},
+    fields = [...new Set([language, 'en', 'zh', ...Object.keys(labels)])].map(key =>
+      inputField(key, { en: 'English', zh: '中文' }[key] ?? key, { value: labels[key], required: key === language }),
+    );
+  openDialog({ title, action: t('edit.next'), fields }, values => {
+    const label = Object.fromEntries(Object.entries({ ...labels, ...values }).filter(([, text]) => text.trim())),
+      changes = changesTo(edits, [rule], rung => (rung.label = label));
+    return review({ revision: edits.revision, changes }, { title });
+  });
+}
+
+/** @type {(edits: ?Edits, rule: Rule) => ?HTMLElement} Renames a rung, or removes an object that an edit defines. */
+export function ruleButton(edits, rule) {
+  const object = edits && objectOf(edits, rule),
+    label = (key, x) => [t(key), h('span', { class: 'sr' }, t('aside', { x }))];
+  if (object && rule.rung)
+    return editButton(label('edit.rename', rungName(rule.ladder, rule.rung)), 'text', () => rename(edits, rule));
+  if (object?.source !== 'edit') return null;
+  const draft = { revision: edits.revision, changes: [{ kind: object.kind, name: object.name, definition: null }] };
+  return editButton(label('edit.remove', objectName(object)), 'text', () => review(draft, { title: t('edit.review') }));
+}
+
+/** @type {(edits: Edits) => HTMLElement} */
+export const presetButton = ({ presets, revision }) =>
+  editButton(t('edit.preset'), 'button', () => {
+    const title = t('edit.preset.title'),
+      fields = [selectField('preset', title, presets.map(name => [name, t(`preset.${name}`)]))];
+    openDialog({ title, text: t('edit.preset.text'), action: t('edit.next'), fields }, ({ preset }) =>
+      review({ revision, preset }, { title: t(`preset.${preset}`) }),
+    );
+  });
+
+/** @type {(edits: Edits) => Array} Says which edits are not in force. */
+export function editNotices({ settled, objects, history }) {
+  const recent = history.slice(0, PAGE_SIZE).flatMap(({ changes }) => changes),
+    overridden = new Set(recent.filter(({ state }) => state === 'overridden').map(objectName));
+  return [
+    !settled && caution(t('edit.pending')),
+    [...overridden].map(name => caution(t('edit.overridden', { name }))),
+    objects.map(object => object.problem && caution(t('edit.unusable', { name: objectName(object), x: object.problem }))),
+  ];
+}
+
+/** @type {(entry: Object, head: number) => HTMLElement} */
+function historyEntry({ revision: n, author, time, comment, undoes, changes }, head) {
+  const title = t('edit.undo', { n }),
+    undo = editButton(title, 'text', () => review({ revision: head, undo: n }, { title, action: t('undo') })),
+    when = h('time', { datetime: time }, `${day(time)} ${clock(time)}`);
+  return h(
+    'li',
+    {},
+    h('div', { class: 'rule-head' }, h('span', {}, h('bdi', {}, author), ' · ', when), undo),
+    undoes && h('p', { class: 'small' }, t('edit.undoes', { n: undoes })),
+    comment && h('p', { class: 'small' }, comment),
+    changes.map(difference),
+  );
+}
+
+/** @type {(edits: Edits) => ?HTMLElement} */
+export function historyCard({ history, revision: head }) {
+  if (!history.length) return null;
+  const list = h('ol', { class: 'rules' }),
+    entries = [...history];
+  const extend = async () => {
+    const shown = list.children.length;
+    if (shown === entries.length) entries.push(...(await ask('edits', { before: entries.at(-1).revision })).history);
+    const next = entries.slice(shown, shown + PAGE_SIZE);
+    list.append(...next.map(entry => historyEntry(entry, head)));
+    older.hidden = !(next.at(-1)?.revision > 1);
+  };
+  const older = editButton(t('edit.older'), 'text', extend);
+  extend();
+  return card({ title: t('edit.history'), kind: 'edit-history' }, list, older);
+}
