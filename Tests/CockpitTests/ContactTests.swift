@@ -22,7 +22,7 @@ import Worker
         request.method = route.method.rawValue
         if route.method == .post { request.body = Array(body.utf8) }
         request.headers = ["host": "localhost", "origin": "http://localhost"]
-        let cookie = authenticator.startSession(Principal(name: "mei", canEdit: canEdit), request)
+        let cookie = authenticator.startSession(Principal(name: "mei", role: canEdit ? .editor : .viewer), request)
         request.headers["cookie"] = cookie
         switch CockpitServer(shop.cockpit, authenticator, nil).handle(request).body {
         case .whole(let bytes): return String(decoding: bytes, as: UTF8.self)

@@ -38,7 +38,7 @@ import Testing
         let server = CockpitServer(
             Cockpit(shop.cockpit.shards, options), authenticator, try UserStore(folder.url("people").path))
         var request = HTTPRequest(path)
-        let cookie = authenticator.startSession(.local, request)
+        let cookie = authenticator.startSession(Principal(name: nil, role: .editor), request)
         request.headers = ["host": "localhost", "cookie": cookie]
         #expect(server.handleLocal(request, address: "").status == 200 && server.handle(request).status == 200)
         let audited = exports.withLock { $0 }

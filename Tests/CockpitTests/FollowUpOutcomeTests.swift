@@ -54,7 +54,7 @@ import Testing
 
     private func done(_ cockpit: Cockpit, _ format: RowFormat = .json, canEdit: Bool = true) throws -> String {
         let request = HTTPRequest("/v1/follow-up", ["reason": "done"])
-        let response = try cockpit.followUp(request, Principal(name: "mei", canEdit: canEdit), format)
+        let response = try cockpit.followUp(request, Principal(name: "mei", role: canEdit ? .editor : .viewer), format)
         guard case .whole(let bytes) = response.body else { throw CancellationError() }
         return String(decoding: bytes, as: UTF8.self)
     }

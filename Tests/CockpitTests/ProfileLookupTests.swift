@@ -34,7 +34,7 @@ import Worker
         return ["007", "nobody", "marker@x.org"].map { id in
             do throws(Problem) {
                 let response = try ProfileLookup(shards).response(
-                    id, Principal(name: nil, canEdit: canEdit), now: 60_000)
+                    id, Principal(name: nil, role: canEdit ? .editor : .viewer), now: 60_000)
                 return (["200"] + response.headers.map(\.value)).joined(separator: " ")
             } catch { return String(error.status) }
         }

@@ -11,7 +11,7 @@ import Testing
 /// The requests are passed directly to a server that has no shards, so most permitted requests return 503.
 @Suite struct RouteTests {
     /// The role that each route requires. A new route fails the tests until it is listed here.
-    private static let expectedRoles: [String: Route.Role] = [
+    private static let expectedRoles: [String: Role] = [
         "GET /enter": .anyone,
         "POST /v1/session": .anyone,
 
@@ -67,8 +67,8 @@ import Testing
         "DELETE /tokens": .administrator,
     ]
 
-    private static let viewer = Principal(name: "bo", canEdit: false)
-    private static let editor = Principal(name: "mei", canEdit: true)
+    private static let viewer = Principal(name: "bo", role: .viewer)
+    private static let editor = Principal(name: "mei", role: .editor)
 
     private let folder: TemporaryFolder
     private let authenticator: Authenticator
@@ -138,9 +138,11 @@ import Testing
         return server.handle(request).status
     }
 
-    @Test(arguments: [viewer, editor]) func aTokenMayDoWhatAUserOfItsRoleMay(user: Principal) throws {
+    @Test(arguments: [viewer, editor, Principal(name: "li", role: .manager)]) func aTokenMayDoWhatAUserOfItsRoleMay(
+        user: Principal
+    ) throws {
         let tokens = try #require(authenticator.tokens)
-        let token = try tokens.create("shop", canEdit: user.canEdit, now: 1)
+        let token = try tokens.create("shop", role: user.role, now: 1)
         for line in RouteTests.expectedRoles.keys {
             #expect(status(line, token: token) == status(line, from: user), "\(line)")
         }
@@ -151,7 +153,7 @@ import Testing
     }
 
     @Test func aBearerHeaderLiftsNoCheckOfABrowser() throws {
-        let token = try #require(authenticator.tokens).create("shop", canEdit: true, now: 1)
+        let token = try #require(authenticator.tokens).create("shop", role: .editor, now: 1)
         let cookie = ["cookie": authenticator.startSession(RouteTests.editor, makeRequest("GET /"))]
         #expect(status("POST /v1/status", token: token, ["origin": "http://shop.example"]) == 403)
         #expect(status("POST /v1/status", token: token, ["sec-fetch-site": "cross-site"]) == 403)

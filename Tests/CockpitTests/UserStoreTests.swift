@@ -16,15 +16,15 @@ import Testing
     @Test func theCorrectPasswordSignsIn() throws {
         let users = try users()
         #expect(users.isEmpty)
-        try users.set("小梅", password: "geheim geheim", canEdit: true)
-        try users.set("bo", password: "nur schauen", canEdit: false)
-        #expect(users.signIn("小梅", password: "geheim geheim") == .success(Principal(name: "小梅", canEdit: true)))
+        try users.set("小梅", password: "geheim geheim", role: .editor)
+        try users.set("bo", password: "nur schauen", role: .viewer)
+        #expect(users.signIn("小梅", password: "geheim geheim") == .success(Principal(name: "小梅", role: .editor)))
         #expect(users.signIn("小梅", password: "geheim") == .invalidCredentials)
         #expect(users.signIn("nobody", password: "geheim geheim") == .invalidCredentials)
         // The users survive a restart, and the file contains no password.
         let next = try self.users()
         #expect(next.all.map(\.name) == ["bo", "小梅"])
-        #expect(next.signIn("bo", password: "nur schauen") == .success(Principal(name: "bo", canEdit: false)))
+        #expect(next.signIn("bo", password: "nur schauen") == .success(Principal(name: "bo", role: .viewer)))
         let text = try String(contentsOf: folder.url("people"), encoding: .utf8)
         #expect(text.contains("$argon2id$") && !text.contains("geheim") && !text.contains("schauen"))
         let permissions = try FileManager.default.attributesOfItem(atPath: folder.url("people").path)[.posixPermissions]
@@ -35,7 +35,7 @@ import Testing
 
     @Test func aNameIsLockedOutAfterFiveFailures() throws {
         let users = try users()
-        try users.set("mei", password: "12345678", canEdit: true)
+        try users.set("mei", password: "12345678", role: .editor)
         for name in ["mei", "nobody"] {
             for _ in 0..<5 { #expect(users.signIn(name, password: "falsch") == .invalidCredentials) }
             guard case .lockedOut(let seconds) = users.signIn(name, password: "12345678") else {
@@ -45,13 +45,13 @@ import Testing
             #expect((55...60).contains(seconds))
         }
         // Setting a new password ends the lockout.
-        try users.set("mei", password: "87654321", canEdit: true)
-        #expect(users.signIn("mei", password: "87654321") == .success(Principal(name: "mei", canEdit: true)))
+        try users.set("mei", password: "87654321", role: .editor)
+        #expect(users.signIn("mei", password: "87654321") == .success(Principal(name: "mei", role: .editor)))
     }
 
     @Test(arguments: [("", "12345678"), ("a\tb", "12345678"), (" a", "12345678"), ("a", "1234567")])
     func invalidNamesAndPasswordsAreRejected(name: String, password: String) throws {
-        #expect(throws: TextFailure.self) { try users().set(name, password: password, canEdit: true) }
+        #expect(throws: TextFailure.self) { try users().set(name, password: password, role: .editor) }
         #expect(try users().isEmpty)
     }
 }

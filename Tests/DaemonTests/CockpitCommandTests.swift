@@ -83,6 +83,25 @@ import Testing
         }
     }
 
+    @Test func onlyWhoeverIsGivenTheRoleIsAManager() throws {
+        try withCockpit(listen: "127.0.0.1:0") { path, _ in
+            #expect(try user(path, "li", "--role", "manager", password: "the first one").status == 0)
+            #expect(try user(path, "li", password: "the second one").status == 0)
+            for role in [[], ["--role", "manager"]] {
+                let output = try Command.run(Repository.binary(), ["cockpit", "link", "-c", path] + role).outputText
+                let link = try #require(output.firstMatch(of: #/(http://[^/]+)\S+/#))
+                let urls = [String(link.0), "\(link.1)/v1/session"]
+                let session = try Command.run("curl", ["-s", "--noproxy", "*", "-b", ""] + urls).outputText
+                #expect(session.contains("\"can_manage\":\(!role.isEmpty)"))
+            }
+        }
+        try FileManager.default.removeItem(at: folder.url("log"))
+        try withCockpit(listen: "127.0.0.1:0") { path, _ in
+            let listing = try user(path).outputText
+            #expect(listing == "name  may\nli    manage\n")
+        }
+    }
+
     @Test func aTokenSurvivesAKillAndEndsWhenItIsRevoked() throws {
         func cockpit(_ words: String) throws -> Command {
             try Command.run(
@@ -97,7 +116,10 @@ import Testing
             for words in ["token create shop", "token create a\tb", "token revoke other"] {
                 #expect(try cockpit(words).status == 1, "\(words)")
             }
-            for words in ["token create", "token create a --role boss", "token list a", "user a --role viewer"] {
+            for words in [
+                "token create", "token create a --role boss", "token list a", "user --role viewer",
+                "user a --look --role manager", "link --role administrator",
+            ] {
                 #expect(try cockpit(words).errorText.contains("--role"), "\(words)")
             }
             try wait(for: "the log", seconds: 20) { log().contains("name=shop access=editor") }

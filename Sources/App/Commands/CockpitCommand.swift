@@ -1,4 +1,5 @@
 // `rfmd cockpit` runs the cockpit, prints a sign-in link, or manages its users and tokens.
+import Cockpit
 import Config
 import Daemon
 import HTTPServer
@@ -10,11 +11,8 @@ enum CockpitCommand {
     static let subcommands = ["link", "user", "token"]
 
     static func run(_ invocation: Invocation) throws -> Int32 {
-        // Ignoring the role would make `user NAME --role viewer` create an editor.
-        if invocation.value("role") != nil && !invocation.operands.starts(with: ["token", "create"]) {
-            throw invocation.usageError("--role is only for 'token create'. For a read-only user, use --look")
-        }
-        if invocation.operands.first == "token" { return try token(invocation) }
+        let role = try role(invocation)
+        if invocation.operands.first == "token" { return try token(invocation, role) }
         if invocation.operands.count > 2 { throw invocation.usageError("too many arguments") }
         // The subcommands use only the running cockpit's Unix socket, so they need no secrets.
         let configuration = try invocation.configuration(isForKafka: invocation.operands.isEmpty)
@@ -23,12 +21,24 @@ enum CockpitCommand {
             return CockpitProcess(configuration).run(configPath: invocation.configPath) { link in
                 NextStep.print("open this link in a browser to sign in:\n  \(link)")
             }
-        case "link": return link(invocation, configuration)
-        default: return UserCommand.run(invocation, configuration)
+        case "link": return link(invocation, configuration, role)
+        default: return UserCommand.run(invocation, configuration, role)
         }
     }
 
-    private static func token(_ invocation: Invocation) throws -> Int32 {
+    private static func role(_ invocation: Invocation) throws -> Role? {
+        let (words, flags) = (invocation.operands, invocation.flags)
+        guard let word = invocation.value("role") else { return flags.contains("look") ? .viewer : nil }
+        let grants = words == ["link"] || words.starts(with: ["token", "create"]) || words.dropLast() == ["user"]
+        guard grants, !flags.contains("look"), !flags.contains("remove") else {
+            throw invocation.usageError(
+                "--role is for 'user NAME', 'link' and 'token create', without --look or --remove")
+        }
+        if let role = Role(granted: word) { return role }
+        throw invocation.usageError("--role: expected viewer, editor or manager, not '\(word)'")
+    }
+
+    private static func token(_ invocation: Invocation, _ role: Role?) throws -> Int32 {
         let words = Array(invocation.operands.dropFirst())
         let action = words.first ?? "list"
         guard let method = ["list": "GET", "create": "POST", "revoke": "DELETE"][action],
@@ -39,11 +49,7 @@ enum CockpitCommand {
         }
         var request = HTTPRequest("/tokens", words.count == 2 ? ["id": words[1]] : [:])
         request.method = method
-        switch invocation.value("role") {
-        case nil, "viewer", "look": break
-        case "editor", "work": request.parameters["role"] = "editor"
-        case let role?: throw invocation.usageError("--role: expected viewer or editor, not '\(role)'")
-        }
+        request.parameters["role"] = role?.verb
         let text = try CockpitClient(invocation.configuration(isForKafka: false)).send(request).successText()
         if action == "list" { UserCommand.printTable(["name", "role", "created"], text) }
         if action == "revoke" { printOut("The token '\(words[1])' is revoked.\n") }
@@ -55,9 +61,9 @@ enum CockpitCommand {
         return ExitCode.success
     }
 
-    private static func link(_ invocation: Invocation, _ configuration: Configuration) -> Int32 {
+    private static func link(_ invocation: Invocation, _ configuration: Configuration, _ role: Role?) -> Int32 {
         do throws(TextFailure) {
-            let response = try CockpitClient(configuration).send(HTTPRequest("/link"))
+            let response = try CockpitClient(configuration).send(HTTPRequest("/link", ["role": (role ?? .editor).verb]))
             printOut(try response.successText())
             NextStep(
                 "open the link in a browser. To let a colleague sign in with a password, create a user",

@@ -1,5 +1,6 @@
 // `rfmd cockpit user` manages the user accounts of rfmd's web UI, the cockpit. It sends each change to the running
 // cockpit, so that a new password takes effect at once.
+import Cockpit
 import Codec
 import Config
 import Daemon
@@ -10,7 +11,7 @@ import Options
 import TextIO
 
 enum UserCommand {
-    static func run(_ invocation: Invocation, _ configuration: Configuration) -> Int32 {
+    static func run(_ invocation: Invocation, _ configuration: Configuration, _ role: Role?) -> Int32 {
         let client = CockpitClient(configuration)
         do throws(TextFailure) {
             guard invocation.operands.count > 1 else {
@@ -29,8 +30,8 @@ enum UserCommand {
                 body.appendJSON(password)
             }
             body.append(contentsOf: "}")
-            let role = invocation.flags.contains("look") ? ["may": "look"] : [:]
-            _ = try client.send(HTTPRequest("/people", role, post: body.array)).successText()
+            let parameters = role.map { ["may": $0.verb] } ?? [:]
+            _ = try client.send(HTTPRequest("/people", parameters, post: body.array)).successText()
             NextStep("list the users who can sign in", invocation.suggestedCommand(["cockpit", "user"])).show()
             return ExitCode.success
         } catch {

@@ -287,7 +287,9 @@ package enum OptionTable {
                         "make the user read-only, so they cannot export lists or mark follow-ups as done (for 'cockpit user')"
                 ),
                 Option("remove", help: "remove the user, so they can no longer sign in (for 'cockpit user')"),
-                Option("role", "ROLE", defaultText: "viewer", help: "viewer or editor (for 'cockpit token create')"),
+                Option(
+                    "role", "ROLE", defaultText: "editor, or viewer for a token",
+                    help: "viewer, editor or manager (for a user, a link or a token)"),
             ], operands: "[link|user [NAME]|token ACTION [NAME]]", operandCount: 0...3),
         CommandSpec("receive", "verify a shop's webhooks and write them to Kafka", group: .service, options: [config]),
         CommandSpec(

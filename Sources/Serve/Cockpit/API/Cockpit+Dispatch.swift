@@ -7,16 +7,17 @@ extension Cockpit {
     /// Checks the session (401), the role (403), the parameters (400) and the method (405), in that order.
     func dispatch(_ request: HTTPRequest, over transport: RouteCall.Transport) -> HTTPResponse {
         let route = Route.find(request, on: transport.listener)
-        let (principal, role) = transport.authenticate(request)
-        if role == .anyone && route.role != .anyone {
+        let principal = transport.authenticate(request)
+        if principal.role == .anyone && route.role != .anyone {
             let token = transport.server?.authenticator.bearerToken(request)
             if token?.hasPrefix(TokenStore.prefix) == true { return Problem.invalidToken.response }
             return Problem.authenticationRequired(hasUsers: transport.hasUsers).response
         }
         do throws(Problem) {
-            if role < route.role {
+            if principal.role < route.role {
                 let advice = "an operator can change that with 'rfmd cockpit user' or 'rfmd cockpit token'"
-                throw Problem(403, "your account is read-only", advice)
+                throw Problem(
+                    403, principal.canEdit ? "only a manager can do this" : "your account is read-only", advice)
             }
             try route.validate(request)
             let id = route.pathID(in: request.path) ?? request.parameters["id"] ?? ""
@@ -80,17 +81,9 @@ struct RouteCall {
 
         var hasUsers: Bool { server?.hasUsers ?? false }
 
-        /// Returns the client's principal and role. A TCP client without a session gets a principal with no
-        /// permissions.
-        func authenticate(_ request: HTTPRequest) -> (Principal, Route.Role) {
-            switch self {
-            case .socket, .inProcess: return (Principal.localProcess, .administrator)
-            case .tcp(let server):
-                guard let principal = server.authenticator.principal(request) else {
-                    return (Principal(name: nil, canEdit: false), .anyone)
-                }
-                return (principal, principal.canEdit ? .editor : .viewer)
-            }
+        func authenticate(_ request: HTTPRequest) -> Principal {
+            guard case .tcp(let server) = self else { return .localProcess }
+            return server.authenticator.principal(request) ?? Principal(name: nil, role: .anyone)
         }
     }
 
@@ -114,8 +107,8 @@ struct RouteCall {
         guard let tokens = try requireServer().authenticator.tokens else { throw Problem.unknownPath(request.path) }
         do throws(TextFailure) {
             if request.method == "POST" {
-                let canEdit = request.parameters["role"] == "editor"
-                return HTTPResponse(200, try tokens.create(id, canEdit: canEdit, now: cockpit.options.now()) + "\n")
+                let role = Role(granted: request.parameters["role"]) ?? .viewer
+                return HTTPResponse(200, try tokens.create(id, role: role, now: cockpit.options.now()) + "\n")
             }
             if request.method == "DELETE" { try tokens.revoke(id, now: cockpit.options.now()) }
             return HTTPResponse(200, tokens.listing.joined())
@@ -124,7 +117,8 @@ struct RouteCall {
 
     func createLink() throws(Problem) -> HTTPResponse {
         guard case .socket(let server, let address) = transport else { throw Problem.unknownPath(request.path) }
-        return HTTPResponse(200, address + server.authenticator.newLink() + "\n")
+        let role = Role(granted: request.parameters["role"]) ?? .editor
+        return HTTPResponse(200, address + server.authenticator.newLink(role: role) + "\n")
     }
 
     /// Starts a session. Local clients do not need one, so for them this is a no-op.

@@ -21,6 +21,7 @@ extension Cockpit {
     func session(_ principal: Principal, hasUsers: Bool) -> HTTPResponse {
         json { json in
             json.string("name", principal.name)
+            json.bool("can_manage", principal.canManage)
             json.strings("may", principal.canEdit ? ["look", "tick", "export"] : ["look"])
             json.bool("people", hasUsers)
             json.bool("ticks", followUpStore != nil)

@@ -54,9 +54,9 @@ package struct CockpitServer: Sendable {
         cockpit.dispatch(request, over: .socket(self, address: address))
     }
 
-    /// Responds with each user's name and role, where `work` means an editor and `look` a read-only user.
+    /// Responds with each user's name and role.
     func listUsers() -> HTTPResponse {
-        let lines = (users?.all ?? []).map { "\($0.name ?? "")\t\($0.canEdit ? "work" : "look")\n" }
+        let lines = (users?.all ?? []).map { "\($0.name ?? "")\t\($0.role.verb)\n" }
         return HTTPResponse(200, lines.joined())
     }
 
@@ -68,7 +68,7 @@ package struct CockpitServer: Sendable {
         }
         do throws(TextFailure) {
             if let password {
-                try users.set(name, password: password, canEdit: request.parameters["may"] != "look")
+                try users.set(name, password: password, role: Role(granted: request.parameters["may"]))
             } else {
                 try users.remove(name)
             }

@@ -14,18 +14,6 @@ struct Route: Sendable {
         init(of request: HTTPRequest) { self = Method(rawValue: request.method) ?? .get }
     }
 
-    /// The roles in ascending order. Each role includes the permissions of those before it.
-    enum Role: Comparable, Sendable {
-        /// A client without a session.
-        case anyone
-        /// A read-only user.
-        case viewer
-        /// A user who may also see contact details, export lists, mark customers as followed up and change campaigns.
-        case editor
-        /// A client of the Unix socket, or a direct call from within the process. No session has this role.
-        case administrator
-    }
-
     enum Listener: Sendable {
         case tcp, socket
     }

@@ -7,13 +7,13 @@ import Worker
 
 package final class Authenticator: Sendable {
     private struct Session {
+        /// In milliseconds on the monotonic clock.
         var expiresAt: Int64
         var principal: Principal
     }
 
     private struct State {
-        /// The expiry time of each link token, in milliseconds on the monotonic clock.
-        var links: [String: Int64] = [:]
+        var links: [String: Session] = [:]
         var sessions: [String: Session] = [:]
     }
 
@@ -45,33 +45,33 @@ package final class Authenticator: Sendable {
     }
 
     /// Creates a sign-in link and returns its path and query. The link is valid for 15 minutes.
-    package func newLink() -> String { newLink(expiresAt: TrustedClock.monotonic() + Authenticator.linkLifetime) }
+    package func newLink(role: Role = .editor) -> String {
+        newLink(role, expiresAt: TrustedClock.monotonic() + Authenticator.linkLifetime)
+    }
 
-    /// Creates a sign-in link that never expires, for a server that has no way to hand out another one.
-    package func newPermanentLink() -> String { newLink(expiresAt: .max) }
+    /// Creates a manager's link that never expires, for a server that has no way to hand out another one.
+    package func newPermanentLink() -> String { newLink(.manager, expiresAt: .max) }
 
-    private func newLink(expiresAt: Int64) -> String {
+    private func newLink(_ role: Role, expiresAt: Int64) -> String {
         let token = Authenticator.randomToken()
         let now = TrustedClock.monotonic()
         state.withLock { state in
-            state.links = state.links.filter { $0.value > now }
+            state.links = state.links.filter { $0.value.expiresAt > now }
             if state.links.count >= Authenticator.maxEntries { state.links = [:] }
-            state.links[token] = expiresAt
+            state.links[token] = Session(expiresAt: expiresAt, principal: Principal(name: nil, role: role))
         }
         return "/enter?token=\(token)"
     }
 
     /// Handles `/enter`, which starts a session if the link's token is valid.
     func handleSignInLink(_ request: HTTPRequest) -> HTTPResponse {
-        let now = TrustedClock.monotonic()
-        let isValid = state.withLock { state in
-            request.parameters["token"].flatMap { state.links[$0] }.map { $0 > now } ?? false
-        }
-        if !isValid {
+        let link = state.withLock { $0.links[request.parameters["token"] ?? ""] }
+        guard let link, link.expiresAt > TrustedClock.monotonic() else {
             return HTTPResponse(
                 401, "This link is invalid or has expired. Create a new one on the server: rfmd cockpit link\n")
         }
-        return HTTPResponse(303, "", headers: [("Location", "/"), ("Set-Cookie", startSession(.local, request))])
+        return HTTPResponse(
+            303, "", headers: [("Location", "/"), ("Set-Cookie", startSession(link.principal, request))])
     }
 
     /// Starts a session and returns the value of its Set-Cookie header.

@@ -1,21 +1,39 @@
 // The identity and permissions of the user who sent a request.
 
+/// The roles in ascending order. Each role includes the permissions of those before it.
+package enum Role: Comparable, Sendable {
+    /// A client without a session.
+    case anyone
+    /// A read-only user.
+    case viewer
+    /// A user who may also see contact details, export lists, mark customers as followed up and change campaigns.
+    case editor
+    /// A user who may also apply edits to the rules and playbooks.
+    case manager
+    /// A client of the Unix socket, or a direct call from within the process. No session has this role.
+    case administrator
+
+    /// Parses the name or the verb of a role that a user, a token or a link can have.
+    package init?(granted word: String?) {
+        let role = [Role.viewer, .editor, .manager].first { "\($0)" == word || $0.verb == word }
+        guard let role else { return nil }
+        self = role
+    }
+
+    /// The role's spelling in the file of users.
+    package var verb: String { self >= .manager ? "manage" : self == .editor ? "work" : "look" }
+}
+
 package struct Principal: Sendable, Equatable {
     /// The user's name, or `token:NAME`. It is nil for a user who opened a sign-in link or connected to the Unix socket.
     package var name: String?
-    /// Whether the user may see contact details, mark customers as followed up, export lists and change campaigns.
-    package var canEdit: Bool
-    /// Whether the request came from a process on this machine, through the Unix socket or by a direct call.
-    var isLocalProcess = false
+    package var role: Role
 
-    package init(name: String?, canEdit: Bool) { (self.name, self.canEdit) = (name, canEdit) }
+    package init(name: String?, role: Role) { (self.name, self.role) = (name, role) }
 
-    /// A nameless user who may edit, as for a session that was started with a sign-in link.
-    package static let local = Principal(name: nil, canEdit: true)
+    package var canEdit: Bool { role >= .editor }
+    package var canManage: Bool { role >= .manager }
+    var isLocalProcess: Bool { role == .administrator }
 
-    static var localProcess: Principal {
-        var principal = local
-        principal.isLocalProcess = true
-        return principal
-    }
+    static let localProcess = Principal(name: nil, role: .administrator)
 }

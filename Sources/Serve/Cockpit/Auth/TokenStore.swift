@@ -6,7 +6,7 @@ import Synchronization
 
 package final class TokenStore: Sendable {
     /// A revoked token keeps its entry, so that a restore can tell it from a lost one.
-    private enum Access: String { case viewer, editor, revoked }
+    private enum Access: String { case viewer, editor, manager, revoked }
 
     private struct Entry {
         var access: Access
@@ -40,11 +40,11 @@ package final class TokenStore: Sendable {
     func principal(_ token: String) -> Principal? {
         let hash = TokenStore.hash(token)
         return entries.withLock { $0.first { $1.hash == hash && $1.access != .revoked } }
-            .map { Principal(name: "token:\($0)", canEdit: $1.access == .editor) }
+            .map { Principal(name: "token:\($0)", role: Role(granted: $1.access.rawValue) ?? .viewer) }
     }
 
     /// Returns the new token, which cannot be recovered later.
-    package func create(_ name: String, canEdit: Bool, now: Int64) throws(TextFailure) -> String {
+    package func create(_ name: String, role: Role, now: Int64) throws(TextFailure) -> String {
         guard (1...UserStore.maxNameBytes).contains(name.utf8.count),
             name.allSatisfy({ $0.isLetter || $0.isNumber || "-_.".contains($0) })
         else {
@@ -53,7 +53,7 @@ package final class TokenStore: Sendable {
             )
         }
         let token = TokenStore.prefix + Authenticator.randomToken()
-        try set(name, canEdit ? .editor : .viewer, token, now)
+        try set(name, Access(rawValue: "\(role)") ?? .viewer, token, now)
         return token
     }
 

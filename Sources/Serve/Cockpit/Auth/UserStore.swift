@@ -8,7 +8,7 @@ import Worker
 package final class UserStore: Sendable {
     private struct User {
         var hash: String
-        var canEdit: Bool
+        var role: Role
     }
 
     private struct State {
@@ -35,8 +35,7 @@ package final class UserStore: Sendable {
     package static let (minPasswordLength, maxNameBytes) = (8, 64)
 
     /// Loads the users from the file at `path`, which may not exist yet. The file is readable only by its owner. It has
-    /// one line per user, with the name, the role and the hash. The role is `work` for an editor and `look` for a
-    /// read-only user.
+    /// one line per user, with the name, the role's verb and the hash.
     package init(_ path: String) throws(TextFailure) {
         guard sodium_init() >= 0 else { throw TextFailure(text: "cannot initialise libsodium") }
         self.path = path
@@ -44,7 +43,7 @@ package final class UserStore: Sendable {
             guard parts.count == 3 else {
                 throw TextFailure(text: "\(path) is damaged: move it aside and recreate the users")
             }
-            state.withLock { $0.users[parts[0]] = User(hash: parts[2], canEdit: parts[1] == "work") }
+            state.withLock { $0.users[parts[0]] = User(hash: parts[2], role: Role(granted: parts[1]) ?? .viewer) }
         }
     }
 
@@ -53,14 +52,15 @@ package final class UserStore: Sendable {
     /// All users, sorted by name.
     package var all: [Principal] {
         state.withLock { state in
-            state.users.sorted { $0.key < $1.key }.map { Principal(name: $0.key, canEdit: $0.value.canEdit) }
+            state.users.sorted { $0.key < $1.key }.map { Principal(name: $0.key, role: $0.value.role) }
         }
     }
 
     // MARK: Managing users
 
-    /// Creates a user, or replaces the password and role of an existing user.
-    package func set(_ name: String, password: String, canEdit: Bool) throws(TextFailure) {
+    /// Creates a user, or replaces the password and role of an existing user. Without a role, the user becomes an
+    /// editor, but a manager remains a manager.
+    package func set(_ name: String, password: String, role: Role?) throws(TextFailure) {
         guard !name.isEmpty, name.utf8.count <= UserStore.maxNameBytes, !name.utf8.contains(where: { $0 < 0x20 }),
             name.first != " ", name.last != " "
         else {
@@ -76,7 +76,7 @@ package final class UserStore: Sendable {
             throw TextFailure(text: "not enough memory to hash the password (64 MiB)")
         }
         try update { state in
-            state.users[name] = User(hash: hash, canEdit: canEdit)
+            state.users[name] = User(hash: hash, role: role ?? max(.editor, state.users[name]?.role ?? .editor))
             state.failedAttempts[name] = nil
         }
     }
@@ -93,7 +93,7 @@ package final class UserStore: Sendable {
         try state.withLock { state throws(TextFailure) in
             var next = state
             body(&next)
-            try CredentialFile.write(next.users.map { [$0, $1.canEdit ? "work" : "look", $1.hash] }, to: path)
+            try CredentialFile.write(next.users.map { [$0, $1.role.verb, $1.hash] }, to: path)
             state = next
         }
     }
@@ -120,7 +120,7 @@ package final class UserStore: Sendable {
         let isValidPassword = isValidPassword(password, user?.hash ?? UserStore.dummyHash)
         guard let user, isValidPassword else { return .invalidCredentials }
         state.withLock { $0.failedAttempts[name] = nil }
-        return .success(Principal(name: name, canEdit: user.canEdit))
+        return .success(Principal(name: name, role: user.role))
     }
 
     /// A hash that no password matches. It stands in for the hash of an unknown user.
