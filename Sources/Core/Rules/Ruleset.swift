@@ -148,7 +148,7 @@ package final class Ruleset: Sendable {
         currencyExponent: Int, halfLives: [Int64], scores: ScoreSettings? = nil, fit: Fit? = nil,
         readsSignsOfLife: Bool = true, schema: PortraitSchema = PortraitSchema(), tags tagSources: [TagSource] = [],
         playbooks playbookSources: [PlaybookSource] = [], contact: ContactPolicy = ContactPolicy(),
-        mergesCustomers: Bool = false, edition: Edition = .current, visitors: VisitorPolicy? = nil
+        mergesCustomers: Bool = false, edition: Edition = .current, visitors: VisitorPolicy? = nil, keptWindow: Int = 0
     ) throws(RulesetProblem) {
         try Ruleset.checkShape(ladderSources, warningSources)
         if tagSources.count > Limits.tags { throw .shape("there are more than \(Limits.tags) tags") }
@@ -195,7 +195,7 @@ package final class Ruleset: Sendable {
         // The longest window must also cover the period in which a playbook's results are measured, so that those
         // orders are retained even when memory is short.
         let measuredDays = playbookSources.map { Int($0.window / CivilTime.millisecondsPerDay) + 30 }
-        longestWindow = max(Limits.minLongestWindowDays, (scope.windows + measuredDays).max() ?? 0)
+        longestWindow = max(Limits.minLongestWindowDays, keptWindow, (scope.windows + measuredDays).max() ?? 0)
         texts = scope.texts
         self.readsSignsOfLife = readsSignsOfLife
         self.edition = edition

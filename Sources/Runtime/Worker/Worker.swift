@@ -11,7 +11,7 @@ final class WorkerControl: Sendable {
     private let stopFlag = Atomic<Bool>(false)
     private let recovered = Atomic<Bool>(false)
     /// A reloaded rules version that replaces the configured one. Only workers use it.
-    let nextVersion = Mailbox<Version>()
+    let nextVersion = Mailbox<(Version, EditableRules?)>()
     /// Reloaded options for reading the sources. Only the intake uses them. The intake is the stage that maps and
     /// repartitions source records, and its thread is controlled in the same way as a worker.
     let nextIntakeOptions = Mailbox<IntakeOptions>()
@@ -115,9 +115,9 @@ package final class Worker: Sendable {
     /// Switches to another rules version without interrupting processing. The effect is the same as restarting with
     /// that version. The new version must read the same topics and be compatible with the previous one (see
     /// `VersionCompatibility`).
-    package func reload(_ version: Version) {
-        options.withLock { $0.version = version }
-        control.nextVersion.put(version)
+    package func reload(_ version: Version, editing: EditableRules? = nil) {
+        options.withLock { ($0.version, $0.editing) = (version, editing) }
+        control.nextVersion.put((version, editing))
     }
 
     package var status: WorkerStatus { control.statusStore.status }

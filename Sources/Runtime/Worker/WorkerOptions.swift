@@ -17,6 +17,8 @@ package struct WorkerOptions: Sendable {
     /// The configured rules version. Every shard, the customer state of one partition, should be running it with the
     /// current fit. A fit holds the fitted churn model and the statistics that the rules use.
     package var version: Version
+    /// Applies the published edits to `version`. Without it they are ignored.
+    package var editing: EditableRules?
     /// The time from which events are emitted, in ms. `.min` means `earliest`, and nil means the time at which the
     /// shard's state is first created.
     package var emitFrom: Int64?

@@ -22,7 +22,7 @@ extension Version {
                 [$0.grace, $0.hold].allSatisfy(LadderSource.delayRange.contains)
                     && LadderSource.marginRange.contains($0.margin)
             }),
-            visitors.map({ VisitorPolicy.keepRange.contains($0.keep) }) != false,
+            visitors.map({ VisitorPolicy.keepRange.contains($0.keep) }) != false, keptWindow <= Limits.windowDays,
             scores?.isValid != false, schema.isValid, (0...Version.maxCurrencyDigits).contains(money.exponent)
         else { return false }
         for rate in money.rates.values {

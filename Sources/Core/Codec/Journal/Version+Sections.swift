@@ -33,12 +33,13 @@ extension Version {
         case visitors
         /// An empty section whose presence means that `writesProfiles` is true.
         case profiles
+        case keptWindow
     }
 
     var hasSections: Bool {
         hasLadderSection || scores != nil || fit != nil || readsSignsOfLife || hasHoldSection || hasPortraitSection
             || hasPlaybookSection || hasFeedbackSection || mergesCustomers || erasesCustomers
-            || edition > .first || visitors != nil || writesProfiles
+            || edition > .first || visitors != nil || writesProfiles || keptWindow > 0
     }
 
     private var hasFeedbackSection: Bool { mappings.contains { !$0.feedback.isEmpty } }
@@ -119,6 +120,7 @@ extension Version {
             }
         }
         if writesProfiles { buffer.appendSection(Section.profiles) {} }
+        if keptWindow > 0 { buffer.appendSection(Section.keptWindow) { buffer.append(keptWindow) } }
     }
 
     mutating func readSections(_ reader: inout ByteReader) throws(ByteReader.CorruptDataError) {
@@ -177,6 +179,7 @@ extension Version {
                 visitors = VisitorPolicy(keep: try reader.read(), clears: try reader.read(UInt8.self) == 1)
                 for index in mappings.indices { mappings[index].anonymous = try reader.readSource() }
             case .profiles: writesProfiles = true
+            case .keptWindow: keptWindow = try reader.read()
             }
         }
     }

@@ -47,6 +47,8 @@ package struct Version: Sendable, Equatable {
     package var visitors: VisitorPolicy?
     /// True if `outputs.profiles` is on. It is stored here so that turning it on starts a sweep, which fills the topic.
     package var writesProfiles = false
+    /// A window, in days, whose orders are retained although an edit removed it from the rules. 0 means none.
+    package var keptWindow: UInt16 = 0
 
     package init(
         engineNumber: UInt32, ladders: [LadderSource], warnings: [WarningSource], halfLives: [Int64], zone: ZoneTable,
@@ -72,7 +74,7 @@ package struct Version: Sendable, Equatable {
             ladders: ladders, warnings: warnings, zone: zone, currencyExponent: money.exponent, halfLives: halfLives,
             scores: scores, fit: fit, readsSignsOfLife: readsSignsOfLife, schema: schema, tags: tags,
             playbooks: playbooks, contact: contact, mergesCustomers: mergesCustomers, edition: edition,
-            visitors: visitors)
+            visitors: visitors, keptWindow: Int(keptWindow))
     }
 
     /// Returns a copy of this version with a different fit.

@@ -19,13 +19,14 @@ package struct PublishedFits: Sendable, Equatable {
     package internal(set) var end: Int64 = 0
     /// The pause of actions, which reaches the workers in the same way as a fit.
     package private(set) var pause: ActionPause
+    package var edits: EditLog
 
     /// Whether the group's `RestoreMarker` is set.
     package private(set) var isRestoring = false
     private let markerKey: [UInt8]
 
     package init(group: String) {
-        (self.group, pause) = (group, ActionPause(group: group))
+        (self.group, pause, edits) = (group, ActionPause(group: group), EditLog(group: group))
         markerKey = RestoreMarker.record(group: group, isSet: true).key
     }
 
@@ -35,6 +36,7 @@ package struct PublishedFits: Sendable, Equatable {
     package mutating func add(_ raw: RawRecord) {
         if raw.key?.elementsEqual(markerKey) == true { isRestoring = raw.value?.first == UInt8(ascii: "1") }
         pause.add(raw)
+        edits.add(key: raw.key, value: raw.value)
         let prefix = FitRecord.keyPrefix(group: group).utf8
         // Skip groups that merely share the prefix, such as `shop:eu` when this group is `shop`.
         guard let bytes = raw.key, bytes.starts(with: prefix),
@@ -85,9 +87,12 @@ package struct PublishedFits: Sendable, Equatable {
 
     /// Checks whether `next` can replace the current rules, which use `fit`. Returns an error message with the remedy,
     /// or nil if the change is safe. Without this check, the rules would lose their statistics or fall back to an older
-    /// fit that happens to have them.
-    package func problem(of next: VersionCompatibility.CompiledVersion, after fit: Fit?) -> String? {
+    /// fit that happens to have them. Edited rules may fall back, because an edit must never stop a worker.
+    package func problem(of next: VersionCompatibility.CompiledVersion, after fit: Fit?, isEditable: Bool = false)
+        -> String?
+    {
         guard let fit, next.rules.needsFit, let shortfall = fit.shortfall(for: next) else { return nil }
+        if isEditable && edits.head > 0 && inForce(for: next) != nil { return nil }
         let newer = records.filter { $0.heldBackShare == nil }.prefix { $0.fit != fit }
         if newer.contains(where: { $0.fit.shortfall(for: next) == nil }) { return nil }
         return "the fit in force, \(fit.id), \(shortfall). First run 'rfmd fit --apply --config FILE' with the new "

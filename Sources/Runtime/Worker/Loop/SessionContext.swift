@@ -19,7 +19,7 @@ struct SessionContext {
         self.control = control
         versions = VersionCache(source: options.source)
         do throws(RulesetProblem) {
-            try versions.setConfigured(options.version)
+            try versions.setConfigured(options.version, editing: options.editing)
         } catch { preconditionFailure("the configured rules passed validation but do not compile: \(error)") }
         let source = try ports.source()
         member = GroupMember(source, control, ports.clock) { event in
@@ -46,14 +46,14 @@ struct SessionContext {
     /// The input topics of the configured rules version.
     var topics: [String] { configuredVersion.version.mappings.map(\.topic) }
 
-    /// Picks up a configuration reload and any newly published fit. A fit holds the fitted churn model and the
+    /// Picks up a configuration reload and any newly published fit or edit. A fit holds the fitted churn model and the
     /// statistics that rules can use. The shards install the resulting rules version later.
     func takeReloadedVersion() {
         // Refresh the fit last. A reload caches the required fit before it publishes the new rules, so refreshing
         // afterwards always finds that fit.
-        defer { versions.refreshFit(from: ports.fits) }
-        guard let version = control.nextVersion.take() else { return }
-        do throws(RulesetProblem) { try versions.setConfigured(version) } catch {
+        defer { versions.refresh(from: ports.fits) }
+        guard let (version, editing) = control.nextVersion.take() else { return }
+        do throws(RulesetProblem) { try versions.setConfigured(version, editing: editing) } catch {
             preconditionFailure("the configured rules passed validation but do not compile: \(error)")
         }
     }

@@ -57,15 +57,17 @@ struct AssignmentRecovery {
             session.ports.fits.updateIfNewer(fits)
         } catch { throw .transport(error) }
         if fits.isRestoring { throw .refused(RestoreMarker.refusal) }
+        // Choose the edits and the fit. They were read after the journals, so they include all that a journal refers
+        // to, and no shard goes back to older rules.
+        session.versions.refresh(from: session.ports.fits)
         // Also check output topics that were used by earlier rules but not by the current ones. Removing a tag or a
         // campaign from the configuration emits events, so those topics may still hold an open transaction from an
         // earlier session.
-        let used = journals.reduce(configured) { $0.union($1.optionalOutputs(in: session.versions.stored)) }
-        if used != configured { _ = try stableOffsets(using: used) }
-        // Choose the fit, which holds the fitted churn model and the statistics that rules use. The fits were read
-        // after the journals, so they include every fit that a journal refers to, and no shard goes back to an older
-        // fit.
-        session.versions.refreshFit(from: session.ports.fits)
+        let edited = session.configuredVersion.version.optionalOutputs
+        let used = journals.reduce(edited) { $0.union($1.optionalOutputs(in: session.versions.stored)) }
+        if used != configured || session.versions.editing != nil && fits.edits.head > 0 {
+            _ = try stableOffsets(using: used)
+        }
         var recovered: [RecoveredShard] = []
         for (index, journal) in zip(shards, journals) {
             let result: RecoveredShard

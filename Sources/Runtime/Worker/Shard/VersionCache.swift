@@ -25,8 +25,9 @@ final class VersionCache {
     /// The markers of `ProfileRepair` at that time, by key.
     private(set) var profileMarkers: [String: ProfileMarker] = [:]
     private var written: Set<Digest> = []
-    /// The configured rules version, both as given and with the active fit applied.
+    /// The configured rules version, both as given and with the edits and the active fit applied.
     private var configuredVersion: (given: KnownVersion, fitted: KnownVersion)?
+    private(set) var editing: EditableRules?
     /// The published fits from which the active fit was chosen.
     private(set) var fits: PublishedFits?
     /// The pause that this worker has read or begun.
@@ -44,20 +45,23 @@ final class VersionCache {
         return configuredVersion.fitted
     }
 
-    func setConfigured(_ version: Version) throws(RulesetProblem) {
+    func setConfigured(_ version: Version, editing: EditableRules? = nil) throws(RulesetProblem) {
         let given = try add(version, bytes: version.encoded)
-        let fitted = fits?.inForce(for: (version, given.rules)).map { version.with($0.fit) } ?? version
+        let edited = fits.flatMap { editing?.inForce($0).compiled } ?? (version: version, rules: given.rules)
+        let fitted = fits?.inForce(for: edited).map { edited.version.with($0.fit) } ?? edited.version
+        self.editing = editing
         configuredVersion = (given, try add(fitted, bytes: fitted.encoded))
     }
 
-    /// Reselects the fit for the configured rules version, if more of `rfm.versions` has been read since the last call.
-    func refreshFit(from catalog: FitCatalog) {
+    /// Reselects the edits and the fit, if more of `rfm.versions` has been read since the last call.
+    func refresh(from catalog: FitCatalog) {
         guard let current = catalog.current, current.end != fits?.end, let given = configuredVersion?.given else {
             return
         }
         if pause == nil { pause = current.pause } else { pause?.add(current.pause) }
-        if exchange(&fits, with: current)?.records == current.records { return }
-        do throws(RulesetProblem) { try setConfigured(given.version) } catch {
+        let previous = exchange(&fits, with: current)
+        if previous?.records == current.records && previous?.edits == current.edits { return }
+        do throws(RulesetProblem) { try setConfigured(given.version, editing: editing) } catch {
             preconditionFailure("rules that compile without a fit do not compile with one: \(error)")
         }
     }

@@ -1,0 +1,77 @@
+// Reads and extends a consumer group's log of revisions in `rfm.versions` (docs/development/formats/edits.md).
+// The first record with the next number wins, so Kafka's order of records acts as a compare-and-set.
+import Codec
+import Model
+
+package struct EditLog: Sendable, Equatable {
+    private let prefix: String
+    /// The readable revisions, oldest first.
+    package private(set) var revisions: [Revision] = []
+    /// The numbers of the others. They count, so that releases with different formats agree on the winners.
+    package private(set) var unreadable: [Int] = []
+
+    package init(group: String) { prefix = EditLog.keyPrefix(group: group) }
+
+    package static func keyPrefix(group: String) -> String { "edit:\(group):" }
+
+    /// The number of the last revision, or 0.
+    package var head: Int { revisions.count + unreadable.count }
+
+    /// Adds the next record of `rfm.versions`.
+    package mutating func add(key: UnsafeRawBufferPointer?, value: UnsafeRawBufferPointer?) {
+        guard let key, let value, key.starts(with: prefix.utf8) else { return }
+        let (name, number) = (key.dropFirst(prefix.utf8.count), head + 1)
+        guard name.starts(with: "\(number)-".utf8), !name.contains(UInt8(ascii: ":")) else { return }
+        guard let revision = Revision(encoded: value), revision.number == number else {
+            return unreadable.append(number)
+        }
+        revisions.append(revision)
+    }
+
+    /// `id` must differ for each write. Otherwise compaction could replace a winner with a copy behind its rival.
+    package func record(of revision: Revision, id: Digest) -> (key: [UInt8], value: [UInt8]) {
+        (Array("\(prefix)\(revision.number)-\(id)".utf8), revision.encoded)
+    }
+
+    /// Appends the revisions that only `other` has. Where the logs have diverged, an object keeps its newer edit.
+    package mutating func unite(with other: EditLog) {
+        let (known, shared) = (Set(revisions.map(\.nonce)), Set(other.revisions.map(\.nonce)))
+        let own = revisions.filter { !shared.contains($0.nonce) }
+        for var revision in other.revisions where !known.contains(revision.nonce) {
+            let newer = own.filter { $0.time > revision.time }.flatMap(\.edits).map(\.object)
+            let undone = other.revisions.first { $0.number == revision.undoes }
+            revision.edits.removeAll { newer.contains($0.object) }
+            (revision.number, revision.undoes) = (head + 1, revisions.first { $0.nonce == undone?.nonce }?.number)
+            revisions.append(revision)
+        }
+    }
+}
+
+extension FitCatalog {
+    /// Publishes a revision. Returns false if its number is not the next one, because another writer was faster.
+    /// Either way, the catalog then holds the winner. After a failure the revision may still win: call this again with
+    /// the same nonce, which takes effect at most once. `write` returns once the brokers have stored the record.
+    package func publish(
+        _ revision: Revision, group: String, topic: String, _ reader: any LogReader,
+        id: Digest = Digest(high: .random(in: 0 ... .max), low: .random(in: 0 ... .max)),
+        progress: () throws(TransportFailure) -> Void = {},
+        write: ((key: [UInt8], value: [UInt8])) throws(TransportFailure) -> Void
+    ) throws(TransportFailure) -> Bool {
+        guard revision.encoded.withUnsafeBytes({ Revision(encoded: $0) }) != nil else {
+            throw .fatal("the revision is invalid, or larger than \(Revision.maxBytes) bytes")
+        }
+        var published = current ?? PublishedFits(group: group)
+        func hasWon() throws(TransportFailure) -> Bool {
+            try published.read(topic, reader, progress: progress)
+            updateIfNewer(published)
+            return published.edits.revisions.contains { $0.nonce == revision.nonce }
+        }
+        if try hasWon() { return true }
+        if published.isRestoring { throw .retriable(RestoreMarker.refusal) }
+        guard revision.number == published.edits.head + 1 else { return false }
+        try write(published.edits.record(of: revision, id: id))
+        if try hasWon() { return true }
+        if published.edits.head < revision.number { throw .retriable("the revision cannot be read back yet") }
+        return false
+    }
+}
