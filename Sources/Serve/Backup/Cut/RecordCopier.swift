@@ -83,6 +83,7 @@ final class RecordCopier {
             return true
         }
         return key[...colon].elementsEqual(FitRecord.keyPrefix(group: writer.manifest.group).utf8)
+            || key[...colon].elementsEqual(EditLog.keyPrefix(group: writer.manifest.group).utf8)
             || key.starts(with: "\(Version.kind):".utf8)
     }
 

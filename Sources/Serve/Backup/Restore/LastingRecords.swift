@@ -9,13 +9,14 @@ struct LastingRecords {
     private var versions: [[UInt8]: [UInt8]] = [:]
     /// The keys of the fits, oldest first. Their order decides which one is in force.
     private var fitKeys: [[UInt8]] = []
+    private var edits: EditLog
     var erased = ErasedList()
     private let group: String
 
-    init(group: String) { self.group = group }
+    init(group: String) { (self.group, edits) = (group, EditLog(group: group)) }
 
     init(group: String, _ cluster: any RestoreCluster, versions: String?, erased: String?, writer: String) throws {
-        self.group = group
+        self.init(group: group)
         if let versions { try cluster.scan(versions) { record, _ in add(record, of: .versions, writer: writer) } }
         if let erased { try cluster.scan(erased) { record, _ in add(record, of: .erased, writer: writer) } }
     }
@@ -32,12 +33,16 @@ struct LastingRecords {
             let key = Array(FitRecord.keyPrefix(group: group).utf8) + key[(colon + 1)...]
             versions[key] = record.value
             fitKeys = fitKeys.filter { $0 != key } + [key]
+        case Array(EditLog.keyPrefix(group: writer).utf8):
+            let key = Array(EditLog.keyPrefix(group: group).utf8) + key[(colon + 1)...]
+            BackupRecord(key: key, value: record.value).withBytes { edits.add(key: $0, value: $1) }
         default: return
         }
     }
 
     mutating func unite(with other: LastingRecords) {
         erased.unite(with: other.erased)
+        edits.unite(with: other.edits)
         let isNewer = other.fits.records.first?.publishedAt ?? .min > fits.records.first?.publishedAt ?? .min
         let (older, newer) = isNewer ? (fitKeys, other.fitKeys) : (other.fitKeys, fitKeys)
         fitKeys = older.filter { !newer.contains($0) } + newer
@@ -63,6 +68,7 @@ struct LastingRecords {
         forEach(Array(versions.keys) + fitKeys) {
             fits.add(RawRecord(offset: 0, timestamp: nil, key: $0, value: $1, message: nil))
         }
+        fits.edits = edits
         return fits
     }
 
@@ -83,6 +89,11 @@ struct LastingRecords {
     func write(over stored: LastingRecords, _ topics: OutputTopics, _ writer: RecordWriter) throws {
         for key in orderedKeys where versions[key] != stored.versions[key] || fitKeys.contains(key) {
             try writer.add((key, versions[key]), to: topics.versions)
+        }
+        // A repeated restore finds the revisions that were committed, so the nonce is unique enough as an id.
+        for revision in edits.revisions where revision.number > stored.edits.head {
+            let (key, value) = edits.record(of: revision, id: revision.nonce)
+            try writer.add((key, value), to: topics.versions)
         }
         for (key, value) in erased.records(missingFrom: stored.erased) {
             try writer.add((key, value), to: topics.erased)

@@ -61,6 +61,11 @@ package final class Restore {
         let used = OptionalOutputs(versions.map(\.optionalOutputs)).subtracting([.identity, .erasure, .profiles])
         var options = options
         options.optionalOutputs.formUnion(used)
+        if let edited = options.editing?.inForce(saved.fits).compiled.version {
+            // A playbook may have been started since the backup.
+            (options.version, options.contactsCustomers) = (edited, true)
+            options.optionalOutputs.formUnion(edited.optionalOutputs)
+        }
         self.options = options
         let added = options.former.map {
             $0.allOutputs(ladders: $1.ladders, using: used.union($1.optionalOutputs), hasIntake: false)
@@ -79,14 +84,14 @@ package final class Restore {
     /// Refuses now what the daemon would refuse afterwards.
     private func checkConfiguration() throws {
         let (version, fits) = (options.version, lasting.fits)
-        let next = (version, try version.ruleset())
+        let next = try options.editing?.inForce(fits).compiled ?? (version: version, rules: version.ruleset())
         func check(_ condition: Bool, _ problem: String) throws {
             try require(condition, "the configuration does not fit the backup: \(problem)")
         }
         for shard in backup.shards where shard.record.clock != nil {
             let problem =
                 VersionCompatibility.problem(of: next, after: (shard.version, try shard.version.ruleset()))
-                ?? fits.problem(of: next, after: shard.version.fit)
+                ?? fits.problem(of: next, after: shard.version.fit, isEditable: options.editing != nil)
             try check(problem == nil, problem ?? "")
         }
         let hasFixedHashKey = backup.shards.allSatisfy(\.record.genesis.hasFixedHashKey)

@@ -7,7 +7,9 @@ import Worker
 package struct RestoreOptions {
     let group: String
     let topics: OutputTopics
-    let version: Version
+    var version: Version
+    /// Applies the restored edits to `version`.
+    package var editing: EditableRules?
     /// These include the outputs of the backup's rules, because the restored shards end their tags and actions there.
     var optionalOutputs: OptionalOutputs
     /// The topics that the intake reads, including the requests.
