@@ -41,6 +41,7 @@ public enum Simulation {
             if SeededRandom(seed, 18).one(in: 3) { options.faults.append(.replayKilled) }
         }
         options.hasFits = mutation?.needsFits ?? FitPublisher.isEnabled(seed)
+        options.hasEdits = mutation == nil && EditPublisher.isEnabled(seed)
         options.hasPortraits = mutation == nil && SimulatedPortraits.isEnabled(seed)
         options.hasVisitors = mutation == nil && !options.hasIdentity && SeededRandom(seed, 61).one(in: 4)
         if mutation?.needsRestore ?? RestoreDrill.isEnabled(seed) { RestoreDrill.adapt(&options) }
@@ -98,6 +99,7 @@ public enum Simulation {
             faults.heal()
             cockpit?.heal()
             world.fitPublisher.stop()
+            world.editPublisher.stop()
             let healedAt = scheduler.now
             _ = runScheduler(until: healedAt + scheduler.random.int64(0...4_000)) { false }
             workload.stop()

@@ -90,6 +90,7 @@ struct Auditor {
             let journal = world.cluster.log(TopicPartition(topic: World.outputs.journal, partition: index))
             var shardAudit: ShardAudit?
             var fitAudit = FitAudit(world.fitPublisher.published)
+            var revision = 0
             var readTopics: Set<String> = []
             var forgottenEvents: [TopicPartition: Int] = [:]
             for (offset, entry) in journal.everCommitted() {
@@ -97,6 +98,9 @@ struct Auditor {
                     throw Violation("\(journal.partition), offset \(offset): not a valid journal record of this shard")
                 }
                 try fitAudit.check(record, writtenAt: entry.timestamp, versions)
+                for digest in record.slices.map(\.version) + [record.version] {
+                    revision = try world.editPublisher.revision(of: versions[digest], from: revision)
+                }
                 if record.batch == (record.genesis.beginsWithState ? 1 : 0) {
                     // A second genesis is allowed if the journal was recreated: without a journal, committed offsets or
                     // snapshots, a worker cannot detect that the shard ran before.
@@ -133,6 +137,7 @@ struct Auditor {
             if isComplete { try fitAudit.checkFinal(shardAudit) }
             try ContactAudit(world).check(shardAudit)
             if isComplete {
+                try world.editPublisher.checkFinal(versions[shardAudit.last.version])
                 try ProfileAudit(world: world).check(shardAudit.engine, versions[shardAudit.last.version], shard: index)
             }
             shards.append(shardAudit)
@@ -204,7 +209,8 @@ struct Auditor {
         var versions: [Digest: Version] = [:]
         let log = world.cluster.log(TopicPartition(topic: World.outputs.versions, partition: 0))
         for (offset, entry) in log.committed() {
-            if ["fit:", "contacts:", "profiles:"].contains(where: { entry.key?.starts(with: $0.utf8) == true }) {
+            if ["fit:", "edit:", "contacts:", "profiles:"].contains(where: { entry.key?.starts(with: $0.utf8) == true })
+            {
                 continue
             }
             guard let key = entry.key, let value = entry.value,

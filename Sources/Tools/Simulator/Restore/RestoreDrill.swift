@@ -97,6 +97,7 @@ final class RestoreDrill {
         try audit.check(states.map(\.engine))
         for (shard, state) in zip(0..<count, states) {
             let version = state.version.withUnsafeBytes { Version(encoded: $0) }
+            try world.editPublisher.checkFinal(version)
             try ProfileAudit(world: world).check(state.engine, version, shard: shard)
         }
     }
@@ -128,6 +129,7 @@ final class RestoreDrill {
 
     private func backUp() throws(Violation) {
         let imports = world.imports.count
+        world.editPublisher.noteBackup()
         guard
             let file = try repeatCommand(
                 "backup", mayFail: faults.mayRefuseToStart || faults.mustRefuseToStart, { try $0.backUp() })
@@ -139,6 +141,7 @@ final class RestoreDrill {
     private func strike(_ disaster: Disaster) {
         let (cluster, topics) = (world.cluster, World.outputs)
         faults.stopForRestore()
+        world.editPublisher.stop()
         // Requests that are in flight still arrive.
         wait(200...200)
         world.disk.wipe()

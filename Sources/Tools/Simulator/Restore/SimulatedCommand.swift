@@ -50,6 +50,7 @@ struct SimulatedCommand: RestoreCluster, RestorePorts {
             group: World.group, topics: World.outputs, version: world.versions[process.version],
             sources: hasIntake ? world.sourceOptions.topics.map(\.name) : [])
         (options.partitions, options.acceptsLoss) = (world.options.shards, true)
+        options.editing = world.editPublisher.rules(process.version)
         options.former = former.map { _ in (World.outputs, world.versions[process.version]) }
         return try Restore(options, self, formerCluster: former.map { SimulatedCommand(process, reading: $0) }) {
             var rest = file[...]

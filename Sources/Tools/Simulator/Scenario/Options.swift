@@ -107,6 +107,7 @@ struct Options {
     /// True if the rules need fits, which are then published during the run. A fit is a set of parameters estimated
     /// from the order history. These rules also delay downgrades with a grace period and a margin.
     var hasFits = false
+    var hasEdits = false
     /// True if two of the rule sets declare portraits (customer attributes), tags and playbooks (automated campaigns).
     var hasPortraits = false
     /// True if `identity` (merging of customer ids) and `erasure` are configured. The intake's events are then the only

@@ -152,14 +152,13 @@ final class SimulatedProcess: @unchecked Sendable {
 
     func reload(version number: Int) {
         version = number
-        for worker in workers { worker.reload(world.versions[number]) }
+        for worker in workers { worker.reload(world.versions[number], editing: world.editPublisher.rules(number)) }
         watchFitsIfNeeded()
     }
 
     private func watchFitsIfNeeded() {
-        guard fitWatcher == nil, world.options.hasFits, (try? world.versions[version].ruleset().needsFit) == true else {
-            return
-        }
+        let needsFit = world.options.hasFits && (try? world.versions[version].ruleset().needsFit) == true
+        guard fitWatcher == nil, needsFit || world.options.hasEdits else { return }
         let watcher = FitWatcher(fits, group: World.group, topic: World.outputs.versions, clock: clock) {
             [unowned self] () throws(TransportFailure) in
             let reader = SimulatedReader(world, self)
@@ -177,6 +176,7 @@ final class SimulatedProcess: @unchecked Sendable {
             version: world.versions[version], emitFrom: options.emitFrom, snapshotInterval: options.snapshotEvery,
             snapshotsKept: options.snapshotsKept, allowsRebuild: rebuilds)
         workerOptions.bounds = options.bounds
+        workerOptions.editing = world.editPublisher.rules(version)
         if world.mutation == .holdoutByShardCount && world.statistics.restores > 0 {
             for index in workerOptions.version.playbooks.indices {
                 workerOptions.version.playbooks[index].salt += String(options.shards)

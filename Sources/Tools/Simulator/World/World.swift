@@ -29,6 +29,7 @@ final class World: @unchecked Sendable {
     let cluster: SimulatedCluster
     private(set) var disk: SimulatedDisk!
     private(set) var fitPublisher: FitPublisher!
+    private(set) var editPublisher: EditPublisher!
     let mutation: Mutation?
 
     private var consumers: [SimulatedSource] = []
@@ -99,6 +100,7 @@ final class World: @unchecked Sendable {
         if options.hasIntake { createSources() }
         scheduleSessionExpiry()
         fitPublisher = FitPublisher(self)
+        editPublisher = EditPublisher(self)
     }
 
     /// The topics that rfmd creates, with their partition counts.
@@ -310,6 +312,7 @@ public struct Statistics: Sendable {
     public var versions = 0
     /// The number of fits (sets of estimated rule parameters) that workers had to adopt.
     public var fits = 0
+    public var edits = 0
     /// The number of events about pending downgrades.
     public var downgradeEvents = 0
     public var tagEvents = 0
@@ -362,7 +365,8 @@ public struct Statistics: Sendable {
             \.seeds, \.steps, \.records, \.events, \.deadLetters, \.batches, \.kills, \.resets, \.fromSnapshot,
             \.fromGenesis, \.fromMemory, \.replayedBatches, \.snapshots, \.unusableSnapshots, \.rebuilds, \.refusals,
             \.clockJumps, \.restores, \.profiles,
-            \.versions, \.fits, \.downgradeEvents, \.tagEvents, \.actionEvents, \.intakes, \.intakeWaits, \.sourcesLost,
+            \.versions, \.fits, \.edits, \.downgradeEvents, \.tagEvents, \.actionEvents, \.intakes, \.intakeWaits,
+            \.sourcesLost,
             \.followerQueries,
             \.droppedShards,
         ]
@@ -393,7 +397,7 @@ public struct Statistics: Sendable {
             + "genesis, \(fromMemory) from memory, \(replayedBatches) batches replayed; \(snapshots) snapshots written, \(unusableSnapshots) lost or unusable; "
             + "the intake started \(intakes) times, waited \(intakeWaits) times and skipped lost records \(sourcesLost) times; "
             + "\(merges) merges, \(erasures) erasures; "
-            + "followers were queried \(followerQueries) times and dropped \(droppedShards) shards; \(versions) rules versions, \(fits) fits, "
+            + "followers were queried \(followerQueries) times and dropped \(droppedShards) shards; \(versions) rules versions, \(fits) fits, \(edits) edits, "
             + "\(downgradeEvents) events about pending downgrades, \(tagEvents) about tags, \(actionEvents) about actions, \(clockJumps) clock jumps, \(refusals) refusals, \(restores) restores, \(profiles) profiles, \(rebuilds) rebuilds"
     }
 }
