@@ -1,4 +1,5 @@
 // Tests that uniting the copies of the erased list and the contact ledger loses nothing, whichever is newer.
+import Codec
 import Intake
 import Model
 import Testing
@@ -30,6 +31,27 @@ import Worker
         #expect(found.map { $0?.cutoff } == [5, 6, 7, 3, nil])
         #expect(found.map { $0?.returnedAt } == [nil, nil, nil, 4, nil])
         #expect(united.records(missingFrom: stored).isEmpty)
+    }
+
+    @Test(arguments: [false, true]) func eachObjectKeepsItsNewerEdit(isReversed: Bool) {
+        var copies = [[("a", 1), ("a", 2), ("b", 5)], [("a", 1), ("b", 3), ("a", 4), ("c", 6)]].map { edits in
+            var copy = LastingRecords(group: "new")
+            for (number, (name, time)) in zip(1..., edits) {
+                let revision = Revision(
+                    number: number, nonce: Digest(high: 0, low: UInt64(time)), author: "",
+                    time: 1_796_000_000_000 + Int64(time),
+                    edits: [Edit(object: .init(kind: .tag, name: name), change: .set("\(time)"))])
+                let (key, value) = EditLog(group: "old").record(of: revision, id: .zero)
+                copy.add(BackupRecord(key: key, value: value), of: .versions, writer: "old")
+            }
+            return copy
+        }
+        if isReversed { copies.reverse() }
+        var united = copies[0]
+        for _ in 1...2 { united.unite(with: copies[1]) }
+        let revisions = united.fits.edits.revisions
+        #expect(revisions.starts(with: copies[0].fits.edits.revisions) && revisions.map(\.number) == Array(1...6))
+        #expect(revisions.latestEdits.map(\.change) == [.set("4"), .set("5"), .set("6")])
     }
 
     @Test func aSecondErasureWithTheSameCutoffWinsOverTheReturn() {

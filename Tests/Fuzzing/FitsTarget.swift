@@ -1,5 +1,6 @@
 // Fuzzes the three forms of a fit: the YAML file, the record in `rfm.versions`, and the cockpit's report. An accepted
-// fit must survive encoding, and its model must yield probabilities and finite forecasts.
+// fit must survive encoding, and its model must yield probabilities and finite forecasts. Also fuzzes the revisions
+// that are read along with the fits.
 import Analysis
 import Codec
 import Config
@@ -18,6 +19,9 @@ extension FuzzTarget {
             if let record = FitRecord(encoded: bytes) {
                 try Finding.require(record.encoded.elementsEqual(bytes), "a non-canonical record was accepted")
                 try FitCheck.checkUsable(record.fit)
+            } else if let revision = Revision(encoded: bytes) {
+                let objects = [revision, revision].latestEdits.map(\.object)
+                try Finding.require(Set(objects).count == objects.count, "an object has two latest edits")
             } else if let report = FitReport(encoded: bytes) {
                 try Finding.require(
                     report.encoded.withUnsafeBytes { FitReport(encoded: $0) } == report,
