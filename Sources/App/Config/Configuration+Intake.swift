@@ -78,7 +78,7 @@ extension Configuration {
 
     /// The names of the topics that rfmd writes.
     package var outputs: OutputTopics {
-        OutputTopics(settings.outputs.topics.mapValues(\.value), ladders: version.ladders.map(\.name))
+        OutputTopics(settings.outputs.topics.mapValues(\.value), ladders: editableLadders)
     }
 
     package static func eventsTopic(_ settings: Settings) -> String {

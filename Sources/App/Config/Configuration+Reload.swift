@@ -6,7 +6,7 @@ import Worker
 
 extension Configuration {
     /// Returns the keys that differ from `running` and require a restart. Rules and input mappings can be reloaded. The
-    /// sections `cockpit`, `deliver` and `destinations` are not compared, because other processes read them. `started`
+    /// keys of `cockpit`, `deliver` and `destinations` that only other processes read are not compared. `started`
     /// holds the topic names that the process started with and still writes to. They can differ from those in
     /// `running`, because an earlier reload may have renamed a topic that was not in use at the time.
     package func keysRequiringRestart(after running: Configuration, writingTo started: OutputTopics? = nil) -> [String]
@@ -40,7 +40,12 @@ extension Configuration {
         func topics(_ outputs: OutputTopics) -> [String] {
             outputs.allOutputs(ladders: ladders, using: optional, hasIntake: true).map(\.topic)
         }
-        if topics(outputs) != topics(started ?? running.outputs) { keys.append("outputs.topics") }
+        compare("cockpit.editing") { $0.settings.cockpit.allowsEditing }
+        // An edit can put any topic to use.
+        let renamed = settings.outputs.topics.mapValues(\.value) != running.settings.outputs.topics.mapValues(\.value)
+        if topics(outputs) != topics(started ?? running.outputs) || settings.cockpit.allowsEditing && renamed {
+            keys.append("outputs.topics")
+        }
         compare("outputs.format") { $0.settings.outputs.format }
         compare("snapshots") { configuration in
             let snapshots = configuration.settings.snapshots

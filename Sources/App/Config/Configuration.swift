@@ -16,7 +16,7 @@ import Settings
 import Worker
 
 /// A validated configuration that is ready to run.
-package struct Configuration {
+package struct Configuration: Sendable {
     /// The instance name, which is part of the names that identify this process to Kafka. It defaults to the host name.
     package var instance: String
     package var settings: Settings
@@ -66,9 +66,7 @@ package struct Configuration {
         let zone = validator.zone(settings.time.zone)
         let money = validator.money(settings.money)
         var settings = settings
-        let ladders = settings.ladders.map(LadderSource.init)
         let scores = settings.scores.map { ScoreSettings($0, exponent: money.exponent, problems) }
-        validator.topics(settings, ladders)
         if let listen = settings.listen, ListenAddress(listen.value) == nil {
             problems.add(
                 at: listen,
@@ -99,36 +97,55 @@ package struct Configuration {
             if let registry = settings.schemaRegistry { environment.checkRegistry(registry) }
             environment.folder(settings.snapshots.folder)
         }
-        validator.names(settings)
-        validator.rules(&settings, scores, money)
-        DestinationCheck(settings: settings, problems: problems).run()
+        validator.definitions(&settings, scores, money)
         Configuration.checkReceive(settings.receive, problems)
-        PlaybookCheck(settings: settings, exponent: money.exponent, problems: problems).run()
         let emitFrom = validator.emitFrom(settings)
         guard problems.list.isEmpty else { return nil }
         var version = Version(
-            engineNumber: Engine.revision, ladders: ladders, warnings: settings.warnings.map(WarningSource.init),
-            halfLives: settings.halfLives,
+            engineNumber: Engine.revision, ladders: [], warnings: [], halfLives: settings.halfLives,
             zone: zone, clockMode: settings.time.usesEventClock ? .event : .wall, maxFuture: settings.time.maxFuture,
             limits: StateLimits(
                 customers: settings.limits.customersPerShard ?? Limits.customersPerShard,
                 bytes: settings.limits.bytesPerShard), money: money,
             mappings: Configuration.mappings(settings, sources))
-        (version.scores, version.schema, version.tags) = (scores, settings.schema, settings.tags.map(TagSource.init))
-        (version.playbooks, version.contact) = (settings.playbooks.map(PlaybookSource.init), ContactPolicy(settings))
+        (version.scores, version.schema, version.contact) = (scores, settings.schema, ContactPolicy(settings))
         (version.mergesCustomers, version.erasesCustomers) = (settings.identity != nil, settings.erasure != nil)
         version.visitors = settings.visitors
         version.writesProfiles = settings.outputs.writesProfiles
-        do throws(RulesetProblem) { rules = try version.ruleset() } catch {
+        guard let rules = Configuration.compile(settings, into: &version, problems) else { return nil }
+        (self.settings, self.version, self.emitFrom) = (settings, version, emitFrom)
+        (self.sources, self.rules) = (sources, rules)
+        (identity, erasure) = (settings.identityPolicy, settings.erasurePolicy)
+        instance = settings.instance?.value ?? Configuration.hostName()
+    }
+
+    /// Puts the validated ladders, warnings, tags and playbooks into `version`, and compiles them.
+    private static func compile(_ settings: Settings, into version: inout Version, _ problems: Problems) -> Ruleset? {
+        (version.ladders, version.tags) = (settings.ladders.map(LadderSource.init), settings.tags.map(TagSource.init))
+        version.warnings = settings.warnings.map(WarningSource.init)
+        version.playbooks = settings.playbooks.map(PlaybookSource.init)
+        do throws(RulesetProblem) {
+            let rules = try version.ruleset()
+            ConfigurationValidator(problems: problems).ladderNames(settings, rules)
+            return validateQueries(settings.cockpit, by: rules, problems) ? rules : nil
+        } catch {
             problems.add(FileLocation(line: 1, column: 1), "ladders", "\(error)")
             return nil
         }
-        validator.ladderNames(settings, rules)
-        guard Configuration.validateQueries(settings.cockpit, by: rules, problems) else { return nil }
-        (self.settings, self.version, self.emitFrom) = (settings, version, emitFrom)
-        self.sources = sources
-        (identity, erasure) = (settings.identityPolicy, settings.erasurePolicy)
-        instance = settings.instance?.value ?? Configuration.hostName()
+    }
+
+    /// Validates and compiles the rules after edits have changed `settings`. After a problem, discard this value.
+    mutating func recompile(_ problems: Problems) {
+        let validator = ConfigurationValidator(problems: problems, isForEdits: true)
+        validator.definitions(&settings, version.scores, version.money)
+        if problems.list.isEmpty { rules = Configuration.compile(settings, into: &version, problems) ?? rules }
+    }
+
+    mutating func pause(_ playbooks: [String]) {
+        if playbooks.isEmpty { return }
+        version.playbooks.removeAll { playbooks.contains($0.name) }
+        // No rule refers to a playbook, so the rest still compiles.
+        rules = (try? version.ruleset()) ?? rules
     }
 
     package var compiled: VersionCompatibility.CompiledVersion { (version, rules) }

@@ -8,6 +8,7 @@ import Worker
 
 struct ConfigurationValidator {
     let problems: Problems
+    var isForEdits = false
 
     func add(_ location: FileLocation, _ key: String, _ message: String) { problems.add(location, key, message) }
 
@@ -122,7 +123,8 @@ struct ConfigurationValidator {
             hasTags: !settings.tags.isEmpty, hasPlaybooks: !settings.playbooks.isEmpty,
             readsFeedback: settings.campaigns.feedback != nil
         ).union(enabled)
-        let keys = Set(own + outputs.eventOutputs(ladders: ladders, using: optional).map(\.key))
+        let keys = Set(
+            own + outputs.eventOutputs(ladders: ladders, using: optional).map(\.key) + settings.editableLadders)
         for (key, topic) in settings.outputs.topics where !keys.contains(key) && !optionalKeys.contains(key) {
             add(
                 topic.location, "outputs.topics.\(key)",
@@ -188,7 +190,7 @@ struct ConfigurationValidator {
         }
         // If every ladder comes from a preset, report the problem at the `preset` key.
         if ladderCount > Limits.ladders,
-            let last = settings.ladders.last.flatMap({ $0.name.location.file == 0 ? $0.name : settings.preset })
+            let last = settings.ladders.last.flatMap({ $0.name.location.file <= 0 ? $0.name : settings.preset })
         {
             problems.add(
                 at: last,
@@ -206,6 +208,15 @@ struct ConfigurationValidator {
         }
     }
 
+    /// Checks the ladders, warnings, tags and playbooks, and the settings that refer to them.
+    func definitions(_ settings: inout Settings, _ scores: ScoreSettings?, _ money: MoneyRules) {
+        topics(settings, settings.ladders.map(LadderSource.init))
+        names(settings)
+        rules(&settings, scores, money)
+        DestinationCheck(settings: settings, problems: problems).run()
+        PlaybookCheck(settings: settings, exponent: money.exponent, problems: problems).run()
+    }
+
     func rules(_ settings: inout Settings, _ scores: ScoreSettings?, _ money: MoneyRules) {
         func problems(_ warnings: [WarningSettings]) -> [RulesetProblem] {
             Ruleset.problems(
@@ -218,7 +229,7 @@ struct ConfigurationValidator {
         if found.isEmpty { return }
         // A file written for 0.3.0 may leave no room for this warning's window or statistic, and must still load.
         let older = settings.warnings.filter { $0.name.value != "no_second_order" || $0.name.location.file == 0 }
-        if problems(older).isEmpty {
+        if !isForEdits, problems(older).isEmpty {
             settings.warnings = older
             return
         }
@@ -247,7 +258,7 @@ struct ConfigurationValidator {
             + "the same name; 'rfmd presets NAME' prints a preset to copy from"
         add(
             when.location(atByte: problem.offset, of: when.value), when.key,
-            problem.message + (when.location.file == 0 ? "" : advice))
+            problem.message + (when.location.file <= 0 ? "" : advice))
     }
 
     func emitFrom(_ settings: Settings) -> Int64? {

@@ -24,7 +24,7 @@ struct ChosenEvents {
         routes = Set(routed.map { ActionPolicy.Route(playbook: $0.playbook, arm: $0.arm) })
         // A destination that receives a playbook's actions gets no events by default, because those events would
         // include the customers in the playbook's control group.
-        let usesDefault = words.isEmpty && routed.isEmpty
+        let usesDefault = words.isEmpty && !settings.playbookDestinations.contains(destination.name.value)
         ladders = usesDefault ? Array(names.prefix(1)) : names.filter(words.contains)
         if usesDefault { return }
         hasWarnings = words.contains("warnings")
@@ -167,7 +167,7 @@ struct DestinationCheck {
             return failing.isEmpty
         }
         let chosen = ChosenEvents(destination, settings)
-        if destination.events.isEmpty && !chosen.routes.isEmpty {
+        if destination.events.isEmpty && settings.playbookDestinations.contains(destination.name.value) {
             let reason =
                 "filters do not apply to actions, and a playbook's destination gets no other events unless 'events' lists them"
             for filter in DestinationSettings.Filter.allCases { _ = require(filter, because: reason) { _ in false } }

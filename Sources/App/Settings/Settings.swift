@@ -38,6 +38,12 @@ package struct Settings: Sendable {
     package var tags: [TagSettings] = []
     /// The automated campaigns.
     package var playbooks: [PlaybookSettings] = []
+    /// The destinations of the file's own playbooks. Edits do not change which events a destination gets by default.
+    package var playbookDestinations: Set<String> = []
+    /// The ladders, warnings, tags and playbooks as written, by name.
+    package var definitions: [RuleSection: [String: Definition]] = [:]
+    /// The names that the presets define, including those that the file replaces.
+    var presetNames: [RuleSection: Set<String>] = [:]
     package var contact = ContactSettings()
     package var campaigns = CampaignsSettings()
     package var scores: ScoringSettings?

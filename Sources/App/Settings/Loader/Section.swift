@@ -13,6 +13,9 @@ package final class Problems {
         files = [(file, source)]
     }
 
+    /// Creates a list for callers that need only keys and messages.
+    package convenience init() { self.init(file: "", source: SourceText("")) }
+
     /// Registers another file and returns the index that its locations use as `FileLocation.file`.
     func addFile(_ name: String, _ source: SourceText) -> Int {
         files.append((name, source))
@@ -20,7 +23,7 @@ package final class Problems {
     }
 
     package func add(_ location: FileLocation, _ key: String, _ message: String) {
-        let (name, source) = files[location.file]
+        let (name, source) = files[files.indices.contains(location.file) ? location.file : 0]
         // For a truncated file, libyaml reports the line after the last one, which has no text to show.
         let location = source.clamped(location)
         list.append(
@@ -137,7 +140,7 @@ struct Section {
             return nil
         }
         // Variables are not expanded in format files. Such files are meant to be shared, and their author cannot know
-        // this machine's variables.
+        // this machine's variables. Nor are they in edits, whose author must not read them.
         if node.location.file != 0 { return Located(raw, location: node.location, locations: node.locations, key: key) }
         do {
             let text = try Environment.expand(raw, keepsUnsetVariables: keepsUnsetVariables)
@@ -187,10 +190,11 @@ struct Section {
         return value
     }
 
+    static let flags = ["true": true, "false": false, "yes": true, "no": false, "on": true, "off": false]
+
     mutating func flag(_ key: String) -> Bool? {
         guard let text = text(key) else { return nil }
-        let words = ["true": true, "false": false, "yes": true, "no": false, "on": true, "off": false]
-        if let flag = words[text.value.lowercased()] { return flag }
+        if let flag = Section.flags[text.value.lowercased()] { return flag }
         problems.add(at: text, "expected true or false, found '\(text.value)'")
         return nil
     }

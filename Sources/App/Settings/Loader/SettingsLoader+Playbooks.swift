@@ -9,7 +9,7 @@ extension SettingsLoader {
     /// The valid range for `expires` and for a campaign's measurement window, in milliseconds.
     private static let lifetimeRange: ClosedRange<Int64> = 60_000...86_400_000 * 365
 
-    static func playbooks(_ root: inout Section) -> [PlaybookSettings] {
+    static func playbooks(_ root: inout Section, _ definitions: inout [String: Definition]) -> [PlaybookSettings] {
         let (items, problems) = (root.items("playbooks"), root.problems)
         if items.count > Limits.playbooks {
             problems.add(
@@ -21,8 +21,16 @@ extension SettingsLoader {
             var section = Section(item, path: "playbooks[\(index)]", problems: problems)
             guard case .mapping = item.content else { return nil }
             let name = section.uniqueName(among: &names, "there is already a playbook named")
+            if let name { definitions[name.value] = Definition(node: item) }
             return playbook(&section, name ?? Located("", location: item.location, key: section.fullKey("name")))
         }
+    }
+
+    static func editedPlaybook(_ node: YAMLNode, _ path: String, _ problems: Problems) -> PlaybookSettings? {
+        var section = Section(node, path: path, problems: problems)
+        guard let name = section.required("name", at: node.location) else { return nil }
+        checkName(name, problems)
+        return playbook(&section, name)
     }
 
     private static func playbook(_ section: inout Section, _ name: Located<String>) -> PlaybookSettings {

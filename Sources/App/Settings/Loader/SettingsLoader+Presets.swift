@@ -9,17 +9,28 @@ extension SettingsLoader {
         let names = presetNames(&root)
         settings.preset = names.first
         for name in names.isEmpty ? [PresetFiles.defaultName] : names.map(\.value) where name != "none" {
-            guard let bytes = PresetFiles.file(name) else { preconditionFailure("the preset '\(name)' has no file") }
-            let source = SourceText(String(decoding: bytes, as: UTF8.self))
-            let file = root.problems.addFile("preset \(name)", source)
-            guard let node = try? YAMLReader.read(bytes, source)?.inFile(file) else {
-                preconditionFailure("the preset '\(name)' is not valid YAML")
-            }
-            var preset = Section(node, path: "", problems: root.problems)
-            mergeRules(&preset, into: &settings)
-            preset.finish()
+            mergePreset(name, into: &settings, root.problems)
         }
         mergeRules(&root, into: &settings)
+    }
+
+    /// Returns the rules and declarations of one of `PresetFiles.names`.
+    package static func preset(_ name: String) -> Settings {
+        var settings = Settings()
+        mergePreset(name, into: &settings, Problems())
+        return settings
+    }
+
+    private static func mergePreset(_ name: String, into settings: inout Settings, _ problems: Problems) {
+        guard let bytes = PresetFiles.file(name) else { preconditionFailure("the preset '\(name)' has no file") }
+        let source = SourceText(String(decoding: bytes, as: UTF8.self))
+        let file = problems.addFile("preset \(name)", source)
+        guard let node = try? YAMLReader.read(bytes, source)?.inFile(file) else {
+            preconditionFailure("the preset '\(name)' is not valid YAML")
+        }
+        var preset = Section(node, path: "", problems: problems)
+        mergeRules(&preset, preset: name, into: &settings)
+        preset.finish()
     }
 
     /// Reads `preset`, which is one name or a list of names, and returns the valid ones.
@@ -46,24 +57,27 @@ extension SettingsLoader {
 
     /// Merges one file's rules and declarations into `settings`. Each overrides any entry of the same name from an
     /// earlier file.
-    private static func mergeRules(_ file: inout Section, into settings: inout Settings) {
-        func merge<Item>(_ item: Item?, into items: inout [Item], name: (Item) -> Located<String>) {
-            guard let item else { return }
-            let new = name(item)
-            let replaced = items.firstIndex {
-                name($0).value == new.value && name($0).location.file != new.location.file
+    private static func mergeRules(_ file: inout Section, preset: String? = nil, into settings: inout Settings) {
+        func merged<Item>(
+            _ section: RuleSection, _ earlier: [Item], _ read: (YAMLNode, String, Problems) -> Item?,
+            name: (Item) -> Located<String>
+        ) -> [Item] {
+            var items = earlier
+            for (index, node) in file.items(section.rawValue).enumerated() {
+                guard let item = read(node, "\(section)[\(index)]", file.problems) else { continue }
+                let new = name(item)
+                let replaced = items.firstIndex {
+                    name($0).value == new.value && name($0).location.file != new.location.file
+                }
+                if let replaced { items[replaced] = item } else { items.append(item) }
+                settings.definitions[section, default: [:]][new.value] = Definition(node: node, preset: preset)
+                if preset != nil { settings.presetNames[section, default: []].insert(new.value) }
             }
-            if let replaced { items[replaced] = item } else { items.append(item) }
+            return items
         }
-        for (index, node) in file.items("ladders").enumerated() {
-            merge(ladder(node, "ladders[\(index)]", file.problems), into: &settings.ladders, name: \.name)
-        }
-        for (index, node) in file.items("warnings").enumerated() {
-            merge(warning(node, "warnings[\(index)]", file.problems), into: &settings.warnings, name: \.name)
-        }
-        for (index, node) in file.items("tags").enumerated() {
-            merge(tag(node, "tags[\(index)]", file.problems), into: &settings.tags, name: \.name)
-        }
+        settings.ladders = merged(.ladders, settings.ladders, ladder, name: \.name)
+        settings.warnings = merged(.warnings, settings.warnings, warning, name: \.name)
+        settings.tags = merged(.tags, settings.tags, tag, name: \.name)
         mergeDeclarations(&file, into: &settings.schema)
     }
 }

@@ -104,7 +104,8 @@ package enum SettingsLoader {
         readRules(&root, into: &settings)
         settings.inputs = inputs(&root, settings, isRequired: needsKafka)
         if settings.routesCustomers { settings.requests = nativeInput("requests", root, settings) }
-        settings.playbooks = playbooks(&root)
+        settings.playbooks = playbooks(&root, &settings.definitions[.playbooks, default: [:]])
+        settings.playbookDestinations = Set(settings.playbooks.flatMap(\.arms).compactMap(\.action.destination?.value))
         settings.contact = contact(&root)
         settings.campaigns = campaigns(&root)
         settings.time = time(&root)

@@ -7,6 +7,8 @@ package struct FileLocation: Equatable, Sendable {
     /// The index of the file. The configuration file is 0, and the files that it refers to are numbered in the order
     /// they were read.
     package var file = 0
+    /// The value of `file` for an edit from the cockpit.
+    static let edit = -1
 
     package init(line: Int, column: Int) {
         self.line = line

@@ -23,6 +23,8 @@ package struct CockpitSettings: Sendable {
     package var acceptsFollowUpMarks = true
     /// Whether this cockpit publishes its alerts to Kafka. Enable it on only one cockpit per consumer group.
     package var publishesAlerts = false
+    /// Whether managers can change rules and playbooks in the cockpit. The daemon and the sender read this too.
+    package var allowsEditing = false
     package var lists: [ListSettings] = []
     package var report = ReportSettings()
 
@@ -64,6 +66,7 @@ extension SettingsLoader {
         }
         cockpit.acceptsFollowUpMarks = section.flag("ticks") ?? cockpit.acceptsFollowUpMarks
         cockpit.publishesAlerts = section.flag("alerts") ?? cockpit.publishesAlerts
+        cockpit.allowsEditing = section.flag("editing") ?? cockpit.allowsEditing
         cockpit.lists = section.items("lists").enumerated().map {
             list(Section($1, path: "\(section.fullKey("lists"))[\($0)]", problems: section.problems))
         }

@@ -1,0 +1,92 @@
+// Keeps each ladder, warning, tag and playbook as it was written, so that edits can replace it and be printed.
+import Model
+
+package enum RuleSection: String, CaseIterable, Sendable { case ladders, warnings, tags, playbooks }
+
+package struct Definition: Sendable {
+    package var node: YAMLNode
+    var preset: String?
+
+    /// Identifies what the file says. A preset counts by its name, so an upgrade that changes it overrides no edit.
+    package var digest: Digest { Digest(of: Array((preset ?? node.canonical).utf8)) }
+}
+
+extension Settings {
+    /// The names that a section defines, in order.
+    package func names(in section: RuleSection) -> [String] {
+        switch section {
+        case .ladders: ladders.map(\.name.value)
+        case .warnings: warnings.map(\.name.value)
+        case .tags: tags.map(\.name.value)
+        case .playbooks: playbooks.map(\.name.value)
+        }
+    }
+
+    /// The ladders whose topics the daemon creates at startup. Edits can define only these.
+    package var editableLadders: [String] {
+        let own = names(in: .ladders)
+        return cockpit.allowsEditing ? own + Settings.presetLadders.subtracting(own).sorted() : own
+    }
+
+    private static let presetLadders = Set(PresetFiles.names.flatMap { SettingsLoader.preset($0).names(in: .ladders) })
+
+    /// Replaces or adds a definition, or removes it if `text` is nil. The keys of problems start with `SECTION.NAME`.
+    package mutating func define(_ name: String, in section: RuleSection, as text: String?, _ problems: Problems) {
+        let (path, index) = ("\(section).\(name)", names(in: section).firstIndex(of: name))
+        let start = FileLocation(line: 1, column: 1)
+        var node: YAMLNode?
+        if let text {
+            do { node = try YAMLNode.read(edit: text) } catch { return problems.add(start, path, error.message) }
+            guard case .mapping? = node?.content else { return problems.add(start, path, "expected a mapping") }
+        }
+        let consent = section == .playbooks ? index.flatMap { playbooks[$0].consent?.value } : nil
+        node?.setDefault("consent", consent)
+        node?.setDefault("name", name)
+        func replace<Item>(in items: inout [Item], _ read: (YAMLNode, String, Problems) -> Item?) -> Item? {
+            let item = node.flatMap { read($0, path, problems) }
+            if let index { items.remove(at: index) }
+            if let item { items.insert(item, at: index ?? items.count) }
+            return item
+        }
+        let written: Located<String>?
+        switch section {
+        case .ladders: written = replace(in: &ladders, SettingsLoader.ladder)?.name
+        case .warnings: written = replace(in: &warnings, SettingsLoader.warning)?.name
+        case .tags: written = replace(in: &tags, SettingsLoader.tag)?.name
+        case .playbooks:
+            let playbook = replace(in: &playbooks, SettingsLoader.editedPlaybook)
+            written = playbook?.name
+            if let chosen = playbook?.consent, chosen.value != consent {
+                problems.add(at: chosen, "only the configuration file can choose a consent: remove this key")
+            }
+        }
+        if let written, written.value != name { problems.add(at: written, "must be '\(name)'") }
+        if let node { definitions[section, default: [:]][name] = Definition(node: node) }
+    }
+
+    /// Returns the top-level keys to replace in `file` so that it has these edited rules.
+    package func yaml(replacing file: Settings) -> [String] {
+        // A file cannot remove a preset's object. It must then do without presets, and spell out the rest.
+        let dropsPresets = presetNames.contains { !$1.isSubset(of: names(in: $0)) }
+        var lines: [String] = []
+        if dropsPresets {
+            lines = ["preset: none"]
+            let attributes = schema.attributes.map { "\($0.name): \($0.type.rawValue)" }
+            if !attributes.isEmpty { lines.append("attributes: { \(attributes.joined(separator: ", ")) }") }
+            for (key, names) in [("dimensions", schema.dimensions), ("actions", schema.actions)] where !names.isEmpty {
+                lines.append("\(key): [\(names.joined(separator: ", "))]")
+            }
+        }
+        for section in RuleSection.allCases {
+            func items(_ settings: Settings, withPresets: Bool) -> [String] {
+                settings.names(in: section).compactMap { settings.definitions[section]?[$0] }
+                    .filter { withPresets || $0.preset == nil }.flatMap(\.node.yamlItem)
+            }
+            let edited = items(self, withPresets: dropsPresets)
+            if edited != items(file, withPresets: false) {
+                lines += ["\(section):\(edited.isEmpty ? " []" : "")"] + edited
+            }
+        }
+        return lines
+    }
+}

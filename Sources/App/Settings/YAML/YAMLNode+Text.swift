@@ -1,0 +1,105 @@
+// Converts the definition of a ladder, warning, tag or playbook between YAML nodes, JSON and YAML text.
+import Model
+
+extension YAMLNode {
+    /// Reads an edit's definition. JSON is YAML, except for its surrogate pairs and for some unescaped characters.
+    static func read(edit text: String) throws(YAMLReader.Failure) -> YAMLNode? {
+        let escapes = /\\u([dD][89abAB][0-9a-fA-F]{2})\\u([0-9a-fA-F]{4})|\\\\/.matchingSemantics(.unicodeScalar)
+        let joined = text.replacing(escapes) { match in
+            let units = [match.1, match.2].compactMap { UInt16($0 ?? "", radix: 16) }
+            return units.isEmpty ? String(match.0) : String(decoding: units, as: UTF16.self)
+        }
+        let yaml = joined.unicodeScalars.map { $0 < " " ? String($0) : escaped($0) }.joined()
+        return try YAMLReader.read(Array(yaml.utf8), SourceText(yaml))?.inFile(FileLocation.edit).withoutNulls
+    }
+
+    private var withoutNulls: YAMLNode {
+        switch content {
+        case .scalar: return self
+        case .sequence(let items): return YAMLNode(content: .sequence(items.map(\.withoutNulls)), location: location)
+        case .mapping(let pairs):
+            let kept = pairs.filter { if case .scalar("null", isPlain: true) = $1.content { false } else { true } }
+            return YAMLNode(content: .mapping(kept.map { ($0, $1.withoutNulls) }), location: location)
+        }
+    }
+
+    /// The entries of a mapping that have a value.
+    private var entries: [(key: String, value: YAMLNode)] {
+        guard case .mapping(let pairs) = content else { return [] }
+        return pairs.compactMap { key, value in
+            if case .scalar("", isPlain: true) = value.content { return nil }
+            return if case .scalar(let name, _) = key.content { (name, value) } else { nil }
+        }
+    }
+
+    /// Adds `key` to a mapping that lacks it.
+    mutating func setDefault(_ key: String, _ value: String?) {
+        guard let value, case .mapping(let pairs) = content, !entries.contains(where: { $0.key == key }) else { return }
+        let nodes = [key, value].map { YAMLNode(content: .scalar($0, isPlain: false), location: location) }
+        content = .mapping([(nodes[0], nodes[1])] + pairs)
+    }
+
+    /// The definition with its variables expanded. All values but ranks, weights and flags are strings.
+    package var json: String {
+        json(path: [], sortsKeys: false) { raw, path in
+            let text = location.file == 0 ? (try? Environment.expand(raw, keepsUnsetVariables: true)) ?? raw : raw
+            return switch path {
+            case ["rungs", "rank"], ["arms", "weight"]: String(Int(text) ?? 0)
+            case ["rungs", "lost"], ["once_per_silence"]: String(Section.flags[text.lowercased()] == true)
+            default: Self.quoted(text)
+            }
+        }
+    }
+
+    /// A form that depends on neither layout nor environment. Edits store its digest, so it must never change.
+    var canonical: String {
+        json(path: [], sortsKeys: true) { text, path in
+            Self.quoted(path.last == "when" ? text.split { " \t\n".contains($0) }.joined(separator: " ") : text)
+        }
+    }
+
+    private func json(path: [String], sortsKeys: Bool, _ scalar: (String, [String]) -> String) -> String {
+        switch content {
+        case .scalar(let text, _): return scalar(text, path)
+        case .sequence(let items):
+            return "[\(items.map { $0.json(path: path, sortsKeys: sortsKeys, scalar) }.joined(separator: ","))]"
+        case .mapping:
+            let members = entries.map {
+                "\(Self.quoted($0)):\($1.json(path: path + [$0], sortsKeys: sortsKeys, scalar))"
+            }
+            return "{\((sortsKeys ? members.sorted() : members).joined(separator: ","))}"
+        }
+    }
+
+    /// The definition as an item of a list in the configuration file.
+    var yamlItem: [String] {
+        let lines = entries.flatMap { key, value -> [String] in
+            guard case .sequence(let items) = value.content, !items.isEmpty else { return ["\(key): \(value.yaml)"] }
+            return ["\(key):"] + items.flatMap(\.yamlItem)
+        }
+        return lines.enumerated().map { ($0 == 0 ? "  - " : "    ") + $1 }
+    }
+
+    /// The value on one line. Only what came from the configuration file can refer to a variable.
+    private var yaml: String {
+        func word(_ text: String) -> String { PortraitSchema.isName(text) ? text : Self.quoted(text) }
+        return switch content {
+        case .scalar(let text, _): word(location.file == 0 ? text : text.replacing("$", with: "$$"))
+        case .sequence(let items): "[\(items.map(\.yaml).joined(separator: ", "))]"
+        case .mapping: "{ \(entries.map { "\(word($0)): \($1.yaml)" }.joined(separator: ", ")) }"
+        }
+    }
+
+    /// Returns a string literal that JSON and YAML read alike.
+    private static func quoted(_ text: String) -> String {
+        "\"\(text.unicodeScalars.map { $0 == "\"" || $0 == "\\" ? "\\\($0)" : escaped($0) }.joined())\""
+    }
+
+    private static func escaped(_ scalar: Unicode.Scalar) -> String {
+        switch scalar.value {
+        case ..<0x20, 0x7F...0xA0, 0x2028...0x202E, 0x2066...0x2069, 0xFEFF, 0xFFFE, 0xFFFF:
+            "\\u" + String(0x10000 + scalar.value, radix: 16).dropFirst()
+        default: String(scalar)
+        }
+    }
+}
