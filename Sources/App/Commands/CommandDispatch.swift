@@ -76,6 +76,7 @@ private func run(_ invocation: Invocation) throws -> Int32 {
     case "replay": try ReplayCommand.run(invocation)
     case "dlq": try DLQCommand.run(invocation)
     case "backup": try BackupCommand.run(invocation)
+    case "edits": try EditsCommand.run(invocation)
     case "resume": try ResumeCommand.run(invocation)
     case "restore": try RestoreCommand.run(invocation)
     case "recount": try RecountCommand.run(invocation)

@@ -1,5 +1,6 @@
 // Loads the configuration file given on the command line. If none was given and the default file is missing, explains
 // what to do.
+import Backup
 import Config
 import Daemon
 import Glibc
@@ -24,6 +25,17 @@ extension Invocation {
     func loadedConfiguration(isForKafka: Bool = true, secrets: SecretReading = .all) -> Configuration? {
         do { try requireConfigurationFile() } catch { return nil }
         return loadConfiguration(configPath, isForKafka: isForKafka, secrets: secrets)
+    }
+
+    /// Adds the running group's edits to `file`, unless the command works on --state. Commands that ask the cockpit
+    /// need no access to Kafka, so a failure is only a warning.
+    func addingEdits(to file: Configuration) -> Configuration {
+        guard file.settings.cockpit.allowsEditing, value("state") == nil else { return file }
+        do { return file.edited(by: try VersionsTopic.read(Configuration.load(configPath))).configuration } catch {
+            let reason = (error as? SettingsProblems)?.problems.first?.message ?? failureText(error)
+            printError("rfmd \(command): warning: using the file's rules without the cockpit's edits: \(reason)\n")
+            return file
+        }
     }
 
     /// Ends the command with advice if it has no configuration file to read.

@@ -66,7 +66,7 @@ struct RecountCommand {
         kept?.keep()
         try BackupFolder(configuration.settings).noteRecount()
         if keepsOrders { try versions?.write([RestoreMarker.record(group: client.group, isSet: true)]) }
-        if !losses.aliases.isEmpty || configuration.version.keepsContacts {
+        if !losses.aliases.isEmpty || configuration.mayKeepContacts {
             try versions?.prepareRecount(configuration, aliases: losses.aliases)
         }
         printOut(losses.commands(invocation))
@@ -86,7 +86,7 @@ struct RecountCommand {
         deletion.deleteKeptFiles()
         printOut(
             "On its next start, rfmd rebuilds the state from the inputs without emitting events for past records.\n"
-                + (configuration.version.playbooks.isEmpty
+                + (configuration.version.playbooks.isEmpty && !configuration.settings.cockpit.allowsEditing
                     ? ""
                     : "Playbooks lose their waits and open actions. Refusals, caps and 'again' still apply, or else actions pause until 'rfmd resume' (docs/consent.md).\n")
                 + (configuration.sources.isEmpty || keepsOrders
@@ -120,7 +120,7 @@ struct RecountCommand {
         defer { withExtendedLifetime(scratch) {} }
         let (path, manifest) =
             try saved ?? (scratch.path, BackupCommand.write(scratch.path, configuration, isLenient: true))
-        try KeptOrders(configuration, manifest).reduce(path, to: keptPath, acceptsLoss: acceptsLoss)
+        try KeptOrders(configuration.withEdits(), manifest).reduce(path, to: keptPath, acceptsLoss: acceptsLoss)
     }
 
     /// Checks that the kept orders can be restored, and returns the step that does it.

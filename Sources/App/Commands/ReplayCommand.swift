@@ -29,7 +29,8 @@ final class ReplayCommand {
 
     static func run(_ invocation: Invocation) throws {
         let readsTopics = invocation.value("topic") != nil
-        var configuration = try readsTopics ? invocation.configuration() : invocation.configurationForFiles()
+        var configuration =
+            try readsTopics ? invocation.configuration().withEdits() : invocation.configurationForFiles()
         if let path = invocation.value("fit") {
             configuration.use(try FitFile.load(path, for: configuration))
         }

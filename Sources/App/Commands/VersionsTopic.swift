@@ -1,4 +1,4 @@
-// Reads and writes `rfm.versions` for commands. The topic holds the consumer group's fits and its contact ledger.
+// Reads and writes `rfm.versions` for commands. The topic holds the consumer group's fits, edits and contact ledger.
 import Codec
 import Config
 import Intake
@@ -6,6 +6,7 @@ import KafkaTransport
 import Model
 import Offline
 import Rules
+import Settings
 import Worker
 
 struct VersionsTopic {
@@ -25,6 +26,11 @@ struct VersionsTopic {
         return fits
     }
 
+    /// Reads the topic, which counts as empty if it does not exist.
+    static func read(_ configuration: Configuration) throws(TextFailure) -> PublishedFits {
+        try VersionsTopic(configuration)?.read() ?? PublishedFits(group: configuration.settings.kafka.group)
+    }
+
     /// Publishes a fit, and returns once the brokers have stored it.
     func publish(_ fit: Fit, heldBackShare: UInt16? = nil) throws(TextFailure) {
         let record = FitRecord(fit, publishedAt: TrustedClock.systemClocks().real, heldBackShare: heldBackShare)
@@ -35,7 +41,7 @@ struct VersionsTopic {
     /// If the rules keep contacts, also pauses actions if the state that is about to be deleted may know more than the ledger.
     func prepareRecount(_ configuration: Configuration, aliases list: [AliasTable.Alias]) throws(TextFailure) {
         let topics = configuration.outputs
-        let shards = configuration.version.keepsContacts ? try client.ask(client.topics())[topics.journal] ?? 0 : 0
+        let shards = configuration.mayKeepContacts ? try client.ask(client.topics())[topics.journal] ?? 0 : 0
         let ledger = list.isEmpty ? nil : ContactLedger(group: client.group, now: TrustedClock.systemClocks().real)
         let pause = try client.ask(
             ActionPause.beforeRecount(group: client.group, topics, shards: shards, client.reader(), loading: ledger))
@@ -53,4 +59,14 @@ struct VersionsTopic {
     func write(_ records: [(key: [UInt8], value: [UInt8])]) throws(TextFailure) {
         try client.ask(client.write(records, to: name))
     }
+}
+
+extension Configuration {
+    /// Adds the edits in force to the file's rules. It contacts the brokers only if editing is on.
+    func withEdits() throws(TextFailure) -> Configuration {
+        settings.cockpit.allowsEditing ? edited(by: try VersionsTopic.read(self)).configuration : self
+    }
+
+    /// With editing on, a playbook that is now paused or removed may have contacted customers.
+    var mayKeepContacts: Bool { version.keepsContacts || settings.cockpit.allowsEditing }
 }

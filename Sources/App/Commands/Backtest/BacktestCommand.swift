@@ -82,7 +82,8 @@ struct BacktestCommand {
         var parameters = ["as": isJSON ? "json" : "text"]
         parameters["cut"] = cutoffDay.map(CivilTime.text(day:))
         parameters["horizon"] = (horizonDays ?? configuration?.fitHorizon).map { "\($0)d" }
-        let request = HTTPRequest("/v1/\(report.rawValue)", parameters, post: configuration?.version.encoded ?? [])
+        let version = configuration.map(invocation.addingEdits)?.version
+        let request = HTTPRequest("/v1/\(report.rawValue)", parameters, post: version?.encoded ?? [])
         do throws(TextFailure) {
             let response = try runner.send(request)
             if response.status == 200 { return response.body }

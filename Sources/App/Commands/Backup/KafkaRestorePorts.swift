@@ -34,6 +34,7 @@ final class KafkaRestorePorts: RestoreCluster, RestorePorts {
         var options = RestoreOptions(
             group: deletion.client.group, topics: configuration.outputs, version: configuration.version,
             sources: configuration.sources.map(\.topic))
+        options.editing = configuration.editableRules
         options.partitions = configuration.eventPartitions
         if configuration.settings.destinations.contains(where: { $0.kind != .postgres }) {
             options.contactsCustomers = true

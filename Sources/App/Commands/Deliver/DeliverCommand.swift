@@ -27,7 +27,8 @@ struct DeliverCommand {
         guard let subcommand = invocation.operands.first else {
             return SenderProcess(configPath: invocation.configPath).run { invocation.loadedConfiguration() }
         }
-        let configuration = try invocation.configuration(isForKafka: false)
+        var configuration = try invocation.configuration(isForKafka: false)
+        if ["test", "sync"].contains(subcommand) { configuration = invocation.addingEdits(to: configuration) }
         let command = DeliverCommand(invocation: invocation, configuration: configuration)
         let named = configuration.settings.destinations.first { $0.name.value == invocation.operands.dropFirst().first }
         switch subcommand {

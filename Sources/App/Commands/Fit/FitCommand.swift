@@ -86,7 +86,9 @@ enum FitCommand {
     private static func fitState(_ invocation: Invocation, horizon: Int64?) throws -> FitReport {
         let (runner, configuration) = try invocation.stateRunner()
         defer { runner.printWarnings() }
-        do { return try runner.fit(configuration, horizon: horizon) } catch { throw invocation.failure(error.text) }
+        do { return try runner.fit(configuration.map(invocation.addingEdits), horizon: horizon) } catch {
+            throw invocation.failure(error.text)
+        }
     }
 }
 

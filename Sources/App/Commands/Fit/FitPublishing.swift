@@ -39,13 +39,17 @@ struct FitPublishing {
         }
         try invocation.requireConfigurationFile()
         // Load the configuration without secrets for this check, so that the systemd timer needs secrets only if the
-        // rules use a fit.
-        if action != "list", try !Configuration.load(path, isForKafka: false).rules.needsFit {
+        // rules use a fit or can be edited.
+        var configuration = try Configuration.load(path, isForKafka: false)
+        if action == "list" || configuration.rules.needsFit || configuration.settings.cockpit.allowsEditing {
+            let file = try Configuration.load(path)
+            configuration = try action == "list" ? file.withEdits() : rulesToFit(file)
+        }
+        if action != "list", !configuration.rules.needsFit {
             printNothingToDo("no rule in \(path) needs a fit")
             return NextStep(
                 "see rules that use a fit", invocation.suggestedCommand(["presets", "adaptive"], keeping: []))
         }
-        let configuration = try Configuration.load(path)
         let fitFromFile = try invocation.value("from").map { try FitFile.load($0, for: configuration) }
         guard let topic = try VersionsTopic(configuration) else {
             let reason = "there is no topic '\(configuration.outputs.versions)' yet: start rfmd to create it"
@@ -69,6 +73,15 @@ struct FitPublishing {
             try publishing.refitIfDue()
         }
         return NextStep("see which fit is in force", invocation.suggestedCommand(["fit", "--list"]))
+    }
+
+    /// Returns the edited rules, including the edits that are left out only because they lack a fit.
+    private static func rulesToFit(_ file: Configuration) throws(TextFailure) -> Configuration {
+        guard file.settings.cockpit.allowsEditing else { return file }
+        let published = try VersionsTopic.read(file)
+        let latest = file.applying(published.edits.revisions.latestEdits).configuration
+        let canRun = VersionCompatibility.problem(of: latest.compiled, after: file.compiled) == nil
+        return canRun ? latest : file.edited(by: published).configuration
     }
 
     private static func action(_ invocation: Invocation) throws -> String? {

@@ -21,7 +21,7 @@ struct MergeCommand {
 
     static func run(_ invocation: Invocation) throws {
         try invocation.checkCustomerIDs()
-        let configuration = try invocation.configuration()
+        let configuration = try invocation.configuration().withEdits()
         guard let policy = configuration.identity else { throw invocation.missingFeature("identity: {}") }
         let topics = try LiveTopics(configuration, forIdentity: true)
         defer { topics.close() }

@@ -19,6 +19,7 @@ enum ImportCommand {
         let path = invocation.value("config") ?? OptionTable.defaultConfig
         if invocation.value("config") != nil || access(path, R_OK) == 0 {
             configuration = try Configuration.load(path, isForKafka: invocation.flags.contains("send"))
+            if invocation.flags.contains("send") { configuration = try configuration?.withEdits() }
         }
         if invocation.flags.contains("link"), let configuration, configuration.identity == nil {
             throw invocation.usageError("--link: rfmd would not keep the links. Add 'identity: {}' to \(path) instead")

@@ -143,7 +143,7 @@ enum QueryCommand {
 
     static func whatIf(_ invocation: Invocation) throws -> Int32 {
         // The new configuration may refer to files next to it, so load it here and send the compiled rules version.
-        let candidate = try Configuration.load(invocation.operands[0], isForKafka: false)
+        let candidate = invocation.addingEdits(to: try Configuration.load(invocation.operands[0], isForKafka: false))
         let runner = try self.makeRunner(invocation)
         let isJSON = invocation.flags.contains("json")
         let code = send(invocation, to: runner) { () throws(TextFailure) -> Int32 in

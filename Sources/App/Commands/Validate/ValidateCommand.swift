@@ -53,14 +53,14 @@ struct ValidateCommand {
                 configuration.destinationProblems(), note: "could not be checked, but 'rfmd deliver' needs it")
             let canReceive = report(configuration.receiveProblems(), note: "matters only to 'rfmd receive'")
             guard canDeliver && canReceive else { return ExitCode.configuration }
-            guard checkStart(configuration, invocation) else { return ExitCode.failure }
+            guard let edits = checkBrokers(configuration, invocation) else { return ExitCode.failure }
             // Scripts read the topics and ACLs from standard output. At a terminal they would bury the verdict.
             let showsRequirements = invocation.flags.contains("acls") || isatty(STDOUT_FILENO) != 1
             let requirements =
                 showsRequirements
                 ? KafkaRequirements(configuration).text
                 : "\nAdd --acls to list the topics that rfmd creates and the ACLs that it needs.\n"
-            printOut("\(path): ok\n\(changeNote(configuration))\(fitNote(configuration))\(requirements)")
+            printOut("\(path): ok\n\(changeNote(configuration))\(edits)\(fitNote(configuration))\(requirements)")
             daemonStep(invocation).show()
             return ExitCode.success
         }
@@ -86,20 +86,26 @@ struct ValidateCommand {
         return ExitCode.success
     }
 
-    /// Returns false if the daemon would refuse to start with the existing topics, or if --connect cannot check them.
-    private static func checkStart(_ configuration: Configuration, _ invocation: Invocation) -> Bool {
+    /// Returns a paragraph on the cockpit's edits, which may be empty. Returns nil if the daemon would refuse to start
+    /// with the existing topics, or if --connect cannot check them.
+    private static func checkBrokers(_ configuration: Configuration, _ invocation: Invocation) -> String? {
+        let allowsEditing = configuration.settings.cockpit.allowsEditing
         let (path, isRequired) = (invocation.configPath, invocation.flags.contains("connect"))
         // --acls must work before the ACLs are granted.
         guard isRequired || !invocation.flags.contains("acls") && StartCheck.isInstalled(configuration, at: path)
-        else { return true }
+        else { return allowsEditing ? "\nAdd --connect to list the cockpit's edits.\n" : "" }
         switch StartCheck.run(configuration) {
-        case .passed: return true
+        case .passed:
+            do {
+                let lines = EditsCommand.list(try VersionsTopic.read(configuration), configuration)
+                return lines.isEmpty ? "" : "\n\(lines.joined(separator: "\n"))\n"
+            } catch { return allowsEditing ? "\nThe cockpit's edits cannot be read: \(error.text)\n" : "" }
         case .refused(let reason):
             printError("\(path): rfmd would refuse to start: \(reason)\n")
-            return false
+            return nil
         case .unavailable(let reason):
             printError("\(path): \(isRequired ? "" : "warning: ")the topics were not checked: \(reason)\n")
-            return !isRequired
+            return isRequired ? nil : ""
         }
     }
 

@@ -1,7 +1,7 @@
 // Splits a configuration file into lines, and renders the snippets that error messages show.
 import Model
 
-struct SourceText {
+package struct SourceText {
     /// The lines without their line endings. Lines are split according to YAML's definition of a line break.
     let lines: [[Unicode.Scalar]]
 
@@ -92,7 +92,7 @@ struct SourceText {
 
     /// Returns `text` on one line, with terminal control characters replaced, and truncated to `maxLength` Unicode
     /// scalars.
-    static func sanitised(_ text: String, maxLength: Int) -> String {
+    package static func sanitised(_ text: String, maxLength: Int) -> String {
         var result = ""
         for scalar in text.unicodeScalars.prefix(maxLength) {
             result.unicodeScalars.append(isPrintable(scalar) && scalar != "\t" ? scalar : "\u{FFFD}")

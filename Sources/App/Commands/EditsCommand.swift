@@ -1,0 +1,57 @@
+// `rfmd edits` prints the cockpit's edits as YAML for the configuration file. `rfmd validate` lists them.
+import Codec
+import Config
+import Model
+import Options
+import Settings
+import TextIO
+import Worker
+
+enum EditsCommand {
+    static func run(_ invocation: Invocation) throws {
+        var file = try invocation.configuration()
+        let published = try VersionsTopic.read(file)
+        let list = list(published, file)
+        // The edits can still be moved into the file after editing has been turned off.
+        file.settings.cockpit.allowsEditing = true
+        let edited = file.edited(by: published).configuration
+        let yaml = edited.settings.yaml(replacing: file.settings)
+        var comments =
+            list + [yaml.isEmpty ? "There is nothing to move into the file." : "Replace these keys in the file:"]
+        for destination in file.settings.destinations where destination.events.isEmpty {
+            let name = destination.name.value
+            if edited.actionRoutes.contains(where: { $0.destination == name })
+                != file.settings.playbookDestinations.contains(name)
+            {
+                comments.insert(
+                    "Moving the playbooks changes the default 'events' of '\(name)': set that key.", at: list.count)
+            }
+        }
+        printOut((comments.map { "# \($0)" } + yaml).map { $0 + "\n" }.joined())
+    }
+
+    /// Describes each object's latest edit in one line. Returns no lines if there are no edits.
+    static func list(_ published: PublishedFits, _ file: Configuration) -> [String] {
+        let revisions = published.edits.revisions
+        guard let outcome = file.editableRules?.inForce(published) else {
+            return revisions.latestEdits.isEmpty
+                ? [] : ["The cockpit's edits, including pauses, are ignored: 'cockpit.editing' is off."]
+        }
+        let states = file.applying(outcome.edits).states
+        var lines = outcome.edits.compactMap { edit -> String? in
+            guard let revision = revisions.last(where: { $0.edits.contains(edit) }) else { return nil }
+            let state =
+                switch states[edit.object] {
+                case .overridden?: "overridden by the file"
+                case .unusable(let problem)?: "left out: \(problem)"
+                default: edit.change == .remove ? "removed" : "in force"
+                }
+            return
+                "\(edit.object.kind) \(edit.object.name) (revision \(revision.number), \(revision.author), \(CivilTime.text(revision.time))): \(state)"
+        }
+        lines += outcome.skipped.sorted { $0.key < $1.key }.map { "revision \($0): left out: \($1)" }
+        // YAML would end a comment at any of Unicode's line breaks, and rejects unprintable characters.
+        return lines.isEmpty
+            ? [] : ["Edits from the cockpit:"] + lines.map { "  " + SourceText.sanitised($0, maxLength: 1_000) }
+    }
+}
