@@ -24,6 +24,7 @@ tests:
       - { series: 'rfmd_intake_waits{job="rfmd", instance="a"}', values: '0x120' }
       - { series: 'rfmd_fit_held_back{job="rfmd", instance="a"}', values: '0x120' }
       - { series: 'rfmd_actions_paused{job="rfmd", instance="a"}', values: '0x120' }
+      - { series: 'rfmd_edits_unusable{job="rfmd", instance="a"}', values: '0x120' }
       - { series: 'rfmd_config_last_reload_successful{job="rfmd", instance="a"}', values: '1x60 0x5 1x55' }
       - { series: 'rfmd_cockpit_defects_total{job="rfmd-cockpit", instance="b"}', values: '0x120' }
       - { series: 'rfmd_cockpit_behind_seconds{job="rfmd-cockpit", instance="b", shard="0"}', values: '0x40 900x10 1x70' }
@@ -46,6 +47,7 @@ tests:
       - { series: 'rfmd_intake_waits{job="rfmd", instance="a"}', values: '1x120' }
       - { series: 'rfmd_fit_held_back{job="rfmd", instance="a"}', values: '1x120' }
       - { series: 'rfmd_actions_paused{job="rfmd", instance="a"}', values: '1x120' }
+      - { series: 'rfmd_edits_unusable{job="rfmd", instance="a"}', values: '1x120' }
       - { series: 'rfmd_config_last_reload_successful{job="rfmd", instance="a"}', values: '0x120' }
       - { series: 'rfmd_cockpit_defects_total{job="rfmd-cockpit", instance="b"}', values: '0x30 1x90' }
       - { series: 'rfmd_cockpit_behind_seconds{job="rfmd-cockpit", instance="b", shard="0"}', values: '900x120' }
@@ -76,6 +78,7 @@ tests:
           - { labels: '{alertname="RfmdConfigurationRefused"}', value: 1 }
           - { labels: '{alertname="RfmdRefitHeldBack"}', value: 1 }
           - { labels: '{alertname="RfmdActionsPaused"}', value: 1 }
+          - { labels: '{alertname="RfmdEditUnusable"}', value: 1 }
           - { labels: '{alertname="RfmdRecoversOften"}', value: 1 }
 
   # Backups are nightly, have stopped, have never worked (across a restart), or were made once by hand.

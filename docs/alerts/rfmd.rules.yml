@@ -154,6 +154,13 @@ groups:
           summary: playbook actions are paused
           description: "{{ $labels.instance }} may have lost refusals or playbook entries, and contacts nobody until rfmd resume."
           runbook_url: "file:///usr/share/doc/rfmd/tasks/monitor.md#RfmdActionsPaused"
+      - alert: RfmdEditUnusable
+        expr: rfmd_edits_unusable > 0
+        labels: { severity: warning }
+        annotations:
+          summary: an edit from the cockpit is not in force
+          description: "{{ $labels.instance }} runs its rules without an edit that it cannot use."
+          runbook_url: "file:///usr/share/doc/rfmd/tasks/monitor.md#RfmdEditUnusable"
       - alert: RfmdRefitHeldBack
         expr: rfmd_fit_held_back == 1
         labels: { severity: warning }

@@ -1,10 +1,20 @@
 // The topics that rfmd creates for itself, and their settings. Besides the output and dead-letter topics, these are the
 // journal, the rules versions topic, the intake's two topics, and the topics that `identity` and `erasure` need. The
 // journal records each committed batch. The intake is the mapping and repartition stage.
+import Codec
 import KafkaTransport
 import Model
 import Rules
+import Settings
 import Worker
+
+extension Configuration {
+    /// The ladders whose topics must exist. An edit can add a preset's ladder, and give any ladder a grace period.
+    package var possibleLadders: [LadderSource] {
+        guard settings.cockpit.allowsEditing else { return version.ladders }
+        return editableLadders.map { LadderSource(name: $0, rungs: [], grace: 1) }
+    }
+}
 
 package struct OwnTopics {
     package let outputs: OutputTopics

@@ -136,6 +136,7 @@ extension Configuration {
     /// removes.
     package var optionalOutputs: OptionalOutputs {
         version.optionalOutputs.union(savedPortraitNames?.optionalOutputs ?? [])
+            .union(settings.cockpit.allowsEditing ? [.tags, .actions, .trials] : [])
     }
 
     var deletionWarnings: [(location: FileLocation, key: String, message: String)] {

@@ -86,6 +86,9 @@ package enum LogCode: String, Sendable, CaseIterable {
     // MARK: Fits (parameters estimated from the order history)
 
     case fitInForce = "fit_in_force"
+    case revisionRead = "revision_read"
+    case editUnusable = "edit_unusable"
+    case editsIgnored = "edits_ignored"
     case fitIgnored = "fit_ignored"
     case fitMissing = "fit_missing"
     case fitHeldBack = "fit_held_back"

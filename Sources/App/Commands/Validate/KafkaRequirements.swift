@@ -17,7 +17,7 @@ struct KafkaRequirements {
     init(_ configuration: Configuration) {
         self.configuration = configuration
         topics = OwnTopics(
-            outputs: configuration.outputs, ladders: configuration.version.ladders,
+            outputs: configuration.outputs, ladders: configuration.possibleLadders,
             optionalOutputs: configuration.optionalOutputs, hasIntake: !configuration.sources.isEmpty,
             retention: ErasureRetention(configuration))
     }

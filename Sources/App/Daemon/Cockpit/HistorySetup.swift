@@ -6,6 +6,7 @@ import Config
 import Feed
 import History
 import Rules
+import Settings
 import Telemetry
 import Worker
 
@@ -17,7 +18,7 @@ package struct HistorySetup {
     /// (customer segmentation). Pending downgrades and tags are left out, because they do not change a segment.
     package static func eventTopics(_ configuration: Configuration) -> [String] {
         let outputs = configuration.outputs
-        return configuration.version.ladders.map { outputs.topic(ofLadder: $0.name) } + [outputs.warnings]
+        return configuration.possibleLadders.map { outputs.topic(ofLadder: $0.name) } + [outputs.warnings]
     }
 
     /// Starts the history feed. `partitions` maps every topic in the cluster to its partition count.
@@ -31,6 +32,10 @@ package struct HistorySetup {
             // yet, the feed waits for it.
             events.append(outputs.identity)
             counts[outputs.identity] = partitions[outputs.journal]
+        }
+        if configuration.settings.cockpit.allowsEditing {
+            // The daemon may not have been restarted yet to create these.
+            for topic in events where counts[topic] == nil { counts[topic] = partitions[outputs.journal] }
         }
         let feed = HistoryFeed(
             .init(events: events, deadLetters: outputs.deadLetters, zone: configuration.version.zone),

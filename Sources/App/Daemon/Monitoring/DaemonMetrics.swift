@@ -40,6 +40,7 @@ struct DaemonMetrics {
     var fits: FitStatus?
     /// Nil if there are no playbooks.
     var areActionsPaused: Bool?
+    var edits: EditStatus?
     /// The wall-clock time in milliseconds since the Unix epoch. Intervals use the monotonic time below.
     var now = TrustedClock.systemClocks().real
     var monotonicNow = TrustedClock.monotonic()
@@ -63,6 +64,7 @@ struct DaemonMetrics {
         addShards(to: &metrics)
         addSnapshots(to: &metrics)
         settings.backups?.add(to: &metrics)
+        edits?.add(to: &metrics)
         fits?.add(to: &metrics)
         if let areActionsPaused {
             metrics.add("rfmd_actions_paused", .gauge, "1 if actions wait for 'rfmd resume'.", areActionsPaused ? 1 : 0)

@@ -1,4 +1,5 @@
 // The daemon's HTTP endpoints: metrics, liveness and readiness.
+import Codec
 import Config
 import HTTPServer
 import Model
@@ -36,10 +37,11 @@ package final class HealthEndpoints: Sendable {
             let isReady = (livenessChecks(service) + readinessChecks(service, maxLag: .max)).allSatisfy {
                 $0.problem == nil
             }
-            let metrics = DaemonMetrics(
+            var metrics = DaemonMetrics(
                 workers: service?.workers.map(\.status) ?? [], intake: service?.intake?.status, isReady: isReady,
                 settings: settings.withLock { $0 }, fits: service?.fitStatus,
-                areActionsPaused: service?.areActionsPaused)
+                areActionsPaused: service?.areActionsPaused, edits: service?.editStatus)
+            if let service { metrics.settings.playbooks = service.edited.compiled.version.playbooks }
             return HTTPResponse(200, metrics.text, type: MetricsText.contentType)
         case "/livez", "/-/healthy":
             return HealthCheck.response(livenessChecks(service), request)

@@ -187,6 +187,7 @@ package struct DaemonProcess {
         var nextExtensionAt: Int64 = 0
         var nextNotifyAt: Int64 = 0
         var loggedFits: FitStatus?
+        var loggedEdits: EditStatus?
         var wasPaused = false
         while true {
             if signals.wait(milliseconds: 200) {
@@ -218,6 +219,8 @@ package struct DaemonProcess {
                 let fits = service.fitStatus
                 fits?.log(after: loggedFits, to: logger)
                 loggedFits = fits
+                let edits = service.editStatus
+                edits?.log(after: exchange(&loggedEdits, with: edits), to: logger)
                 service.updateFitWatcher()
                 let isPaused = service.areActionsPaused == true
                 if !exchange(&wasPaused, with: isPaused) && isPaused {

@@ -110,8 +110,9 @@ final class Reload {
         }
         let (service, environment) = (target.service, target.service.environment)
         let fit = service.fitStatus?.inForce?.fit
-        if !next.rules.needsFit || fit != nil && fit?.shortfall(for: next.compiled) == nil { return checkFit(next) }
-        // The new rules need a fit, and `rfmd fit` may have only just published it. Read the topic first, so that the
+        let hasFit = !next.rules.needsFit || fit != nil && fit?.shortfall(for: next.compiled) == nil
+        if hasFit && !next.settings.cockpit.allowsEditing { return checkFit(next) }
+        // The new rules may need a fit that `rfmd fit` has only just published. Read the topic first, so that the
         // rules never run without their fit.
         attempt = Attempt(
             next: next, step: .readingFits(.started(service.fits, environment.client, environment.outputs)))
@@ -120,9 +121,12 @@ final class Reload {
     private func checkFit(_ next: Configuration) {
         guard let service = target?.service else { preconditionFailure("a fit was checked before the service started") }
         closeAttempt()
-        if let problem = service.fits.current?.problem(of: next.compiled, after: service.fitStatus?.inForce?.fit) {
-            return reject([problem])
-        }
+        let (fits, isEditable) = (service.fits.current, next.settings.cockpit.allowsEditing)
+        let edited = LiveConfiguration(next).edited(by: fits).compiled
+        let problem =
+            VersionCompatibility.problem(of: edited, after: service.edited.compiled)
+            ?? fits?.problem(of: edited, after: service.fitStatus?.inForce?.fit, isEditable: isEditable)
+        if let problem { return reject([problem]) }
         prepareTopics(next, service.environment.client)
     }
 

@@ -20,8 +20,8 @@ package final class Service: Sendable {
     private let trimmer: JournalTrimmer
     let environment: Environment
     let fits = FitCatalog()
-    private let configured: Mutex<VersionCompatibility.CompiledVersion>
-    /// Polls for newly published fits, and for a pause of actions. It runs only while the rules need it.
+    private let configured: Mutex<LiveConfiguration>
+    /// Polls for newly published fits and edits, and for a pause of actions. It runs only while the rules need it.
     private let fitWatcher = Mutex<FitWatcher?>(nil)
 
     package struct Environment: Sendable {
@@ -56,7 +56,8 @@ package final class Service: Sendable {
         let settings = configuration.settings
         let clock = TrustedClock()
         self.environment = environment
-        configured = Mutex(configuration.compiled)
+        let live = LiveConfiguration(configuration)
+        configured = Mutex(live)
         trimmer = JournalTrimmer(
             environment.client, storage: storage,
             isCurrent: { identity, genesis in
@@ -92,6 +93,7 @@ package final class Service: Sendable {
             options.bounds.commitMilliseconds = max(
                 Limits.commitMilliseconds, 2 * client.transactionTimeoutMilliseconds)
             options.fencingTimeoutMilliseconds = 2 * client.heartbeatMilliseconds + 1_000
+            options.editing = live.editing
             options.bootstrap = client.bootstrap
             options.backedUpShard = { [folder = BackupFolder(settings)] in folder.shard($0) }
             return Worker(
@@ -159,13 +161,16 @@ package final class Service: Sendable {
     /// Applies new rules and mappings while processing continues. The configuration must read the same topics.
     func apply(_ configuration: Configuration) {
         intake?.reconfigure(Service.intakeOptions(configuration, environment))
-        for worker in workers { worker.reload(configuration.version) }
-        configured.withLock { $0 = configuration.compiled }
+        let live = LiveConfiguration(configuration)
+        for worker in workers { worker.reload(configuration.version, editing: live.editing) }
+        configured.withLock { $0 = live }
         updateFitWatcher()
     }
 
     func updateFitWatcher() {
-        watchFits(areActionsPaused == true || configured.withLock { FitWatcher.isNeeded(by: $0.rules) })
+        watchFits(
+            areActionsPaused == true
+                || configured.withLock { $0.editing != nil || FitWatcher.isNeeded(by: $0.file.rules) })
     }
 
     private func watchFits(_ isNeeded: Bool) {
@@ -178,10 +183,19 @@ package final class Service: Sendable {
     /// Nil if there are no playbooks, and no restore has paused the marketing destinations.
     var areActionsPaused: Bool? {
         if fits.current?.pause.holdsMarketing == true { return true }
-        return configured.withLock { $0.rules.playbooks.isEmpty } ? nil : fits.current?.pause.isPaused ?? false
+        return edited.compiled.rules.playbooks.isEmpty ? nil : fits.current?.pause.isPaused ?? false
     }
 
-    var fitStatus: FitStatus? { FitStatus(fits.current, configured.withLock { $0 }) }
+    var fitStatus: FitStatus? {
+        fits.current.flatMap { fits in FitStatus(fits, configured.withLock { $0 }.edited(by: fits).compiled) }
+    }
+
+    var edited: LiveConfiguration.Edited { configured.withLock { $0 }.edited(by: fits.current) }
+
+    var editStatus: EditStatus? {
+        let isEnabled = configured.withLock { $0.editing != nil }
+        return fits.current.map { EditStatus(edits: $0.edits, isEnabled: isEnabled, problems: edited.problems) }
+    }
 
     private static let randomID: @Sendable () -> Digest = {
         var generator = SystemRandomNumberGenerator()

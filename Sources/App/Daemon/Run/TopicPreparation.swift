@@ -338,7 +338,7 @@ extension TopicPreparation {
         self.init(
             inputs: configuration.directInputs, sources: configuration.inputSources.map(\.topic),
             eventPartitions: configuration.eventPartitions, outputs: configuration.outputs,
-            ladders: configuration.version.ladders, optionalOutputs: configuration.optionalOutputs,
+            ladders: configuration.possibleLadders, optionalOutputs: configuration.optionalOutputs,
             snapshotIntervalMilliseconds: configuration.settings.snapshots.interval, admin: admin)
         retention = ErasureRetention(configuration)
         let client = ClientOptions(configuration, instance: configuration.instance)

@@ -1,0 +1,37 @@
+// Reports the cockpit's edits in the daemon's log and metrics.
+import Codec
+import Telemetry
+import Worker
+
+struct EditStatus {
+    var edits: EditLog
+    var isEnabled: Bool
+    var problems: [String]
+
+    /// Logs what has changed since `previous`. At start-up, only the last revision is logged.
+    func log(after previous: EditStatus?, to logger: Logger) {
+        let logged = previous?.edits.head ?? max(0, edits.head - 1)
+        guard isEnabled else {
+            if edits.head > logged {
+                logger.warning(.editsIgnored, "edits are ignored, because cockpit.editing is off")
+            }
+            return
+        }
+        for revision in edits.revisions where revision.number > logged {
+            let objects = revision.edits.map { "\($0.object.kind) \($0.object.name)" }.joined(separator: ", ")
+            logger.log(
+                .notice, .revisionRead, "the rules have a new revision",
+                [("revision", String(revision.number)), ("author", revision.author), ("objects", objects)],
+                id: "revision \(revision.number)")
+        }
+        for problem in problems where previous?.problems.contains(problem) != true {
+            logger.log(.warning, .editUnusable, "an edit is left out", [("reason", problem)], id: "edit \(problem)")
+        }
+    }
+
+    func add(to metrics: inout MetricsText) {
+        guard isEnabled else { return }
+        metrics.add("rfmd_edits_revision", .gauge, "The last revision that was read.", Double(edits.head))
+        metrics.add("rfmd_edits_unusable", .gauge, "Edits that the rules leave out.", Double(problems.count))
+    }
+}
