@@ -25,7 +25,7 @@ extension Configuration {
     package func destinations(named name: String? = nil) throws(SettingsProblems) -> [ConfiguredDestination] {
         var problems: [DestinationProblem] = []
         let destinations = settings.destinations.filter { name == nil || $0.name.value == name }.map {
-            ConfiguredDestination(destination: destination($0, &problems), topics: topics(of: $0))
+            ConfiguredDestination(destination: applyingRules(to: destination($0, &problems)), topics: topics(of: $0))
         }
         guard problems.isEmpty else { throw SettingsProblems(problems: problems.map(\.problem)) }
         return destinations
@@ -52,9 +52,37 @@ extension Configuration {
         ]
         return DestinationTopics(
             events: chosen.ladders.map(outputs.topic(ofLadder:)) + others.filter(\.0).map(\.1),
-            ladders: settings.ladders.map { outputs.topic(ofLadder: $0.name.value) }
-                + (settings.tags.isEmpty ? [] : [outputs.tags]),
-            actions: chosen.routes.isEmpty ? nil : outputs.actions)
+            ladders: possibleLadders.map { outputs.topic(ofLadder: $0.name) }
+                + (settings.tags.isEmpty && !settings.cockpit.allowsEditing ? [] : [outputs.tags]),
+            actions: takesActions(written) ? outputs.actions : nil)
+    }
+
+    /// An edit can route a playbook to any destination but a table.
+    private func takesActions(_ written: DestinationSettings) -> Bool {
+        settings.cockpit.allowsEditing && written.kind != .postgres || !ChosenEvents(written, settings).routes.isEmpty
+    }
+
+    /// Sets the parts of a destination that an edit can change. It reads no secret, so it cannot fail.
+    package func applyingRules(to destination: Destination) -> Destination {
+        guard let written = settings.destinations.first(where: { $0.name.value == destination.name }) else {
+            return destination
+        }
+        var destination = destination
+        if written.kind == .postgres {
+            destination.ladders = ProfileField.names(ofLadders: version.ladders.map(\.name))
+            return destination
+        }
+        destination.tags = written.kind.isMarketing ? settings.tags.map(\.name.value) : []
+        destination.actions.routes = ChosenEvents(written, settings).routes
+        // A removed playbook or ladder keeps its entry, because its messages may still be queued.
+        for playbook in settings.playbooks where takesActions(written) {
+            destination.actions.consents[playbook.name.value] = playbook.consent?.value
+        }
+        for ladder in settings.ladders {
+            let labels = ladder.rungs.map { ($0.name, $0.labels[destination.language.rawValue] ?? $0.name) }
+            destination.rungLabels[ladder.name.value] = Dictionary(labels) { first, _ in first }
+        }
+        return destination
     }
 
     /// Warns about each destination that subscribes to alerts when no cockpit (rfmd's web UI) is configured to publish
@@ -105,15 +133,12 @@ extension Configuration {
         destination.contact = written.contact(socket: settings.cockpit.socket.value)
         destination.policy.consent = version.contact.consent
         destination.policy.requiresConsent = version.contact.requiresConsent
-        let getsActions = actionRoutes.contains { $0.destination == written.name.value }
-        if getsActions {
-            for playbook in version.playbooks { destination.actions.consents[playbook.name] = playbook.consent }
-        }
+        let getsActions = takesActions(written)
+        if getsActions { (destination.actions.quiet, destination.actions.zone) = (version.contact.quiet, version.zone) }
         // A marketing system with `contact` gets the current consents with each contact.
         if written.kind.isMarketing ? written.contact == nil : written.kind.isChat || getsActions {
             destination.watchedConsents = rules.consentFields.map { rules.schema.attributes[$0].name }
         }
-        destination.tags = written.kind.isMarketing ? settings.tags.map(\.name.value) : []
         destination.digestInterval = written.digestInterval ?? destination.digestInterval
         destination.language = written.language.flatMap { .init(rawValue: $0.rawValue) } ?? destination.language
         destination.keyword = written.keyword
@@ -126,7 +151,6 @@ extension Configuration {
         if written.kind == .postgres {
             destination.url = read(written.url) { PostgresConnection.problem(withURL: $0.revealed()) }
             destination.table = written.table ?? destination.table
-            destination.ladders = ProfileField.names(ofLadders: version.ladders.map(\.name))
             return destination
         }
         destination.url = read(written.url) { WebPool.problem(withURL: $0.revealed()) }
@@ -158,14 +182,6 @@ extension Configuration {
         destination.filter.warnings = values(.warnings)
         destination.filter.tags = values(.tags)
         destination.filter.causes = values(.causes)
-        destination.actions.routes = ChosenEvents(written, settings).routes
-        if !destination.actions.routes.isEmpty {
-            (destination.actions.quiet, destination.actions.zone) = (version.contact.quiet, version.zone)
-        }
-        for ladder in settings.ladders {
-            let labels = ladder.rungs.map { ($0.name, $0.labels[destination.language.rawValue] ?? $0.name) }
-            destination.rungLabels[ladder.name.value] = Dictionary(labels) { first, _ in first }
-        }
         destination.currency = settings.money.currency.value
         destination.cockpitLink = cockpitLink
         return destination

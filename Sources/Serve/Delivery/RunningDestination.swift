@@ -85,7 +85,12 @@ package final class RunningDestination: DestinationRunner {
         (self.destination, self.topics, self.queue, self.report) = (destination, topics, queue, report)
         (self.erasures, self.refusals) = (erasures, refusals)
         feedThread.start("feed") { [self] in feedThread.repeatUntilStopped(pause: 1_000) { read(ports) } }
-        senderThread.start("sender") { [self] in senderThread.repeatUntilStopped(pause: 1_000, send) }
+        senderThread.start("sender") { [self] in
+            senderThread.repeatUntilStopped(pause: 1_000) {
+                // Queued messages are sent even while Kafka cannot be read.
+                if (try? ports.isOutdated()) != true { send() }
+            }
+        }
     }
 
     package var status: Status {
@@ -126,6 +131,7 @@ package final class RunningDestination: DestinationRunner {
                 }
             }
         } catch {
+            if error is TopicFeed.Outdated { return }
             let queueProblem = (error as? DatabaseFailure).map { "the queue cannot be written: \($0.text)" }
             let text = queueProblem ?? "Kafka cannot be read: \(TransportFailure.text(of: error))"
             state.withLock { $0.readingProblem = text }

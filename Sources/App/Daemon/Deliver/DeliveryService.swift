@@ -1,5 +1,5 @@
-// Runs every configured destination, and replaces those that a reload changes. A destination is a webhook, chat or
-// marketing system to which the sender (`rfmd deliver`) passes events. This class opens no listening socket.
+// Runs every configured destination, and replaces those that a reload or an edit changes. A destination is a webhook,
+// chat or marketing system to which the sender (`rfmd deliver`) passes events. It opens no listening socket.
 import Config
 import Delivery
 import Feed
@@ -44,6 +44,8 @@ package final class DeliveryService: Sendable {
     /// Follows the topic of erased customer ids. It is set only if erasure is configured.
     private let watch: ErasureWatch?
     private let refusalWatch: RefusalWatch
+    /// Nil if editing is off.
+    private let edits: EditFollower?
     private let hasBackups: Bool
     private let slots = Mutex<[Slot]>([])
 
@@ -73,6 +75,7 @@ package final class DeliveryService: Sendable {
         watch = configuration.erasure.map { ErasureWatch($0, folder: folder, logger) }
         hasBackups = configuration.settings.backup.folder != nil
         refusalWatch = RefusalWatch(client, topic: configuration.outputs.versions, logger)
+        edits = configuration.settings.cockpit.allowsEditing ? EditFollower(configuration, client) : nil
         apply(destinations)
         watch?.start(client, topic: configuration.outputs.erased)
     }
@@ -83,6 +86,7 @@ package final class DeliveryService: Sendable {
             "kafka.bootstrap": [kafka.bootstrap], "kafka.group": [kafka.group],
             "kafka.properties": kafka.properties.map { "\($0.name)=\($0.value.value)" }.sorted(),
             "deliver.folder": [deliver.folder.value], "deliver.listen": [deliver.listen.value],
+            "cockpit.editing": configuration.settings.cockpit.allowsEditing ? [configuration.outputs.versions] : [],
             "erasure": configuration.erasure.map { [String($0.within), configuration.outputs.erased] } ?? [],
         ]
     }
@@ -94,7 +98,11 @@ package final class DeliveryService: Sendable {
             throw TextFailure(
                 text: "changing \(changed.sorted().joined(separator: ", ")) requires restarting the sender")
         }
-        do throws(SettingsProblems) { apply(try configuration.destinations()) } catch {
+        do throws(SettingsProblems) {
+            let destinations = try configuration.destinations()
+            edits?.reload(configuration)
+            apply(destinations)
+        } catch {
             throw TextFailure(text: error.problems.map(\.description).joined(separator: "\n"))
         }
     }
@@ -102,7 +110,8 @@ package final class DeliveryService: Sendable {
     private func apply(_ destinations: [ConfiguredDestination]) {
         var old = slots.withLock { $0 }
         var new: [Slot] = []
-        for configured in destinations {
+        for var configured in destinations {
+            if let edits { configured.destination = edits.edited(configured.destination) }
             let name = configured.destination.name
             guard let index = old.firstIndex(where: { $0.name == name }) else {
                 new.append(Slot(configured: configured, log: DestinationLog(name, logger)))
@@ -140,6 +149,10 @@ package final class DeliveryService: Sendable {
         if watch?.setActiveDestinations(Set(queued.map(\.name))) == false { return }
         var next: [Slot] = []
         for var slot in current {
+            if let edited = edits?.edited(slot.configured.destination), edited != slot.configured.destination {
+                slot.configured.destination = edited
+                if slot.running != nil { slot.restart() }
+            }
             if slot.isStopping, slot.running?.hasStopped == true { (slot.running, slot.isStopping) = (nil, false) }
             if slot.running == nil {
                 if slot.isRemoved { continue }
@@ -156,7 +169,8 @@ package final class DeliveryService: Sendable {
         var erasures: (@Sendable () -> KnownErasures)?
         if let watch { erasures = { watch.known } }
         do throws(DatabaseFailure) {
-            let ports = FeedPorts(client, destination: slot.name)
+            var ports = FeedPorts(client, destination: slot.name)
+            if let edits { ports.isOutdated = { try edits.isOutdated(destination) } }
             if destination.kind == .postgres, let topic = slot.configured.topics.events.first {
                 slot.running = RunningTable(
                     destination, topic: topic, ports,

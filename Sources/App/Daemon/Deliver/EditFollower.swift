@@ -1,0 +1,42 @@
+// Reads the cockpit's edits for the sender, whenever a destination asks. Polling would lose a new playbook's first
+// actions, which can arrive before the next poll.
+import Config
+import Delivery
+import Feed
+import KafkaTransport
+import Synchronization
+import Worker
+
+final class EditFollower: Sendable {
+    private let state: Mutex<(configuration: LiveConfiguration, published: PublishedFits)>
+    private let reader: Mutex<ReconnectingReader>
+    private let topic: String
+
+    init(_ file: Configuration, _ client: ClientOptions) {
+        topic = file.outputs.versions
+        state = Mutex((LiveConfiguration(file), PublishedFits(group: client.group)))
+        // No daemon has seen an edit beyond the last stable offset, so an open transaction need not be waited for.
+        reader = Mutex(
+            ReconnectingReader { () throws(TransportFailure) in
+                try client.reader("edits", endsAtLastStableOffset: true)
+            })
+    }
+
+    func reload(_ file: Configuration) { state.withLock { $0.configuration = LiveConfiguration(file) } }
+
+    /// Returns the destination under the edits that have been read.
+    func edited(_ destination: Destination) -> Destination {
+        let (configuration, published) = state.withLock { $0 }
+        return configuration.edited(by: published).configuration.applyingRules(to: destination)
+    }
+
+    /// Asks the brokers whether an edit has changed the destination.
+    func isOutdated(_ destination: Destination) throws -> Bool {
+        try reader.withLock { reader in
+            var published = state.withLock { $0.published }
+            try reader.use { reader throws(TransportFailure) in try published.read(topic, reader) }
+            state.withLock { $0.published = published }
+        }
+        return edited(destination) != destination
+    }
+}
