@@ -49,6 +49,10 @@ package final class DemoShop {
             start: (lastDay - days + 1) * CivilTime.millisecondsPerDay)
     }
 
+    package func addTopics(_ names: [String]) throws(TextFailure) {
+        try cluster.createTopics(names, partitions: partitions)
+    }
+
     /// Returns a shopper count that keeps a run of `duration` well within the mock cluster's retention limit.
     static func shoppers(duration: Int64) -> Int { Int(max(40, min(400, 400 * 60_000 / max(1, duration)))) }
 

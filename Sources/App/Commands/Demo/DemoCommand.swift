@@ -92,11 +92,11 @@ final class DemoCommand {
         let folder = try ScratchFolder()
         let ladders = Configuration.adaptive.version.ladders
         let outputs = OutputTopics([:], ladders: ladders.map(\.name))
+        let watched = outputs.eventTopics(ladders: ladders, using: [])
         let shop = try DemoShop(
             duration: duration, inputTopic: DemoCommand.input,
-            eventTopics: outputs.eventTopics(ladders: ladders, using: []),
-            otherTopics: [outputs.deadLetters, outputs.journal, outputs.actions, outputs.trials].map { ($0, 4) }
-                + [(outputs.versions, 1)])
+            eventTopics: watched,
+            otherTopics: [(outputs.deadLetters, 4), (outputs.journal, 4), (outputs.versions, 1)])
         show(
             """
             The demo simulates one day every \(DemoShop.dayMilliseconds) ms for \(duration / 1_000) s, once rfmd has joined its group (about 4 s).
@@ -110,6 +110,8 @@ final class DemoCommand {
             throw TextFailure(text: "the webhook receiver cannot listen on a port on 127.0.0.1: \(error.text)")
         }
         let configuration = try configuration(client, folder.path, receiver)
+        let topics = outputs.eventTopics(ladders: configuration.possibleLadders, using: configuration.optionalOutputs)
+        try shop.addTopics(topics.filter { !watched.contains($0) })
         let service = try makeService(configuration, client, outputs, shop, folder.path)
         service.start()
         defer {
@@ -185,7 +187,7 @@ final class DemoCommand {
                   - { name: letter, cost: "0.80" }
                   - { name: coupon, with: { code: BACK10 }, cost: "0.05", cost_per_order: "10" }
             snapshots: { folder: '\(escapedFolder)', every: 5s }
-            cockpit: { folder: '\(escapedFolder)/cockpit' }
+            cockpit: { folder: '\(escapedFolder)/cockpit', editing: \(page != nil) }
             \(delivery ?? "")
             """
         do throws(SettingsProblems) { return try Configuration.load(text: text, file: "demo") } catch {
