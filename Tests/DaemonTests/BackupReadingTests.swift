@@ -90,6 +90,9 @@ import Worker
         let marks = folder.url("ticks.db").path
         try FollowUpStore(marks).add(.init(reason: "r", episode: 1, by: nil, at: Self.time), of: Array("called".utf8))
         try writer.write(file: "cockpit/ticks.db", from: StreamFile.source(marks))
+        let segments = folder.url("segments.db").path
+        _ = try SegmentStore(segments).replace(nil, with: .init(name: "quiet", rule: "true", author: nil, time: 1))
+        try writer.write(file: "cockpit/segments.db", from: StreamFile.source(segments))
         (writer.manifest.topics, writer.manifest.openMerges) = (["events": "rfm.events"], 2)
         try writer.finish()
         try file.write(to: folder.url("night"))
@@ -121,8 +124,9 @@ import Worker
         #expect(try rfmd("explore", path, "--zone", "UTC").contains("--zone does not apply"))
         let explorer = try RunningExplorer("$RFMD explore night", in: folder.url)
         #expect(try explorer.text("/v1/count.txt?sum=spend_total") == "2\t31\n")
+        #expect(try explorer.text("/v1/segments").contains("quiet"))
         let names = try FileManager.default.contentsOfDirectory(atPath: folder.url.path)
-        #expect(names.sorted() == ["night", "rfmd.yaml", "ticks.db"])
+        #expect(names.sorted() == ["night", "rfmd.yaml", "segments.db", "ticks.db"])
     }
 
     @Test func aStoreCanBeginAsACopyInMemory() throws {

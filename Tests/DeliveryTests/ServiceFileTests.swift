@@ -169,6 +169,16 @@ import Worker
         #expect(try FollowUpStore(path("ticks.db")).marks.count == 1)
     }
 
+    @Test func segmentsAreRestored() throws {
+        try add("a", next: 5)
+        let segment = SavedSegment(name: "quiet", rule: "recency > 40", author: "mei", time: 1)
+        _ = try SegmentStore(path("segments.db")).replace(nil, with: segment)
+        try backUp()
+        unlink(path("segments.db"))
+        try restore()
+        #expect(try SegmentStore(path("segments.db")).all() == [1: segment])
+    }
+
     @Test func theFileOfARehearsalGivesWayToANewerBackup() throws {
         for time: Int64 in [1, 2] {
             try add("a", next: time)

@@ -53,6 +53,9 @@ package final class Cockpit: Sendable {
         package var heldBackRefit: @Sendable () -> Double? = { nil }
         /// Called for each exported list with the user's name, the query and the number of customers.
         package var onExport: @Sendable (String?, String, Int) -> Void = { _, _, _ in }
+        package var segments: SegmentStore?
+        /// Called with the user's name, and the segment before and after the change.
+        package var onSegmentChange: @Sendable (String?, SavedSegment?, SavedSegment?) -> Void = { _, _, _ in }
         /// Called with the reason why a streamed export broke off.
         package var onAbortedExport: @Sendable (String) -> Void = { _ in }
 

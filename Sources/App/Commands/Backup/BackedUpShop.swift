@@ -37,18 +37,23 @@ struct BackedUpShop {
         let configuration = try invocation.value("config").map { try Configuration.load($0, isForKafka: false) }
         self.configuration = configuration
         var (history, marks, campaigns): (HistoryStore?, FollowUpStore?, CampaignRecorder?)
+        var segments: SegmentStore?
         let warn: @Sendable (String) -> Void = { printError("\(path): \($0)\n") }
         func open(_ name: String, _ file: String) throws(TextFailure) {
             do throws(DatabaseFailure) {
                 switch name {
                 case "cockpit/history.db": history = try HistoryStore(file, .init(days: 3_660, bytes: .max))
                 case "cockpit/ticks.db": marks = try FollowUpStore(file)
+                case "cockpit/segments.db":
+                    segments = SegmentStore(file)
+                    // The first read copies the temporary file.
+                    _ = try segments?.all()
                 default:
                     campaigns = try CampaignRecorder(file, configuration?.campaigns ?? .init(), reportProblem: warn)
                 }
             } catch { throw TextFailure(text: "cannot read \(name) in '\(path)': \(error.text)") }
         }
-        let stores = needsHistory ? ["cockpit/history.db", "cockpit/ticks.db", "cockpit/campaigns.db"] : []
+        let stores = needsHistory ? ["history", "ticks", "segments", "campaigns"].map { "cockpit/\($0).db" } : []
         for name in stores { try open(name, Database.inMemory) }
         let reader = try BackupReader(path: path)
         let state = try SettledBackup(reader) { (name) throws(TextFailure) in
@@ -63,6 +68,7 @@ struct BackedUpShop {
         var options = configuration.map { Cockpit.Options($0) } ?? Cockpit.Options()
         options.fetchEndOffsets = Cockpit.Options().fetchEndOffsets
         options.fitsOnDemand = true
+        options.segments = segments
         options.source = .files(names: [String(path.split(separator: "/").last ?? "")], until: time, report: summary)
         cockpit = Cockpit(shards, options, followUpStore: marks, campaignRecorder: campaigns)
         cockpit.history = history.map { HistoryQueries($0, nil, reportProblem: warn) }

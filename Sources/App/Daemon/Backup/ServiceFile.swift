@@ -11,7 +11,7 @@ import SnapshotStore
 
 package struct ServiceFile {
     enum Kind: Equatable {
-        case history, ticks, alerts, campaigns, users, tokens
+        case history, ticks, alerts, campaigns, segments, users, tokens
         case queue(deduplicates: Bool)
     }
 
@@ -25,7 +25,7 @@ package struct ServiceFile {
         let (cockpit, sender) = (settings.cockpit.folder.value, settings.deliver.folder.value)
         let stores: KeyValuePairs<String, Kind> = [
             "history.db": .history, "ticks.db": .ticks, "alerts.db": .alerts, "campaigns.db": .campaigns,
-            "people": .users, "tokens": .tokens,
+            "segments.db": .segments, "people": .users, "tokens": .tokens,
         ]
         return stores.map { ServiceFile(name: "cockpit/\($0)", folder: cockpit, path: "\(cockpit)/\($0)", kind: $1) }
             + settings.destinations.map {

@@ -58,6 +58,11 @@ package final class CockpitService {
         fitWatcher = configuration.rules.needsFit ? .started(fits, client, configuration.outputs) : nil
         options.heldBackRefit = { fits.current?.heldBack?.movedRatio }
         options.onAbortedExport = { [logger] in logger.warning(.exportAborted, "export aborted", [("reason", $0)]) }
+        options.segments = stores.segments
+        options.onSegmentChange = { [logger] user, old, new in
+            let versions = [("before", old), ("after", new)].map { ($0, $1.map { "\($0.name): \($0.rule)" } ?? "") }
+            logger.notice(.segmentChanged, "segment changed", [("person", user ?? "by link or socket")] + versions)
+        }
         options.onExport = { [logger] user, query, rows in
             logger.notice(
                 .customersExported, "customer list exported",

@@ -14,6 +14,7 @@ struct CockpitStores {
     let tokens: TokenStore
     let followUps: FollowUpStore?
     let campaigns: CampaignRecorder?
+    let segments: SegmentStore?
     private(set) var history: HistoryStore?
     private let logger: Logger
     /// A lock on the folder, held until the process exits, so that no other cockpit writes there.
@@ -47,6 +48,7 @@ struct CockpitStores {
                 settings.acceptsFollowUpMarks ? try CockpitStores.openFollowUps("\(folder)/ticks.db", logger) : nil
             campaigns = try CockpitStores.openCampaigns("\(folder)/campaigns.db", campaignSettings, logger)
         }
+        segments = lock < 0 ? nil : SegmentStore("\(folder)/segments.db")
         users = try UserStore("\(folder)/people")
         tokens = try TokenStore("\(folder)/tokens") {
             logger.notice(.tokenChanged, "API token changed", [("name", $0), ("access", $1)])

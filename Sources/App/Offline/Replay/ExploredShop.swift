@@ -145,7 +145,7 @@ package struct ExploredShop {
         }
     }
 
-    /// Returns a cockpit for this shop. Follow-up marks and campaigns last until the process ends.
+    /// Returns a cockpit for this shop. Follow-up marks, segments and campaigns last until the process ends.
     package func cockpit(_ options: Cockpit.Options, _ settings: CampaignSettings = CampaignSettings())
         throws(TextFailure)
         -> Cockpit
@@ -158,6 +158,7 @@ package struct ExploredShop {
         }
         var options = options
         options.fitsOnDemand = true
+        options.segments = SegmentStore(Database.inMemory)
         let marks: FollowUpStore
         let campaigns: CampaignRecorder
         do throws(DatabaseFailure) {

@@ -26,6 +26,7 @@ extension Cockpit {
             json.bool("people", hasUsers)
             json.bool("ticks", followUpStore != nil)
             json.bool("history", history != nil)
+            json.bool("segments", options.segments != nil)
             options.source.write(to: json)
         }
     }

@@ -105,6 +105,17 @@ extension Route {
             call throws(Problem) in try call.cockpit.count(call.request, call.principal, isText: true)
         },
 
+        // Segments.
+        Route(.get, "/v1/segments", parameters: [], role: .viewer) {
+            call throws(Problem) in try call.cockpit.listSegments()
+        },
+        Route(.post, "/v1/segments", parameters: ["name", "where", "id"], role: .editor) {
+            call throws(Problem) in try call.cockpit.saveSegment(call.request, call.principal)
+        },
+        Route(.delete, "/v1/segments", parameters: ["id"], role: .editor) {
+            call throws(Problem) in try call.cockpit.replaceSegment(call.id, with: nil, call.principal)
+        },
+
         // Follow-ups.
         Route(.get, "/v1/follow-up", parameters: Parameters.followUpPage, role: .viewer, compatibility: .legacy) {
             call throws(Problem) in try call.cockpit.followUp(call.request, call.principal, .json)

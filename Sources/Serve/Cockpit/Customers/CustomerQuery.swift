@@ -43,7 +43,7 @@ struct CustomerQuery: Sendable, Hashable {
     }
 
     /// Returns the string without surrounding whitespace, or nil if nothing is left.
-    private static func trimmed(_ text: String?) -> String? {
+    static func trimmed(_ text: String?) -> String? {
         guard let text else { return nil }
         var rest = Substring(text)
         while let first = rest.first, first.isWhitespace { rest.removeFirst() }
@@ -60,7 +60,7 @@ struct CustomerQuery: Sendable, Hashable {
     }
 
     /// Compiles the query. Throws if the query is not valid for these rules.
-    private func compiled(for rules: Ruleset) throws(Problem) -> Query {
+    func compiled(for rules: Ruleset) throws(Problem) -> Query {
         do throws(Query.Problem) { return try Query(source, against: rules) } catch {
             let parameter = ["condition": "where", "order": "sort"][error.part.rawValue] ?? error.part.rawValue
             let prefixLength = parameter == "sort" && isDescending ? 1 : 0
