@@ -173,17 +173,25 @@ extension Configuration {
             problems.append((problem(file.location, file.key, "cannot read '\(file.value)': \(reason)"), true))
         }
 
-        func values(_ filter: DestinationSettings.Filter) -> [String] { written.filters[filter]?.map(\.value) ?? [] }
-        destination.filter.types = values(.types)
-        destination.filter.ladders = values(.ladders)
-        destination.filter.rungs = values(.rungs)
-        destination.filter.from = values(.from)
-        destination.filter.to = values(.to)
-        destination.filter.warnings = values(.warnings)
-        destination.filter.tags = values(.tags)
-        destination.filter.causes = values(.causes)
+        destination.filter = written.eventFilter
         destination.currency = settings.money.currency.value
         destination.cockpitLink = cockpitLink
         return destination
+    }
+}
+
+extension DestinationSettings {
+    package var eventFilter: EventFilter {
+        var result = EventFilter()
+        func values(_ filter: Filter) -> [String] { filters[filter]?.map(\.value) ?? [] }
+        result.types = values(.types)
+        result.ladders = values(.ladders)
+        result.rungs = values(.rungs)
+        result.from = values(.from)
+        result.to = values(.to)
+        result.warnings = values(.warnings)
+        result.tags = values(.tags)
+        result.causes = values(.causes)
+        return result
     }
 }

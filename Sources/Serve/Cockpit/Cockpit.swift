@@ -26,6 +26,8 @@ package final class Cockpit: Sendable {
         /// The URL at which users open the cockpit, for the links in the monthly report.
         package var publicURL: String?
         package var source = DataSource.daemon
+        /// Nil unless `cockpit.editing` is on.
+        package var editor: (any RuleEditor)?
         package var version: String
         /// When the cockpit started, in milliseconds.
         package var startedAt: Int64

@@ -17,14 +17,22 @@ package struct EventFilter: Sendable, Equatable {
     package init() {}
 
     package func accepts(_ event: OutputEvent) -> Bool {
+        let move = event.ladder.map { ($0, event.from, event.to) }
+        return accepts(event.type, cause: event.cause, warning: event.warning, tag: event.tag, move: move)
+    }
+
+    package func accepts(
+        _ type: String, cause: String?, warning: String? = nil, tag: String? = nil,
+        move: (ladder: String, from: String?, to: String?)? = nil
+    ) -> Bool {
         func allows(_ list: [String], _ values: String?...) -> Bool {
             list.isEmpty || values.contains { $0.map(list.contains) ?? false }
         }
-        guard allows(types, event.type), event.cause == nil || allows(causes, event.cause) else { return false }
-        if event.warning != nil { return allows(warnings, event.warning) }
-        if event.tag != nil { return allows(tags, event.tag) }
-        guard event.ladder != nil else { return true }
-        return allows(ladders, event.ladder) && allows(rungs, event.from, event.to) && allows(from, event.from)
-            && allows(to, event.to)
+        guard allows(types, type), cause == nil || allows(causes, cause) else { return false }
+        if warning != nil { return allows(warnings, warning) }
+        if tag != nil { return allows(tags, tag) }
+        guard let move else { return true }
+        return allows(ladders, move.ladder) && allows(rungs, move.from, move.to) && allows(from, move.from)
+            && allows(to, move.to)
     }
 }

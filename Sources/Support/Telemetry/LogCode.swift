@@ -127,6 +127,8 @@ package enum LogCode: String, Sendable, CaseIterable {
     case segmentChanged = "segment_changed"
     case customersExported = "customers_exported"
     case tokenChanged = "token_changed"
+    case rulesEdited = "rules_edited"
+    case editUnconfirmed = "edit_unconfirmed"
     case exportAborted = "export_aborted"
     case followerStarted = "follower_started"
     case followerShardUnavailable = "follower_shard_unavailable"

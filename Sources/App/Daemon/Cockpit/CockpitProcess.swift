@@ -57,7 +57,7 @@ package struct CockpitProcess {
         // Print the link after the start-up log lines, which would otherwise bury it.
         let linkDueAt = TrustedClock.monotonic() + 5_000
         var nextNotifyAt: Int64 = 0
-        var watcher = CampaignSettingsWatcher(configPath)
+        var watcher = ConfigurationWatcher(configPath)
         while !signals.wait(milliseconds: 200) {
             service.poll()
             if shouldPrintLink, service.hasLoadedState || TrustedClock.monotonic() >= linkDueAt, let link = service.link
@@ -67,7 +67,7 @@ package struct CockpitProcess {
             }
             if TrustedClock.monotonic() < nextNotifyAt { continue }
             nextNotifyAt = TrustedClock.monotonic() + 1_000
-            watcher.changedSettings().map(service.apply)
+            watcher.change().map(service.apply)
             notifier.watchdog()
             notifier.status(service.statusLine)
         }

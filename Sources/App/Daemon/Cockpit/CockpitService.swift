@@ -11,6 +11,7 @@ import KafkaTransport
 import Model
 import Rules
 import Settings
+import Synchronization
 import Telemetry
 import Worker
 
@@ -25,6 +26,7 @@ package final class CockpitService {
     private let starter: FollowerStarter
     private let history: HistorySetup
     private let fitWatcher: FitWatcher?
+    private let editor: CockpitEditor?
     private var alerts: AlertPublisher?
     private var feed: HistoryFeed?
     /// Starts the trial feed, which consumes the trials topic. A trial is one customer's entry into an automated
@@ -55,7 +57,9 @@ package final class CockpitService {
         options.senderStatus = senderStatus
         let fits = FitCatalog()
         let client = ClientOptions(configuration, instance: "\(configuration.instance)-cockpit")
-        fitWatcher = configuration.rules.needsFit ? .started(fits, client, configuration.outputs) : nil
+        editor = LoadedFile(configuration, changedAt: options.startedAt).map { CockpitEditor($0, fits, client, logger) }
+        options.editor = editor
+        fitWatcher = configuration.rules.needsFit || editor != nil ? .started(fits, client, configuration.outputs) : nil
         options.heldBackRefit = { fits.current?.heldBack?.movedRatio }
         options.onAbortedExport = { [logger] in logger.warning(.exportAborted, "export aborted", [("reason", $0)]) }
         options.segments = stores.segments
@@ -85,8 +89,8 @@ package final class CockpitService {
         history = HistorySetup(configuration: configuration, logger: logger)
         do throws(HTTPFailure) { try listeners?.start() } catch { throw TextFailure(text: error.text) }
         if settings.publishesAlerts {
-            let needsFit = configuration.rules.needsFit
-            alerts = AlertPublisher(cockpit, configuration, logger) { !needsFit || fits.current != nil }
+            let readsFits = fitWatcher != nil
+            alerts = AlertPublisher(cockpit, configuration, logger) { !readsFits || fits.current != nil }
         }
     }
 
@@ -114,7 +118,10 @@ package final class CockpitService {
         return trialsCaughtUpAt.map(campaigns.hasUpdated) ?? false
     }
 
-    func apply(_ settings: CampaignSettings) { stores.campaigns?.apply(settings) }
+    func apply(_ configuration: Configuration, changedAt: Int64) {
+        if editor == nil { stores.campaigns?.apply(configuration.campaigns) }
+        if let file = LoadedFile(configuration, changedAt: changedAt) { editor?.loaded.withLock { $0 = file } }
+    }
 
     /// Keeps the copy of the daemon's state current, but records no history. Call it instead of `poll` while event time
     /// advances much faster than real time, as in the demo. The history computes each day's counts only once, and that
@@ -143,6 +150,8 @@ package final class CockpitService {
         nextMaintenanceAt = TrustedClock.monotonic() + 1_000
         listeners?.poll()
         monitor.sample()
+        if let edited = editor?.edited { stores.campaigns?.apply(edited.campaigns) }
+        editor?.retireInBackground(cockpit)
         cockpit.refreshDisplayFitIfDue()
         cockpit.saveDailyAggregatesIfDue()
         cockpit.reconstructPastIfDue()

@@ -177,6 +177,17 @@ extension Route {
             call throws(Problem) in try call.cockpit.suggest(call.request)
         },
 
+        // Edits. The handler requires a manager for everything but a pause.
+        Route(.get, "/v1/edits", parameters: ["before"], role: .viewer) {
+            call throws(Problem) in try call.cockpit.listEdits(call.request)
+        },
+        Route(.post, "/v1/edits/preview", parameters: [], role: .viewer) {
+            call throws(Problem) in try call.cockpit.previewEdits(call.request)
+        },
+        Route(.post, "/v1/edits", parameters: [], role: .editor) {
+            call throws(Problem) in try call.cockpit.applyEdits(call.request, call.principal)
+        },
+
         // Status and metadata.
         Route(.get, "/v1/operations", parameters: [], role: .viewer, compatibility: .legacy) {
             call throws(Problem) in try call.cockpit.operations()

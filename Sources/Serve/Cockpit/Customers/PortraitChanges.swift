@@ -72,7 +72,9 @@ struct PortraitChanges: Sendable {
         }
     }
 
-    var events: Int { tags.reduce(0) { $0 + $1.entering + $1.leaving } }
+    var events: [(ExpectedEvent, Int)] {
+        tags.flatMap { [(.tag($0.name, .tagEntered), $0.entering), (.tag($0.name, .tagLeft), $0.leaving)] }
+    }
 
     func write(to json: JSONWriter) {
         if !tags.isEmpty {

@@ -44,7 +44,7 @@ struct WhatIfSearch {
         /// The number of customers whom `visitors.clear` would make visitors, or nil unless the new rules turn it on.
         var cleared: Int?
         /// The number of events that the new rules would emit.
-        var events = 0
+        var events: [ExpectedEvent: Int] = [:]
         /// The number of customers who would gain or lose each tag, and the declarations that would change.
         var portraitChanges = PortraitChanges()
     }
@@ -68,7 +68,7 @@ struct WhatIfSearch {
             total.prospects.moved += part.prospects.moved
             if let cleared = part.cleared { total.cleared = (total.cleared ?? 0) + cleared }
             total.movedCustomers += part.movedCustomers
-            total.events += part.events
+            total.events.merge(part.events, uniquingKeysWith: +)
             total.portraitChanges.merge(part.portraitChanges)
         }
         total = result.total
@@ -98,7 +98,7 @@ struct WhatIfSearch {
                 part.cleared? += 1
                 continue
             }
-            part.events += change.warnings
+            if change.warnings > 0 { part.events[.warning, default: 0] += change.warnings }
             part.portraitChanges.add(ordinal, change, reader)
             var (hasMoved, hasMovedAsProspect) = (false, false)
             if reader.hasIncompleteWindow(ordinal) { part.incompleteCustomers += 1 }
@@ -112,7 +112,8 @@ struct WhatIfSearch {
                     ])
                     if rungs.after == rungs.before { continue }
                 }
-                part.events += 1
+                let name = query.rules.ladders[ladder].source.name
+                part.events[.move(ladder: name, from: move.before, to: move.after), default: 0] += 1
                 if !change.hasOrder && bases[ladder] == .buyers {
                     hasMovedAsProspect = true
                     continue
@@ -127,7 +128,7 @@ struct WhatIfSearch {
             if hasMoved { part.movedCustomers += 1 }
             if hasMovedAsProspect { part.prospects.moved += 1 }
         }
-        part.events += part.portraitChanges.events
+        part.events.merge(part.portraitChanges.events, uniquingKeysWith: +)
         return part
     }
 
@@ -138,6 +139,9 @@ struct WhatIfSearch {
         case .otherHalfLives: "activity.half_lives cannot change, because the stored click counts use the old values"
         }
     }
+
+    var events: [ExpectedEvent: Int] { total.events }
+    private var eventCount: Int { events.values.reduce(0, +) }
 
     private var sortedMoves: [(key: Move, value: Int)] {
         total.moves.sorted {
@@ -151,11 +155,21 @@ struct WhatIfSearch {
     /// Rules may read a churn model, and a filter is always evaluated with the model that the daemon is using.
     /// `usesActiveModel` says whether the new rules were previewed with that same model. If they read a different one,
     /// the filters would list the wrong customers, so they are left out.
-    func write(to json: JSONWriter, includesConditions: Bool = false, usesActiveModel: Bool = false) {
+    func write(
+        to json: JSONWriter, includesConditions: Bool = false, usesActiveModel: Bool = false,
+        deliveries: [(destination: String, count: Int)]? = nil
+    ) {
         json.number("customers", Int64(total.customers))
         json.number("moved", Int64(total.movedCustomers))
         json.number("prospects_moved", Int64(total.prospects.moved))
-        json.number("events", Int64(total.events))
+        if let deliveries {
+            json.objects("events", deliveries) { destination, count in
+                json.string("destination", destination)
+                json.number("count", Int64(count))
+            }
+        } else {
+            json.number("events", Int64(eventCount))
+        }
         if let cleared = total.cleared { json.number("cleared", Int64(cleared)) }
         json.number("incomplete_customers", Int64(total.incompleteCustomers))
         total.portraitChanges.write(to: json)
@@ -212,7 +226,7 @@ struct WhatIfSearch {
         }
         let caveat = Caveats.sentence(incompleteCustomers: total.incompleteCustomers).map { $0 + "\n" } ?? ""
         return (lines + total.portraitChanges.lines).joined() + caveat
-            + "\(total.movedCustomers) of \(total.customers.counted("customer")) would move, and \(total.events.counted("event")) would be sent\n"
+            + "\(total.movedCustomers) of \(total.customers.counted("customer")) would move, and \(eventCount.counted("event")) would be sent\n"
     }
 }
 

@@ -26,7 +26,7 @@ extension PlaybookReach.Counts {
         PlaybookReason.allCases.compactMap { reason in skipped[reason].map { (reason.rawValue, $0) } }
     }
 
-    fileprivate func write(to json: JSONWriter) {
+    func write(to json: JSONWriter) {
         json.string("name", playbook.name)
         json.number("triggered", Int64(triggered))
         json.number("entered", Int64(entered))
@@ -39,6 +39,7 @@ extension PlaybookReach.Counts {
         json.decimal("holdout", Int128(playbook.holdout), digits: 4)
         json.ratio("detectable_lift", detectableLift(holdout: holdoutShare))
         json.ratio("detectable_lift_at_half", detectableLift(holdout: 0.5))
+        json.bool("enough", detectableLift(holdout: holdoutShare).map { $0 <= 0.5 } ?? false)
         json.strings("estimated", estimates.map(\.rawValue))
     }
 

@@ -1,10 +1,9 @@
-// Reloads campaign costs and margins when the configuration file changes. Reloading the daemon can add a playbook (an
-// automated campaign), and the cockpit (rfmd's web UI) needs the playbook's costs before it can evaluate the results.
-import Analysis
+// Reads the configuration file again when it changes. Reloading the daemon can change playbooks and rules, and the
+// cockpit needs the playbooks' costs for their results, and the rules as the base of edits.
 import Config
 import Glibc
 
-struct CampaignSettingsWatcher {
+struct ConfigurationWatcher {
     private let path: String
     /// The file's size and modification time when it was last read.
     private var revision: [Int]?
@@ -13,11 +12,12 @@ struct CampaignSettingsWatcher {
 
     /// Returns the file's settings on the first call and after each change. Returns nil if the file is invalid, in
     /// which case the daemon rejects it too.
-    mutating func changedSettings() -> CampaignSettings? {
+    mutating func change() -> (configuration: Configuration, changedAt: Int64)? {
         var status = stat()
         guard stat(path, &status) == 0 else { return nil }
         let current = [Int(status.st_size), status.st_mtim.tv_sec, status.st_mtim.tv_nsec]
         guard exchange(&revision, with: current) != current else { return nil }
-        return try? Configuration.load(path, isForKafka: false).campaigns
+        let changedAt = Int64(status.st_ctim.tv_sec * 1_000 + status.st_ctim.tv_nsec / 1_000_000)
+        return try? (Configuration.load(path, isForKafka: false), changedAt)
     }
 }

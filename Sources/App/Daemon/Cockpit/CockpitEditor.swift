@@ -1,0 +1,138 @@
+// Connects the cockpit's editing routes to the configuration's compiler and to Kafka, and logs each change.
+import Cockpit
+import Codec
+import Config
+import Delivery
+import KafkaTransport
+import Model
+import Settings
+import Synchronization
+import Telemetry
+import Worker
+
+final class CockpitEditor: RuleEditor {
+    let loaded: Mutex<LoadedFile>
+    private let catalog: FitCatalog
+    private let client: any Brokers
+    private let topic: String
+    private let logger: Logger
+    private let isRetiring = Atomic(false)
+
+    init(_ file: LoadedFile, _ catalog: FitCatalog, _ client: any Brokers, _ logger: Logger) {
+        loaded = Mutex(file)
+        (self.catalog, self.client, topic, self.logger) = (catalog, client, file.configuration.outputs.versions, logger)
+    }
+
+    var file: any RuleFile { loaded.withLock { $0 } }
+    var published: PublishedFits? { catalog.current }
+    var group: String { client.group }
+
+    var edited: Configuration? {
+        let file = loaded.withLock { $0 }
+        return published.map { file.edited(file.inForce($0).edits).configuration }
+    }
+
+    func publish(_ revision: Revision, after fit: FitRecord?) throws(TransportFailure) -> Bool {
+        let objects = revision.edits.map { "\($0.object.kind) \($0.object.name)" }.joined(separator: ", ")
+        let fields = [("revision", String(revision.number)), ("person", revision.author), ("objects", objects)]
+        let fits = fit.map { [(key: Array($0.key(group: group).utf8), value: $0.encoded)] } ?? []
+        // Reading waits for open transactions, such as that of a daemon that was killed.
+        let deadline = TrustedClock.monotonic() + 90_000
+        func progress() throws(TransportFailure) {
+            if TrustedClock.monotonic() > deadline { throw .abort("timed out") }
+        }
+        do throws(TransportFailure) {
+            let reader = try client.reader("edits")
+            defer { reader.close() }
+            let hasWon = try catalog.publish(revision, group: group, topic: topic, reader, progress: progress) {
+                record throws(TransportFailure) in try client.write(fits + [record], to: topic)
+            }
+            if hasWon { logger.notice(.rulesEdited, "rules edited", fields) }
+            return hasWon
+        } catch {
+            logger.warning(.editUnconfirmed, "Kafka has not confirmed an edit", fields + [("reason", error.text)])
+            throw error
+        }
+    }
+
+    func retireInBackground(_ cockpit: Cockpit) {
+        if isRetiring.exchange(true, ordering: .acquiring) { return }
+        SystemThread.detached("edits") { [self] in
+            cockpit.retireEdits()
+            isRetiring.store(false, ordering: .releasing)
+        }
+    }
+}
+
+final class LoadedFile: RuleFile {
+    let configuration: Configuration
+    let changedAt: Int64
+    private let rules: EditableRules
+    /// The same few lists of edits are asked for every second.
+    private let cache = Mutex<[[Edit]: EditedConfiguration]>([:])
+
+    /// Returns nil if editing is off.
+    init?(_ configuration: Configuration, changedAt: Int64) {
+        guard let rules = configuration.editableRules else { return nil }
+        (self.configuration, self.changedAt, self.rules) = (configuration, changedAt, rules)
+    }
+
+    var maxMovedPercent: Int { configuration.settings.fit.maxMovedPercent }
+    var presets: [String] { Configuration.presetNames }
+    var destinations: [(name: String, kind: String)] {
+        configuration.settings.destinations.filter { $0.kind != .postgres }.map { ($0.name.value, $0.kind.rawValue) }
+    }
+
+    func definitions(ofPreset name: String) -> Definitions? { Configuration.definitions(ofPreset: name) }
+    func base(of object: Edit.Object) -> Digest? { configuration.base(of: object) }
+    func inForce(_ published: PublishedFits) -> EditableRules.Outcome { rules.inForce(published) }
+    func applying(_ edits: [Edit]) -> any EditedRules { edited(edits) }
+
+    func applying(_ draft: [Edit], after edits: [Edit]) throws(InvalidEdit) -> any EditedRules {
+        do { return try configuration.applying(draft, after: edits) } catch {
+            throw InvalidEdit(field: error.field, reason: error.reason)
+        }
+    }
+
+    fileprivate func edited(_ edits: [Edit]) -> EditedConfiguration {
+        cache.withLock { cache in
+            let result = cache[edits] ?? configuration.applying(edits)
+            if cache.count > 32 { cache = [:] }
+            cache[edits] = result
+            return result
+        }
+    }
+}
+
+extension EditedConfiguration: EditedRules {
+    package var compiled: VersionCompatibility.CompiledVersion { configuration.compiled }
+    package var definitions: RuleFile.Definitions { configuration.definitions }
+
+    package func problem(with object: Edit.Object) -> String? {
+        if case .unusable(let problem)? = states[object] { problem.description } else { nil }
+    }
+
+    /// The count is an upper bound for a destination that takes only some warnings.
+    package func deliveries(of events: [ExpectedEvent: Int]) -> [(destination: String, count: Int)] {
+        configuration.settings.destinations.map { destination in
+            let (topics, outputs) = (configuration.topics(of: destination).events, configuration.outputs)
+            let filter = destination.eventFilter
+            let accepted = events.filter { event, _ in
+                switch event {
+                case _ where topics.contains(outputs.profiles): true
+                case .move(let ladder, let from, let to):
+                    topics.contains(outputs.topic(ofLadder: ladder))
+                        && filter.accepts(EventType.name(ofLadder: ladder), cause: "version", move: (ladder, from, to))
+                case .tag(let tag, let type):
+                    topics.contains(outputs.tags) && filter.accepts(type.rawValue, cause: "version", tag: tag)
+                case .warning:
+                    topics.contains(outputs.warnings)
+                        && [EventType.warningRaised, .warningResolved].contains {
+                            filter.accepts($0.rawValue, cause: "version")
+                        }
+                }
+            }
+            return (destination.name.value, accepted.values.reduce(0, +))
+        }
+    }
+}

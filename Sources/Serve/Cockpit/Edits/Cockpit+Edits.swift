@@ -1,0 +1,159 @@
+// Previews and publishes changes to the rules (docs/editing.md).
+import Analysis
+import Codec
+import Engine
+import HTTPServer
+import Model
+import Rules
+import Worker
+
+extension Cockpit {
+    /// A valid draft, with the rules that the daemons would derive from it.
+    private struct Plan {
+        var revision: Revision
+        var edited: any EditedRules
+        var version: Version
+        var newFit: FitRecord?
+        var needsConfirmation = false
+    }
+
+    func editState() throws(Problem) -> EditState {
+        guard let editor = options.editor else {
+            throw Problem(409, "editing is turned off", "set 'cockpit.editing: true', and restart rfmd's services")
+        }
+        guard let published = editor.published else {
+            throw Problem(503, "the edits have not been read from Kafka yet", shards.problem)
+        }
+        return EditState(editor, published)
+    }
+
+    func previewEdits(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
+        let state = try editState()
+        let plan = try plan(EditDraft(request.body, state.file), by: "", state)
+        var (version, fit) = (plan.version, PreviewFit(fit: plan.version.fit, isPreviewOnly: plan.newFit != nil))
+        var search = WhatIfSearch(version.ruleset(with: fit.fit), isDisconnected: request.isDisconnected)
+        let metadata = try search.run(shards)
+        let playbooks = plan.revision.edits.map(\.object).filter(\.isAboutPlaybook).map(\.name)
+        // The other playbooks are replayed too, because they share the frequency cap.
+        if !version.playbooks.contains(where: { playbooks.contains($0.name) }) { version.playbooks = [] }
+        let reach = try reach(of: version)?.playbooks.filter { playbooks.contains($0.playbook.name) }
+        return json { json in
+            metadata.write(to: json)
+            search.write(
+                to: json, includesConditions: true, usesActiveModel: !fit.isPreviewOnly,
+                deliveries: plan.edited.deliveries(of: search.events))
+            if plan.edited.compiled.rules.needsFit { fit.write(to: json) }
+            json.objects("changes", plan.revision.edits) { state.write($0, in: plan.revision, to: json) }
+            json.bool("needs_confirmation", plan.needsConfirmation)
+            json.objects("reach", reach ?? []) { $0.write(to: json) }
+        }
+    }
+
+    func applyEdits(_ request: HTTPRequest, _ principal: Principal) throws(Problem) -> HTTPResponse {
+        let number = try apply(EditDraft(request.body, editState().file), by: principal)
+        return json { $0.number("revision", Int64(number)) }
+    }
+
+    /// Creates objects, and returns the revision. Throws a 409 if any revision has ever named one of them.
+    @discardableResult
+    func applyEdits(_ changes: [EditDraft.Change], comment: String, by principal: Principal) throws(Problem) -> Int {
+        try apply(EditDraft(comment: comment, changes: changes), by: principal)
+    }
+
+    private func apply(_ draft: EditDraft, by principal: Principal) throws(Problem) -> Int {
+        guard principal.canManage || draft.onlyPauses else {
+            throw Problem(403, "only a manager may apply this change", "an editor may only pause a playbook")
+        }
+        let author = principal.name ?? (principal.isLocalProcess ? "(socket)" : "(link)")
+        // Whoever loses the race for a number checks the draft again, on top of the winner's revision.
+        for _ in 0..<16 {
+            let state = try editState()
+            let plan = try plan(draft, by: author, state)
+            if plan.needsConfirmation && !draft.isConfirmed {
+                let title = "this change moves more than \(state.file.maxMovedPercent) % of the buyers (fit.max_moved)"
+                throw Problem(428, title, "preview it, and send it again with \"confirm\": true")
+            }
+            do {
+                if try state.editor.publish(plan.revision, after: plan.newFit) { return plan.revision.number }
+            } catch {
+                throw Problem(503, "Kafka has not confirmed the change", "\(error.text); it may still take effect")
+            }
+        }
+        throw Problem(503, "too many changes are being made at once", "try again")
+    }
+
+    private func plan(_ draft: EditDraft, by author: String, _ state: EditState) throws(Problem) -> Plan {
+        var revision = state.revision(try draft.edits(state.file, state.published.edits), by: author, options.now())
+        (revision.comment, revision.undoes) = (draft.comment, draft.undoes)
+        if revision.encoded.count > Revision.maxBytes {
+            throw .invalidEdit("changes", "the changes exceed \(Revision.maxBytes) bytes: shorten them", status: 413)
+        }
+        let edited: any EditedRules
+        do { edited = try state.file.applying(revision.edits, after: state.inForce.edits) } catch {
+            throw error.problem
+        }
+        let newFit = draft.onlyPauses ? nil : try newFit(for: edited.compiled, state)
+        let published = state.adding(revision, after: newFit)
+        let outcome = state.file.inForce(published)
+        if let reason = outcome.skipped[revision.number] { throw .invalidEdit("changes", reason) }
+        let version = outcome.compiled.version.with(published.inForce(for: outcome.compiled)?.fit)
+        var plan = Plan(revision: revision, edited: edited, version: version, newFit: newFit)
+        if !revision.edits.allSatisfy(\.object.isAboutPlaybook) {
+            let moves = try Moves(fitter.shards, rules: version.ruleset(with: version.fit))
+            plan.needsConfirmation = moves.largestShare > Double(state.file.maxMovedPercent) / 100
+        }
+        return plan
+    }
+
+    /// Returns the fit to publish, if the one in force lacks something. Whatever the current rules read keeps its value
+    /// and its age, so that only the edit moves customers and the next refit is not put off.
+    private func newFit(for next: VersionCompatibility.CompiledVersion, _ state: EditState) throws(Problem)
+        -> FitRecord?
+    {
+        let current = state.inForce.compiled
+        guard next.rules.needsFit else { return nil }
+        if let reason = VersionCompatibility.problem(of: next, after: current) { throw .invalidEdit("changes", reason) }
+        func fresh() throws(Problem) -> Fit { try fitter.fit(next, covering: [state.original.compiled.rules]) }
+        guard let record = state.published.inForce(for: current) else {
+            // Rules that are waiting for their first fit go on waiting.
+            return current.rules.needsFit ? nil : FitRecord(try fresh(), publishedAt: options.now())
+        }
+        var fit = record.fit
+        let lacksModel = fit.model == nil && next.rules.needsModel && !current.rules.needsModel
+        guard lacksModel || fit.shortfall(for: next) != nil else { return nil }
+        let additions = try fresh()
+        fit.statistics.merge(additions.statistics) { old, _ in old }
+        if lacksModel { fit.model = additions.model }
+        return FitRecord(fit, publishedAt: record.publishedAt)
+    }
+
+    /// Reverts finished one-off campaigns, which frees their playbooks, and edits that the file has overridden, so that
+    /// they do not come back if the file changes back. Call it once a second, off the main thread.
+    package func retireEdits() {
+        guard let state = try? editState(), !state.inForce.edits.isEmpty,
+            let running = try? fitter.shards.scanShards({ (version: $0.version, time: $0.engine.clock) })
+        else { return }
+        let (file, edits) = (state.file, state.inForce.edits)
+        let retired = edits.filter { edit in
+            let (object, base) = (edit.object, file.base(of: edit.object))
+            if edit.base == base { return false }
+            let expected = state.inForce.compiled.version
+            guard running.allSatisfy({ $0.version.agrees(with: expected, on: object) }) else { return false }
+            // If the edit was copied into the file, the shards look the same before and after the daemons' reload.
+            let rebased = edits.map { $0 == edit ? Edit(object: object, change: edit.change, base: base) : $0 }
+            return !file.applying(rebased).compiled.version.agrees(with: expected, on: object)
+                || haveDaemonsLoaded(file, shardCount: running.count)
+        }
+        if retired.isEmpty { return }
+        let reverts = retired.map { Edit(object: $0.object, change: .revert, base: file.base(of: $0.object)) }
+        _ = try? state.editor.publish(state.revision(reverts, by: "rfmd", options.now()), after: nil)
+    }
+
+    /// Only the local daemon can be asked. Others get an hour to follow it, or a day if it does not respond.
+    private func haveDaemonsLoaded(_ file: any RuleFile, shardCount: Int) -> Bool {
+        guard let report = options.daemonReport?(), let loadedAt = report.configurationLoadedAt else {
+            return options.now() - file.changedAt > CivilTime.millisecondsPerDay
+        }
+        return loadedAt >= file.changedAt && (report.shards.count == shardCount || options.now() - loadedAt > 3_600_000)
+    }
+}

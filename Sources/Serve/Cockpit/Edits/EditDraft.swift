@@ -1,0 +1,135 @@
+// Parses a request to change the rules, and turns it into edits.
+import Codec
+import Intake
+import Model
+import Worker
+
+struct EditDraft {
+    struct Change {
+        var object: Edit.Object
+        /// The configuration's syntax as JSON, or nil to remove the object.
+        var definition: String?
+    }
+
+    /// The last revision that the author has seen.
+    var revision = 0
+    var comment = ""
+    var isConfirmed = false
+    var changes: [Change] = []
+    var undoes: Int?
+
+    private static let maxChanges = 64
+    private static let maxCommentBytes = 1_000
+
+    var onlyPauses: Bool { undoes == nil && changes.allSatisfy { $0.object.kind == .pause && $0.definition != nil } }
+
+    /// Throws if somebody else has changed one of the objects since `revision`. Nothing stands in the way of a pause.
+    func edits(_ file: any RuleFile, _ log: EditLog) throws(Problem) -> [Edit] {
+        var edits = changes.map { change in
+            let base = file.base(of: change.object)
+            let removal: Edit.Change = base == nil ? .revert : .remove
+            return Edit(object: change.object, change: change.definition.map { .set($0) } ?? removal, base: base)
+        }
+        if onlyPauses { return edits }
+        if revision > log.head { throw Problem(409, "unknown revision", "the latest is \(log.head): reload the page") }
+        if let undoes {
+            guard let undone = log.revisions.first(where: { $0.number == undoes }) else {
+                throw .invalidEdit("undo", "there is no revision \(undoes)")
+            }
+            let earlier = log.revisions.prefix { $0.number < undoes }.latestEdits
+            edits = undone.edits.map(\.object).map { object in
+                earlier.first { $0.object == object && $0.base == file.base(of: object) }
+                    ?? Edit(object: object, change: .revert, base: file.base(of: object))
+            }
+            for case .set(let text) in edits.map(\.change) { try EditDraft.refuseOneOff(text, "undo") }
+        }
+        let (objects, latest) = (Set(edits.map(\.object)), log.revisions.latestEdits)
+        for rival in log.revisions.reversed() where rival.number > revision {
+            guard let name = rival.edits.map(\.object).first(where: objects.contains)?.name else { continue }
+            let detail = "\(rival.author) has changed '\(name)' in revision \(rival.number): review that first"
+            throw Problem(409, "the draft is out of date", detail, extraMembers: { $0.string("author", rival.author) })
+        }
+        edits.removeAll { latest.contains($0) || $0.change == .revert && !latest.map(\.object).contains($0.object) }
+        if edits.isEmpty { throw .invalidEdit("changes", "this would change nothing") }
+        return edits
+    }
+
+    /// A one-off campaign that was defined again could be sent twice.
+    private static func refuseOneOff(_ definition: String, _ field: String) throws(Problem) {
+        let (document, bytes) = (Document(), Array(definition.utf8))
+        if bytes.withUnsafeBytes({ document.read($0)?.member("trigger")?.member("once") == nil }) { return }
+        throw .invalidEdit(field, "a one-off campaign cannot be changed or sent again: create a new campaign")
+    }
+}
+
+extension EditDraft {
+    init(_ body: [UInt8], _ file: any RuleFile) throws(Problem) {
+        let document = Document()
+        defer { withExtendedLifetime(document) {} }
+        guard let root = body.withUnsafeBytes({ document.read($0) }), root.isObject else {
+            throw Problem(400, "the draft is not a JSON object")
+        }
+        guard let revision = root.member("revision")?.integer, revision >= 0 else {
+            throw .invalidEdit("revision", "expected the 'revision' of GET /v1/edits")
+        }
+        guard root.children.count(where: { ["changes", "preset", "undo"].contains($0.memberName) }) == 1 else {
+            throw .invalidEdit("changes", "expected exactly one of 'changes', 'preset' and 'undo'")
+        }
+        self.init(revision: revision)
+        for member in root.children {
+            func expect(_ isValid: Bool, _ what: String) throws(Problem) {
+                if !isValid { throw .invalidEdit(member.memberName, "expected \(what)") }
+            }
+            switch member.memberName {
+            case "revision": break
+            case "confirm": isConfirmed = member.asText == "true"
+            case "comment":
+                comment = member.text ?? ""
+                try expect(comment.utf8.count <= Self.maxCommentBytes, "at most \(Self.maxCommentBytes) bytes")
+            case "undo":
+                undoes = member.integer
+                try expect(undoes != nil, "the number of a revision")
+            case "preset":
+                changes = file.definitions(ofPreset: member.asText)?.map(Change.init) ?? []
+                try expect(!changes.isEmpty, "one of \(file.presets.joined(separator: ", "))")
+            case "changes":
+                let items = member.isArray ? Array(member.children) : []
+                try expect((1...Self.maxChanges).contains(items.count), "a list of 1 to \(Self.maxChanges) changes")
+                for item in items { try add(item) }
+            default: try expect(false, "only revision, comment, confirm, changes, preset or undo")
+            }
+        }
+    }
+
+    private mutating func add(_ item: Node) throws(Problem) {
+        let field = "changes[\(changes.count)]"
+        guard item.isObject, let kind = item.string("kind").flatMap(Edit.Kind.init), let name = item.string("name"),
+            let definition = item.children.first(where: { $0.memberName == "definition" }),
+            definition.isObject || definition.isNull
+        else {
+            let kinds = Edit.Kind.allCases.map(\.rawValue).joined(separator: ", ")
+            throw .invalidEdit(field, "expected a 'kind' (\(kinds)), a 'name', and a 'definition' or null")
+        }
+        var change = Change(object: Edit.Object(kind: kind, name: name))
+        if changes.map(\.object).contains(change.object) { throw .invalidEdit(field, "'\(name)' is changed twice") }
+        if definition.isObject {
+            let json = JSONWriter()
+            json.copy(definition)
+            let text = kind == .pause ? "{}" : String(decoding: json.out.array, as: UTF8.self)
+            try EditDraft.refuseOneOff(text, field)
+            change.definition = text
+        }
+        changes.append(change)
+    }
+}
+
+extension JSONWriter {
+    /// Writes a value without the escaped surrogates and the white space that YAML rejects. No valid definition is
+    /// deeper than `depth`.
+    fileprivate func copy(_ node: Node, as key: String? = nil, depth: Int = 8) {
+        if node.isString || node.isNull { return string(key, node.text) }
+        guard node.isContainer, depth > 0 else { return raw(key, node.bytes) }
+        if node.isArray { return array(key) { for item in node.children { copy(item, depth: depth - 1) } } }
+        object(key) { for member in node.children { copy(member, as: member.memberName, depth: depth - 1) } }
+    }
+}

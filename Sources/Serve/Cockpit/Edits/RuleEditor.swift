@@ -1,0 +1,63 @@
+// The ports through which the cockpit reaches the configuration's compiler and the log of edits in Kafka.
+import Codec
+import Model
+import Worker
+
+package protocol RuleEditor: Sendable {
+    /// The last valid contents of the configuration file.
+    var file: any RuleFile { get }
+    /// Nil until `rfm.versions` has been read.
+    var published: PublishedFits? { get }
+    var group: String { get }
+    /// Publishes the fit and then the revision. Returns false if another writer took its number.
+    func publish(_ revision: Revision, after fit: FitRecord?) throws(TransportFailure) -> Bool
+}
+
+package protocol RuleFile: Sendable {
+    typealias Definitions = [(object: Edit.Object, json: String)]
+
+    /// When the file was written, in ms.
+    var changedAt: Int64 { get }
+    var maxMovedPercent: Int { get }
+    var presets: [String] { get }
+    /// The destinations that can take actions.
+    var destinations: [(name: String, kind: String)] { get }
+    func definitions(ofPreset name: String) -> Definitions?
+    func base(of object: Edit.Object) -> Digest?
+    func inForce(_ published: PublishedFits) -> EditableRules.Outcome
+    /// Leaves out the edits that are overridden or unusable.
+    func applying(_ edits: [Edit]) -> any EditedRules
+    func applying(_ draft: [Edit], after edits: [Edit]) throws(InvalidEdit) -> any EditedRules
+}
+
+package protocol EditedRules {
+    var compiled: VersionCompatibility.CompiledVersion { get }
+    /// Includes the paused playbooks.
+    var definitions: RuleFile.Definitions { get }
+    /// Returns why the object's edit is unusable.
+    func problem(with object: Edit.Object) -> String?
+    func deliveries(of events: [ExpectedEvent: Int]) -> [(destination: String, count: Int)]
+}
+
+extension EditedRules {
+    subscript(object: Edit.Object) -> String? { definitions.first { $0.object == object }?.json }
+}
+
+package struct InvalidEdit: Error {
+    let problem: Problem
+
+    package init(field: String, reason: String) { problem = .invalidEdit(field, reason) }
+}
+
+/// An event that new rules would emit.
+package enum ExpectedEvent: Hashable, Sendable {
+    case move(ladder: String, from: String?, to: String)
+    case tag(String, EventType)
+    case warning
+}
+
+extension Problem {
+    static func invalidEdit(_ field: String, _ reason: String, status: UInt32 = 422) -> Problem {
+        Problem(status, "this change cannot be applied", reason, extraMembers: { $0.string("field", field) })
+    }
+}
