@@ -92,6 +92,9 @@ static const rfmd_asset assets[] = {
     {"Page/periods.js", (const unsigned char[]){
 #embed "../../Serve/Cockpit/Page/periods.js"
     , 0}},
+    {"Page/playbooks.js", (const unsigned char[]){
+#embed "../../Serve/Cockpit/Page/playbooks.js"
+    , 0}},
     {"Page/portrait.js", (const unsigned char[]){
 #embed "../../Serve/Cockpit/Page/portrait.js"
     , 0}},

@@ -1,9 +1,11 @@
 // The Campaigns view: which playbooks and campaigns pay. It also has the card of a customer's playbooks.
 import { names, ask, href, isFiles, Refusal } from './api.js';
-import { h, t, about, icon, card, table, num, pct, money, day, clock } from './ui.js';
+import { h, t, about, icon, card, table, num, pct, money, day, clock, playbookName } from './ui.js';
 import { audience } from './audience.js';
 import { campaignTools, mayEditCampaigns } from './one-off.js';
-import { armFigures, armName, figure, fold, groupsTable, tierBreakdown, verdictOf, verdictTag } from './uplift.js';
+import { loadEdits, mayManage } from './edits.js';
+import { playbookControls, playbooksOf, reachFigures, startButton } from './playbooks.js';
+import { armFigures, armName, fold, groupsTable, tierBreakdown, verdictOf, verdictTag } from './uplift.js';
 
 /** @typedef {import('./uplift.js').Campaign} Campaign */
 
@@ -35,7 +37,7 @@ function headline(current) {
     judged = verdict => current.filter(campaign => verdictOf(campaign) === verdict),
     paying = judged('pays');
   const sentence = verdict => {
-    const some = judged(verdict).map(({ name }) => t('campaign.quoted', { name })),
+    const some = judged(verdict).map(({ name }) => t('campaign.quoted', { name: playbookName(name) })),
       n = some.length;
     return n > 0 && t(`summary.${verdict}`, { n, names: n > 3 ? t('summary.many', { n }) : list.format(some) });
   };
@@ -46,7 +48,7 @@ function headline(current) {
     lead = paragraph(
       paying.length && t('summary.profit', { x: money(profit) }),
       ...['costs', 'broken', 'no_useful_effect', 'inconclusive', 'too_early'].map(sentence),
-      current.every(campaign => campaign.verdict === null) && t('summary.uncontrolled'),
+      current.length && current.every(campaign => campaign.verdict === null) && t('summary.uncontrolled'),
     );
   return h(
     'header',
@@ -140,20 +142,7 @@ function reach(name, version) {
   const show = ({ estimate, playbooks }) => {
     const found = playbooks.find(playbook => playbook.name === name);
     if (!found) return node.remove();
-    const { detectable_lift: lift, detectable_lift_at_half: atHalf } = found,
-      count = key => figure(t(`reach.${key}`), h('b', {}, num(found[key])));
-    const words = paragraph(
-      found.conversion !== null && t('reach.conversion', { x: pct(found.conversion, 1) }),
-      lift !== null && t('reach.lift', { x: pct(lift) }),
-      atHalf !== null && found.holdout !== 0.5 && t('reach.half', { x: pct(atHalf) }),
-      lift === null && atHalf === null && t('reach.no.lift'),
-      estimate && t('reach.estimate'),
-    );
-    node.replaceChildren(
-      title,
-      h('dl', { class: 'results' }, ['triggered', 'entered', 'customers', 'held_out', 'actions'].map(count)),
-      h('p', { class: 'footnote' }, words),
-    );
+    node.replaceChildren(...reachFigures(found, estimate));
   };
   reachCache.response.then(show, error => {
     if (!(error instanceof Refusal)) throw error;
@@ -163,8 +152,8 @@ function reach(name, version) {
   return node;
 }
 
-/** @type {(phases: Campaign[], version: string) => HTMLElement} */
-function campaignCard([current, ...earlier], version) {
+/** @type {(phases: Campaign[], version: string, edits: ?Object) => HTMLElement} */
+function campaignCard([current, ...earlier], version, edits) {
   const { name, kind } = current;
   const phase = campaign => {
     const title = t('campaign.phase', { days: entryDates(campaign) }),
@@ -174,7 +163,7 @@ function campaignCard([current, ...earlier], version) {
   return card(
     {
       kind: 'campaign',
-      title: h('bdi', {}, name),
+      title: h('bdi', {}, playbookName(name)),
       note: [t(`kind.${kind}`), entryDates(current)].filter(Boolean).join(' · '),
       more: verdictTag(verdictOf(current)) ?? h('span', { class: 'tag' }, t('difference.tag')),
     },
@@ -182,18 +171,20 @@ function campaignCard([current, ...earlier], version) {
     results(current, name, true),
     kind === 'playbook' && !current.measured && reach(name, version),
     earlier.map(phase),
+    playbookControls(edits, name),
     campaignTools(current.entered ? current : (earlier[0] ?? current)),
   );
 }
 
-/** @type {(example: ?string) => HTMLElement} */
-const howToStart = example =>
+/** @type {(example: ?string, button: *) => HTMLElement} */
+const howToStart = (example, button) =>
   h(
     'section',
     { class: 'notice' },
     h('span', { class: 'notice-icon' }, icon('campaigns', 22)),
     h('h1', {}, t('start.title')),
     h('p', {}, t('start.why')),
+    button,
     h('p', {}, t(isFiles() ? 'start.files' : 'start.one_off')),
     mayEditCampaigns() && h('a', { class: 'primary', href: href('customers') }, t('start.choose')),
     example && [h('p', {}, t('start.playbook')), h('pre', { tabindex: 0 }, example)],
@@ -202,7 +193,7 @@ const howToStart = example =>
 /** @type {(customer: Object) => ?HTMLElement} Where a customer is in each playbook, and what comes next. */
 export function playbooksCard({ playbooks = [], playbooks_ahead: ahead = [] }) {
   const item = (at, playbook, ...sentences) => {
-    const link = h('a', { class: 'text', href: href('campaigns') }, playbook);
+    const link = h('a', { class: 'text', href: href('campaigns') }, playbookName(playbook));
     return h('li', {}, h('time', {}, day(at)), h('div', {}, link, h('p', {}, paragraph(...sentences))));
   };
   const group = arm => arm && (arm === 'holdout' ? t('trial.holdout') : t('trial.arm', { arm: armName(arm) }));
@@ -228,17 +219,24 @@ export function playbooksCard({ playbooks = [], playbooks_ahead: ahead = [] }) {
 
 export default {
   every: 60000,
-  load: () => ask('campaigns'),
+  load: async () => ({ edits: await loadEdits(), ...(await ask('campaigns')) }),
   figures: () => true,
-  render({ campaigns, rules_version: version }) {
-    if (!campaigns.length) return howToStart(examplePlaybook());
+  render({ campaigns, rules_version: version, edits }) {
+    const button = startButton(edits, campaigns),
+      // A playbook without entries is no campaign while it is paused or still starting.
+      idle = playbooksOf(edits).filter(
+        ({ name, definition }) => !definition?.trigger.once && !campaigns.some(each => each.name === name),
+      );
+    if (!campaigns.length && !idle.length) return howToStart(mayManage() ? null : examplePlaybook(), button);
     const pays = ([current]) => current.verdict === 'pays',
       all = phasesByCampaign(campaigns).toSorted((a, b) => pays(b) - pays(a));
     return h(
       'div',
       { class: 'stack' },
       headline(all.map(([current]) => current)),
-      all.map(phases => campaignCard(phases, version)),
+      button && h('div', {}, button),
+      idle.map(({ name }) => card({ kind: 'campaign', title: playbookName(name) }, playbookControls(edits, name))),
+      all.map(phases => campaignCard(phases, version, edits)),
       about(t('campaign.method'), all.flat().map(assumptions)),
     );
   },

@@ -1,5 +1,5 @@
 // Describes in words how an edit changes a ladder, a warning, a tag or a playbook.
-import { h, t, labelled, ladderName, rungName, tagName, warningName } from './ui.js';
+import { h, t, labelled, ladderName, playbookName, rungName, tagName, warningName } from './ui.js';
 import { inWords } from './meaning.js';
 
 /** @typedef {{kind: string, name: string, before: ?Object, after: ?Object}} Change */
@@ -9,7 +9,7 @@ const SETTINGS = ['when', 'label', 'trigger', 'to', 'holdout', 'wait', 'again', 
 
 /** @type {(object: {kind: string, name: string}) => string} */
 export const objectName = ({ kind, name }) =>
-  ({ ladder: ladderName, warning: warningName, tag: tagName })[kind]?.(name) ?? name;
+  ({ ladder: ladderName, warning: warningName, tag: tagName })[kind]?.(name) ?? playbookName(name);
 
 /** @type {(trigger: Object) => string} */
 function triggerName({ warning, tag, ladder, from, to }) {

@@ -74,7 +74,7 @@ function impact({ changes, moves, moved, customers, tags = [], events, fit }) {
   if (changes.every(({ kind }) => kind === 'playbook' || kind === 'pause') && !moved) return [];
   const sent = events.filter(({ count }) => count > 0);
   return [
-    h('h3', {}, t(tags.length ? 'rules.draft.tags' : 'rules.draft', { n: moved, all: customers })),
+    (moved > 0 || !tags.length) && h('h3', {}, t('rules.draft', { n: moved, all: customers })),
     h('ul', { class: 'moves' }, moves.slice(0, MOST_MOVES).map(move), tags.map(tagChange)),
     fit?.private && caution(t('preview.refit')),
     sent.map(({ destination: name, count: n }) => caution(t('edit.events', { name, n }))),

@@ -73,13 +73,14 @@ export const presetButton = ({ presets, revision }) =>
   });
 
 /** @type {(edits: Edits) => Array} Says which edits are not in force. */
-export function editNotices({ settled, objects, history }) {
+export function editNotices({ settled, history }) {
   const recent = history.slice(0, PAGE_SIZE).flatMap(({ changes }) => changes),
+    unusable = history.flatMap(({ changes }) => changes).filter(({ problem }) => problem),
     overridden = new Set(recent.filter(({ state }) => state === 'overridden').map(objectName));
   return [
     !settled && caution(t('edit.pending')),
     [...overridden].map(name => caution(t('edit.overridden', { name }))),
-    objects.map(object => object.problem && caution(t('edit.unusable', { name: objectName(object), x: object.problem }))),
+    unusable.map(change => caution(t('edit.unusable', { name: objectName(change), x: change.problem }))),
   ];
 }
 

@@ -1,5 +1,5 @@
 // Elements, words, numbers and times. Styles are set through the style object: the content security policy refuses style attributes.
-import { names, href, isFiles } from './api.js';
+import { names, href, isFiles, session } from './api.js';
 
 const SVG = 'http://www.w3.org/2000/svg';
 function build(node, props, kids) {
@@ -53,6 +53,12 @@ export const warningName = name => known('warning', name);
 export const fieldName = name => name && known('field', name);
 export const actionName = name => name && known('action', name);
 export const tagName = name => known('tag', name);
+// A playbook that the page has named after its template, such as win_back_2, goes by the template's words.
+export function playbookName(name) {
+  const [, template, n] = name.match(/^(\w+?)(?:_(\d+))?$/) ?? [],
+    words = session.editing && catalog[`template.${template}`];
+  return words ? [words, n].join(' ').trim() : name;
+}
 // Returns the server's description of a rule feature, or undefined if it is unknown or the catalog has no text for it.
 export const describedFeature = name =>
   [...names.features, { name: 'horizon', unit: 'days' }].find(f => f.name === name && `feature.${name}` in catalog);
