@@ -128,6 +128,7 @@ def customer(query: Query, state: str) -> Answer:
 ANSWERS: dict[str, typing.Callable[[Query, str], Answer]] = {
     "follow-up": follow_up,
     "customers": customers,
+    "count": customers,
     "customer": customer,
     "overview": lambda query, state: past(state).overview(query),
     "trend": lambda query, state: past(state).trend(query),

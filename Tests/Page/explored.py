@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """explored.py BINARY [PICTURES]: checks the page that the real `rfmd explore` serves for a generated shop."""
+import collections
 import datetime
 import pathlib
 import random
@@ -9,6 +10,7 @@ import subprocess
 import sys
 import tempfile
 import threading
+import urllib.parse
 
 from playwright.sync_api import sync_playwright
 from see_figures import count, fits_two_screens
@@ -61,10 +63,65 @@ def check_overview(visit: Visit, orders: Orders) -> None:
     expect(not visit.page.locator("h1 a, .shift").count(), f"a steady month is headed {visit.text('h1')!r}")
 
 
+def check_segments(visit: Visit, orders: Orders) -> None:
+    """A segment is built, saved, exported, compared, reopened and deleted."""
+    page, name = visit.open("customers", "main tbody").page, "老客 <i>&"
+    totals = collections.Counter(order[0] for order in orders)
+    tests = [(5 <= total <= 9, customer % len(REGIONS) < 2) for customer, total in totals.items()]
+    page.click("text=New segment")
+    page.select_option("#field-0", "orders_total")
+    page.select_option("#sign-0", "between")
+    page.fill("[name=value-0]", "5")
+    page.get_by_label("Upper limit").fill("9")
+    page.click("#add-condition")
+    page.select_option("#field-1", "customer.region")
+    for region in REGIONS[:2]:
+        page.get_by_role("checkbox", name=region).check()
+    expect(count(visit.text(".matches[aria-busy=false] b")) == sum(map(all, tests)), "the live count is wrong")
+    page.fill("#dialog-name", name)
+    visit.picture("segment-builder")
+    visit.usable()
+    page.click("dialog .primary")
+    visit.answered("segment=")
+    page.click("text=Edit segment")
+    expect(page.input_value("#sign-0") == "between", "the range is not drawn again")
+    page.select_option("#joint", "or")
+    page.click("dialog .primary")
+    members = sum(map(any, tests))
+    page.wait_for_selector(f"h1:text-is('{members} customers')")
+    visit.picture("segment-list")
+    with page.expect_download() as download:
+        page.click("text=(CSV)")
+    expect(len(download.value.path().read_text().splitlines()) == members + 1, "the export has other customers")
+    page.click("text=Compare with all")
+    expect(visit.text("dialog tbody tr").split()[1:] == [str(members), str(len(totals))], "others are compared")
+    expect(name in visit.text("dialog thead"), "the name is not shown as text")
+    visit.picture("segment-compared")
+    page.keyboard.press("Escape")
+    for view in ("overview", "follow-up", "tiers", "revenue", "portraits", "customers"):
+        with page.expect_request(re.compile(f"/v1/{view}.*where=.*orders_total")):
+            page.click(f".side [data-view={view}]")
+        visit.answered(view)
+    page.click(".segments >> text=Delete")
+    page.click("dialog .primary")
+    visit.answered("segment=", isGone=True)
+    page.go_back()
+    page.wait_for_selector(".segments .problem")
+    expect(visit.text("h1") == "0 customers", "a deleted segment selects somebody")
+    rule = 'churn_risk > 0.07 && !(customer.region in ["a\\"b", "c"]) && (recency > 9 || idle > 2 * usual_gap)'
+    visit.open(f"customers?rule={urllib.parse.quote(rule)}").answered("rule=")
+    page.click("text=New segment")
+    fields = [page.input_value(f"#field-{row}") for row in range(3)]
+    expect(fields == ["churn_risk", "customer.region", ""], f"the rule is drawn as {fields}")
+    expect(visit.text(".matches code") == rule, "the builder has changed the rule")
+    page.keyboard.press("Escape")
+
+
 def check(place: Place, orders: Orders) -> None:
     """Reads Overview, the call list, Rules and Operations, and then opens each in both languages."""
     with Visit(place) as visit:
         check_overview(visit, orders)
+        check_segments(visit, orders)
         visit.open("follow-up").answered("follow-up")
         expect(visit.customer_id("main tbody .person") == f"c{STOPPED}", "the largest loss does not lead the call list")
         visit.open("rules").answered("rules")

@@ -126,7 +126,7 @@ def declared(query: Query, regions: list[str]) -> Answer:
     return {
         "attributes": attributes,
         "tags": [cell(query, 20 + 9 * i, f'tagged("{name}")', name=name) for i, name in enumerate(TAGS)],
-        "dimensions": [{"name": name, "by_sales": ranked(name)} for name in VALUES],
+        "dimensions": [{"name": name, "by_sales": ranked(name), "by_customers": ranked(name)} for name in VALUES],
         "by_rung": {
             "dimension": "category",
             "ladder": "tier",

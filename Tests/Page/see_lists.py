@@ -27,9 +27,11 @@ def see_the_silent_of_high_value_as_a_spreadsheet(place: Place) -> None:
         tier = visit.page.get_by_label("Tier", exact=True)
         tier.select_option("high_value")
         visit.answered("in.tier=high_value")
-        visit.page.get_by_label("No order for at least").fill("４０ days")
+        visit.page.get_by_text("New segment").click()
+        visit.page.click("#add-condition")
+        visit.page.get_by_label("Value", exact=True).fill("４０ days")
         visit.page.keyboard.press("Enter")
-        visit.answered("silent=40")
+        visit.answered("rule=")
         count = int(re.sub(r"\D", "", visit.text("h1")))
         if count:
             with visit.page.expect_download() as download:
@@ -40,7 +42,7 @@ def see_the_silent_of_high_value_as_a_spreadsheet(place: Place) -> None:
             strangers = [x for x in lines if x["tier"] != "high_value" or int(x["recency"]) < 40]
             expect(not strangers, f"somebody else is in the file: {strangers[:3]}")
         visit.page.go_back()
-        visit.answered("silent", isGone=True)
+        visit.answered("rule=", isGone=True)
         expect(tier.input_value() == "high_value", "Back takes off more than the last filter")
         visit.page.go_back()
         visit.answered("in.tier", isGone=True)
@@ -87,23 +89,15 @@ def see_numbers_as_people_type_them(place: Place) -> None:
     """And what is none is told at its field."""
     with Visit(place) as visit:
         visit.open("customers", "main tbody")
-        field = visit.page.get_by_label("Min. spend")
+        visit.page.get_by_text("New segment").click()
+        visit.page.select_option("#field-0", "spend_total")
+        field = visit.page.get_by_label("Value", exact=True)
         field.fill("lots")
         field.press("Enter")
-        expect(visit.page.locator("#spent-problem").is_visible(), "nothing says that this is no number")
-        field.fill("¥ 2,000")
-        field.press("Enter")
-        visit.answered("spent=2000")
-        visit.page.get_by_label("Min. spend").fill("0.1万")
-        visit.page.get_by_label("Min. spend").press("Enter")
-        visit.answered("spent=1000")
-        # Whoever stops typing wants to see them, and may go on.
-        visit.page.get_by_label("Min. spend").fill("15")
-        visit.later(10)
-        visit.answered("spent=15")
-        visit.page.keyboard.type("00")
-        visit.later(10)
-        visit.answered("spent=1500")
+        visit.page.wait_for_selector("[name=value-0][aria-invalid]")
+        for text, amount in (("¥ 2,000", 2000), ("0.1万", 1000), ("99,90", 99.9)):
+            field.fill(text)
+            visit.page.wait_for_selector(f".matches code:text-is('spend_total >= {amount}')")
 
 
 def see_no_match(place: Place) -> None:

@@ -128,6 +128,15 @@ static const rfmd_asset assets[] = {
     {"Page/rules.js", (const unsigned char[]){
 #embed "../../Serve/Cockpit/Page/rules.js"
     , 0}},
+    {"Page/builder.js", (const unsigned char[]){
+#embed "../../Serve/Cockpit/Page/builder.js"
+    , 0}},
+    {"Page/conditions.js", (const unsigned char[]){
+#embed "../../Serve/Cockpit/Page/conditions.js"
+    , 0}},
+    {"Page/segments.js", (const unsigned char[]){
+#embed "../../Serve/Cockpit/Page/segments.js"
+    , 0}},
     {"Page/selection.js", (const unsigned char[]){
 #embed "../../Serve/Cockpit/Page/selection.js"
     , 0}},

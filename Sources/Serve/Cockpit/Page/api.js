@@ -24,8 +24,8 @@ export function address() {
     q: Object.fromEntries(new URLSearchParams(cut < 0 ? '' : hash.slice(cut))),
   };
 }
-// The filter by attribute and tag has the keys `is.NAME` and `tagged`. A link carries them on unless it sets them.
-export const scopeKeys = q => Object.keys(q).filter(key => key === 'tagged' || key.startsWith('is.'));
+// The filter above the views has the keys `segment`, `is.NAME` and `tagged`. A link carries them on unless it sets them.
+export const scopeKeys = q => Object.keys(q).filter(key => /^(segment|tagged)$/.test(key) || key.startsWith('is.'));
 export const unscoped = () => Object.fromEntries(scopeKeys(address().q).map(key => [key, null]));
 export function href(view, q = {}, id = null) {
   const now = address().q,
@@ -97,6 +97,17 @@ export async function learn() {
   session = await ask('session');
   names = await ask('names');
 }
+/** @type {import('./segments.js').Segment[]} */
+export let segments = [];
+/** @type {(q: Object<string, string>) => Promise<void>} A failure matters only to a view that is filtered by one. */
+export async function loadSegments(q) {
+  try {
+    segments = session.segments ? (await ask('segments')).segments : [];
+  } catch (error) {
+    if (q.segment) throw error;
+  }
+}
+export const chosenSegment = q => segments.find(({ name }) => name === q.segment);
 export const isDeclared = () => ['attributes', 'dimensions', 'actions', 'tags'].some(kind => names[kind]?.length);
 // Whether this user sees contacts, and can search by them.
 export const hasContacts = () => may('export') && Boolean(names.attributes?.some(a => a.type === 'contact'));
@@ -157,6 +168,9 @@ export function scope(q) {
     return [from && `${subject} >= ${from}`, to && `${subject} < ${to}`].filter(Boolean);
   });
   if (names.tags?.some(tag => tag.name === q.tagged)) parts.push(`tagged("${q.tagged}")`);
+  // A missing or broken segment selects nobody, so that an export or a campaign never goes to everybody instead.
+  const segment = chosenSegment(q);
+  if (q.segment) parts.push(segment && !segment.problem ? `(${segment.where})` : 'false');
   return parts.join(' && ') || null;
 }
 // What a rule from the server adds to the filter of the request, or null if it does not begin with that filter.

@@ -8,7 +8,6 @@ import {
   filter,
   hasContacts,
   may,
-  number,
   typed,
   days,
   unscoped,
@@ -36,7 +35,7 @@ import { fault, inWords } from './meaning.js';
 import { noModel } from './fit.js';
 import { daysName, during } from './periods.js';
 import { tagsOf } from './portrait.js';
-import { removable } from './selection.js';
+import { field, removable } from './selection.js';
 import { riskText } from './risk.js';
 
 // Who moved, as the daemon is asked for it; and the same in words.
@@ -72,61 +71,7 @@ const usual = () => `-spend(${days()}d)`;
 
 const rfm = ({ scores: x }) => ((x?.value_score ?? null) === null ? null : `${x.r_score} ${x.f_score} ${x.m_score}`);
 
-const select = (key, label, all, options, value) =>
-  h(
-    'div',
-    { class: 'field' },
-    h('label', { for: key }, label),
-    h(
-      'span',
-      { class: `select ${value ? 'set' : ''}` },
-      h(
-        'select',
-        { id: key, onchange: e => change({ [key]: e.target.value }) },
-        h('option', { value: '' }, all),
-        options.map(([name, words]) => h('option', { value: name, selected: name === value }, words)),
-      ),
-      icon('down', 14),
-    ),
-  );
-
-// A field for a number. It takes what people type, and says so where there is none in it.
-function amount(key, label, unit, value, whole) {
-  let waiting = 0;
-  const problem = h('small', { class: 'problem', id: `${key}-problem`, hidden: true }, t('number.wanted'));
-  const input = h('input', {
-    id: key,
-    inputmode: whole ? 'numeric' : 'decimal',
-    autocomplete: 'off',
-    size: 6,
-    value: value ?? '',
-    placeholder: t('any'),
-    // Who stops typing wants to see them; Enter and leaving the field are faster.
-    oninput: () => {
-      clearTimeout(waiting);
-      waiting = setTimeout(() => input.isConnected && input.dispatchEvent(new Event('change', { bubbles: true })), 900);
-    },
-    onchange: () => {
-      clearTimeout(waiting);
-      const typed = input.value.trim(),
-        x = number(typed);
-      problem.hidden = typed === '' || x !== null;
-      problem.hidden ? input.removeAttribute('aria-describedby') : input.setAttribute('aria-describedby', problem.id);
-      input.setAttribute('aria-invalid', !problem.hidden);
-      if (problem.hidden) change({ [key]: typed && (whole ? Math.min(Math.ceil(x), 99999) : x) });
-    },
-  });
-  return h(
-    'div',
-    { class: 'field' },
-    h('label', { for: key }, label),
-    h('span', { class: `entry ${value ? 'set' : ''}` }, input, h('i', {}, unit)),
-    problem,
-  );
-}
-
 function ruleField(q, refusal) {
-  const made = filter({ ...q, rule: null }).where;
   const input = h('input', {
     id: 'rule',
     name: 'rule',
@@ -162,24 +107,8 @@ function ruleField(q, refusal) {
           h('p', {}, refusal.detail),
         )
       : [q.rule ? h('p', {}, inWords(q.rule)) : null, h('p', { class: 'small' }, t('rule.hint'))],
-    made ? h('p', { class: 'small' }, t('rule.now'), ' ', h('code', {}, made)) : null,
   );
 }
-
-// A filter that has no field here, and can be taken off.
-const chip = (label, words, without) =>
-  h(
-    'div',
-    { class: 'field' },
-    h('span', {}, label),
-    h(
-      'a',
-      { class: 'chip', href: href('customers', { ...without, page: null }) },
-      words,
-      icon('close', 12),
-      h('span', { class: 'sr' }, t('remove')),
-    ),
-  );
 
 export const portraitsLink = (q, words = t('portraits.open')) =>
   h('a', { class: 'button', href: href('portraits', q) }, icon('portraits', 14), words);
@@ -187,10 +116,10 @@ export const portraitsLink = (q, words = t('portraits.open')) =>
 const everywhere = q => href('customers', { ...unscoped(), q: q.q });
 const searchLabel = () => t(hasContacts() ? 'filter.contact' : 'filter.id');
 
-// The list's filters for another view, which has no fields for them.
-export function selectionChips(view, q) {
+// The list's filters for which a view has no fields.
+export function selectionChips(view, q, lacksField = () => true) {
   const one = (key, label, words, without = { [key]: null }) =>
-    q[key] ? [removable(label, words(q[key]), href(view, { ...q, ...without }))] : [];
+    q[key] && lacksField(key) ? [removable(label, words(q[key]), href(view, { ...q, ...without }))] : [];
   return [
     ...names.ladders.flatMap(l => one(`in.${l.name}`, ladderName(l.name), name => rungName(l.name, name))),
     ...one('silent', t('filter.silent'), n => t('n.days', { n: +n })),
@@ -205,17 +134,13 @@ export function selectionChips(view, q) {
   ];
 }
 
-// A number that was typed and not yet sent counts too: it is in the address by now.
 function exported() {
   const { q } = address();
   return { where: filter(q).where, q: q.q, ...moved(q), sort: q.sort ?? usual() };
 }
 
 function filters(q, refusal) {
-  const chosen =
-    names.ladders.filter(l => q[`in.${l.name}`]).length +
-    ['warning', 'silent', 'spent', 'total', 'rule', 'q', 'moved', 'ordered', 'first_ordered'].filter(key => q[key])
-      .length;
+  const chosen = selectionChips('customers', q).length;
   const warnings = names.warnings.filter(w => names.has_clicks || !needsClicks(w.rule) || w.name === q.warning);
   return h(
     'div',
@@ -224,30 +149,23 @@ function filters(q, refusal) {
       'div',
       { class: 'fields' },
       names.ladders.map(l =>
-        select(
+        field(
           `in.${l.name}`,
           ladderName(l.name),
-          t('all'),
           ordered(l.name).map(name => [name, rungName(l.name, name)]),
           q[`in.${l.name}`],
         ),
       ),
-      amount('silent', t('filter.silent'), t('unit.days'), q.silent, true),
-      amount('spent', t('filter.spent', { n: days() }), names.currency, q.spent, false),
-      amount('total', t('filter.total'), names.currency, q.total, false),
       warnings.length
-        ? select(
+        ? field(
             'warning',
             t('warning'),
-            t('any'),
             warnings.map(w => [w.name, warningName(w.name)]),
             q.warning,
+            t('any'),
           )
         : null,
-      q.q ? chip(searchLabel(), h('bdi', {}, q.q), { ...q, q: null }) : null,
-      q.moved ? chip(t('filter.moved'), move(q), { ...q, ...NOT_MOVED }) : null,
-      q.first_ordered ? chip(t('cohorts.first'), daysName(q.first_ordered), { ...q, first_ordered: null }) : null,
-      q.ordered ? chip(t('step.ordered'), orderedIn(q), { ...q, ordered: null, min_orders: null }) : null,
+      selectionChips('customers', { ...q, page: null }, key => !/^(in\..*|warning|rule)$/.test(key)),
       chosen ? h('a', { class: 'text clear', href: href('customers', { sort: q.sort }) }, t('filters.clear')) : null,
     ),
     ruleField(q, refusal),

@@ -1,6 +1,6 @@
 // The shell: which view, how fresh it is, language and light.
 // A view is { load(address), render(answer, address), figures(answer, address): whether there are any, every: ms }.
-import { address, ask, href, change, learn, session, hasContacts, isDemo, isFiles, Refusal } from './api.js';
+import { address, ask, href, change, learn, loadSegments, session, hasContacts, isDemo, isFiles, Refusal } from './api.js';
 import { h, t, icon, language, zh, clock, day, isPresent, tip } from './ui.js';
 import overview from './overview.js';
 import followUp from './follow-up.js';
@@ -15,6 +15,7 @@ import operations from './operations.js';
 import { loading, empty, refused } from './states.js';
 import { fileBadge, sourceNotice } from './source.js';
 import { nobody, scopeBar } from './selection.js';
+import { segmentBar } from './segments.js';
 import { leave } from './entry.js';
 
 const VIEWS = { overview, 'follow-up': followUp, tiers, customers, revenue, portraits, campaigns, rules, operations };
@@ -233,8 +234,8 @@ function put(content) {
     opened = new Set(folds().map(fold => fold.open && fold.firstChild.textContent)),
     search = document.getElementById('search');
   tip();
-  const bar = isKnown && FILTERED.includes(viewOf(a)) ? scopeBar(a, shown?.answer?.filter) : null;
-  main().replaceChildren(...[bar, content].filter(Boolean));
+  const bars = isKnown && FILTERED.includes(viewOf(a)) ? [segmentBar(a), scopeBar(a, shown?.answer?.filter)] : [];
+  main().replaceChildren(...[...bars, content].filter(Boolean));
   for (const link of app.querySelectorAll('[data-view], .brand')) link.href = href(link.dataset.view ?? 'overview');
   for (const fold of folds()) if (opened.has(fold.firstChild.textContent)) fold.open = true;
   for (const link of app.querySelectorAll('[data-view]'))
@@ -352,7 +353,7 @@ function show(next) {
 // The same figures, but for the moment at which they were asked for.
 const isSameAnswer = (a, b) => JSON.stringify({ ...a, as_of: null }) === JSON.stringify({ ...b, as_of: null });
 
-const IN_USE = '.plot:hover, .feed:hover, .scope select:focus:hover';
+const IN_USE = '.plot:hover, .feed:hover, :is(.scope, .segments) select:focus:hover';
 // `quiet`: nobody asked. Then a list is not reordered under the hand of him who reads it, nor what he selects or points at taken away.
 async function draw({ quiet = false, back = null } = {}) {
   const a = here(),
@@ -376,6 +377,8 @@ async function draw({ quiet = false, back = null } = {}) {
       isKnown = true;
       greet();
     }
+    // A segment stays as it is shown until the user acts, so that they export the customers that they see.
+    if (FILTERED.includes(view) && !(quiet && isWhole)) await loadSegments(a.q).catch(whoMayEnter);
     const answer = await view.load(a).catch(whoMayEnter);
     if (mine !== turn) return;
     if (answer?.rules_version && version && answer.rules_version !== version) await learn();

@@ -38,7 +38,7 @@ function trim(rule, [from, to]) {
 }
 
 // A part of a rule as a tree. A node is { joint, kids }, { not }, or a condition { span, text }.
-function parse(rule, span) {
+export function parse(rule, span) {
   const [from, to] = trim(rule, span),
     text = rule.slice(from, to);
   for (const [sign, joint] of Object.entries({ '||': 'or', '&&': 'and' })) {

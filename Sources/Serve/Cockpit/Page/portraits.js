@@ -276,7 +276,7 @@ function disclosure(response) {
 }
 
 // A list's customers may have stopped ordering long ago. For the whole shop, 90 days leave room for a comparison.
-const windowOf = query => query.days ?? (selectionChips('portraits', query).length ? 365 : 90);
+const windowOf = query => query.days ?? (query.segment || selectionChips('portraits', query).length ? 365 : 90);
 
 const cardGrid = cards => (cards.some(Boolean) ? h('div', { class: 'card-grid' }, cards) : null);
 

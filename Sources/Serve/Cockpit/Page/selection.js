@@ -19,10 +19,10 @@ function chosenName(attribute, chosen) {
   return groupName(attribute, { value: chosen === 'true', from, to });
 }
 
-/** @type {() => Promise<Map<string, string[]>>} Each attribute's values among all customers, as the URL writes them. */
+/** @type {() => Promise<Map<string, string[]>>} The values of each attribute and dimension, as the URL writes them. */
 async function loadValues() {
-  const all = await ask('portraits'),
-    values = new Map();
+  const all = await ask('portraits', { days: 365 }),
+    values = new Map(all.dimensions.map(({ name, by_customers: top }) => [name, top.map(x => encoded([x.value]))]));
   for (const { name, type, other, values: groups } of all.attributes) {
     if (type !== 'text') {
       values.set(
@@ -49,20 +49,25 @@ async function loadValues() {
 // The values cost a scan of all customers, so they are loaded only when the filter is opened.
 const cache = { names: null, at: 0, values: null };
 
-/** @type {(key: string, label: string, options: [string, string][], chosen: string | undefined) => HTMLElement} */
-function field(key, label, options, chosen) {
-  const select = h(
-    'select',
-    { id: key, onchange: event => change({ [key]: event.target.value }) },
-    h('option', { value: '' }, t('all')),
-    options.map(([value, words]) => h('option', { value, selected: value === chosen }, words)),
-  );
-  return h(
-    'div',
-    { class: 'field' },
-    h('label', { for: key }, label),
-    h('span', { class: `select ${chosen ? 'set' : ''}` }, select, icon('down', 14)),
-  );
+const isFresh = () => cache.names === names && Date.now() - cache.at < MAX_AGE_MS;
+
+/** @type {typeof loadValues} */
+export async function knownValues() {
+  if (!isFresh()) Object.assign(cache, { names, at: Date.now(), values: await loadValues() });
+  return cache.values;
+}
+
+/** @type {(attributes: Object, options: string[][], chosen: ?string, act: (value: string) => void) => HTMLElement} */
+export function dropDown(attributes, options, chosen, act) {
+  const items = options.map(([value, words]) => h('option', { value, selected: value === chosen }, words)),
+    select = h('select', { ...attributes, onchange: event => act(event.target.value) }, items);
+  return h('span', { class: `select ${chosen && !options[0][0] ? 'set' : ''}` }, select, icon('down', 14));
+}
+
+/** @type {(key: string, label: string, options: string[][], chosen?: string, all?: string) => HTMLElement} */
+export function field(key, label, options, chosen, all = t('all')) {
+  const select = dropDown({ id: key }, [['', all], ...options], chosen, value => change({ [key]: value }));
+  return h('div', { class: 'field' }, h('label', { for: key }, label), select);
 }
 
 /** @type {(chosen: Object<string, string>) => HTMLElement[]} */
@@ -85,9 +90,9 @@ function picker(chosen) {
   const isLoaded = () => cache.names === names,
     panel = h('div', { class: 'card fields' }, isLoaded() ? fields(chosen) : t('loading'));
   const ontoggle = async event => {
-    if (!event.target.open || (isLoaded() && Date.now() - cache.at < MAX_AGE_MS)) return;
+    if (!event.target.open || (isFresh() && panel.children.length)) return;
     try {
-      Object.assign(cache, { names, at: Date.now(), values: await loadValues() });
+      await knownValues();
       panel.replaceChildren(...fields(chosen));
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
@@ -115,7 +120,7 @@ export const removable = (label, words, without) =>
  */
 export function scopeBar({ view, q }, report) {
   if (!attributes().length && !names.tags?.length) return null;
-  const keys = scopeKeys(q).filter(key => scope({ [key]: q[key] })),
+  const keys = scopeKeys(q).filter(key => key !== 'segment' && scope({ [key]: q[key] })),
     without = changes => href(view, { ...q, page: null, ...changes });
   const chip = key => {
     const attribute = attributes().find(({ name }) => key === `is.${name}`);

@@ -67,7 +67,7 @@ function outermost(text) {
 }
 
 /** @type {(text: string) => string} */
-const unquoted = text => text.replace(/^(["'])([^]*)\1$/, (_, quote, inner) => inner.replace(/\\(.)/g, '$1'));
+export const unquoted = text => text.replace(/^(["'])([^]*)\1$/, (_, quote, inner) => inner.replace(/\\(.)/g, '$1'));
 
 /**
  * @typedef {Object} Tools How a caller presents the parts of a rule. Each takes positions in the rule.

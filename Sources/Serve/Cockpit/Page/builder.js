@@ -1,0 +1,129 @@
+// The segment builder: rows of field, comparison and value, with the rule that they make and its live count.
+import { ask, spellings, Refusal } from './api.js';
+import { h, t, icon } from './ui.js';
+import { InvalidField } from './dialog.js';
+import { SIGNS, allFields, condition, emptyRow, joined, readRule } from './conditions.js';
+import { fault } from './meaning.js';
+import { dropDown, knownValues } from './selection.js';
+
+/** @typedef {import('./conditions.js').Row} Row */
+
+const PAUSE_MS = 300;
+
+/** @type {(attributes: Object, unit?: string) => HTMLElement} */
+const entry = (attributes, unit) =>
+  h('span', { class: 'entry' }, h('input', { autocomplete: 'off', ...attributes }), unit && h('i', {}, unit));
+
+/** @type {(row: Row, onChange: () => void) => Array} Checkboxes for the known values, and an input for any other. */
+function checklist(row, onChange) {
+  const { name, label, options } = row.field,
+    list = h('div', { class: 'checklist', role: 'group', 'aria-label': label }),
+    isChosen = texts => texts.every(text => row.values.includes(text));
+  const choose = (texts, isOn) => {
+    row.values = [...row.values.filter(text => !texts.includes(text)), ...(isOn ? texts : [])];
+    onChange();
+  };
+  const box = ([texts, words]) => {
+    const onchange = event => choose(texts, event.target.checked);
+    return h('label', {}, h('input', { type: 'checkbox', checked: isChosen(texts), onchange }), h('bdi', {}, words));
+  };
+  const draw = async () => {
+    const known = options ? [] : await knownValues().then(all => all.get(name) ?? [], () => []),
+      offered = options ?? known.map(spellings).map(texts => [texts, texts.join(' / ')]),
+      others = row.values.filter(text => !offered.some(([texts]) => texts.includes(text) && isChosen(texts)));
+    list.replaceChildren(...[...others.map(text => [[text], text]), ...offered].map(box));
+  };
+  const add = event => {
+    event.preventDefault();
+    if (event.target.value.trim()) choose([event.target.value.trim()], true);
+    event.target.value = '';
+    draw();
+  };
+  const onkeydown = event => event.key === 'Enter' && !event.isComposing && add(event),
+    other = t('segment.other');
+  draw();
+  return [!options && entry({ 'aria-label': other, placeholder: other, onchange: add, onkeydown }), list];
+}
+
+/** @type {(row: Row, name: string, onChange: () => void) => *} */
+function valueControls(row, name, onChange) {
+  const { kind, unit } = row.field;
+  if (kind === 'list') return checklist(row, onChange);
+  const input = (i, key) => {
+    const oninput = event => {
+      row.values[i] = event.target.value;
+      onChange();
+    };
+    return entry({ name: i ? null : name, 'aria-label': t(key), value: row.values[i], oninput }, unit);
+  };
+  return [kind !== 'flag' && input(0, 'segment.value'), row.sign === 'between' && input(1, 'segment.upper')];
+}
+
+/**
+ * Returns the builder for a dialog. `rule` throws while a row is incomplete, so that no condition is dropped.
+ * @type {(initial: string) => {element: HTMLElement, rule: () => string}}
+ */
+export function builder(initial) {
+  const fields = allFields(),
+    draft = readRule(initial, fields),
+    { rows } = draft,
+    list = h('div'),
+    result = h('p', { class: 'matches', role: 'status' });
+  let timer = 0;
+  function rule() {
+    const parts = rows.map(condition);
+    if (parts.includes(null)) throw new InvalidField(`value-${parts.indexOf(null)}`, t('segment.incomplete'));
+    return joined(parts, draft.joint);
+  }
+  async function count() {
+    if (!rows.every(condition)) return [t('segment.incomplete')];
+    const where = rule();
+    try {
+      return [h('b', {}, t('scope.count', { n: (await ask('count', { where })).total })), h('code', {}, where)];
+    } catch (error) {
+      if (!(error instanceof Refusal)) throw error;
+      if (error.isPassing) return [t('unanswered')];
+      return [h('span', { class: 'problem' }, error.message, fault(where, error.problem.offset ?? 0))];
+    }
+  }
+  function recount() {
+    clearTimeout(timer);
+    result.setAttribute('aria-busy', 'true');
+    const mine = (timer = setTimeout(async () => {
+      const content = await count();
+      if (mine !== timer) return;
+      result.replaceChildren(...content);
+      result.setAttribute('aria-busy', 'false');
+    }, PAUSE_MS));
+  }
+  // Makes a handler that changes the draft, draws it again, and gives the focus to a control.
+  const redrawing = (id, change) => value => {
+    change(value);
+    list.replaceChildren(...rows.map(line));
+    document.getElementById(id ?? `field-${rows.length - 1}`)?.focus();
+    recount();
+  };
+  const choice = (id, key, options, chosen, change) =>
+    dropDown({ id, 'aria-label': t(key) }, options, chosen, redrawing(id, change));
+  function line(row, i) {
+    const labels = fields.map(({ term, label }) => [term, label]),
+      signs = SIGNS[row.field.kind].map(sign => [sign, t(`segment.sign.${sign}`)]),
+      setField = term => (rows[i] = emptyRow(fields.find(field => field.term === term))),
+      remove = { type: 'button', class: 'quiet square', onclick: redrawing(null, () => rows.splice(i, 1)) };
+    return h(
+      'div',
+      { class: 'builder-row' },
+      choice(`field-${i}`, 'segment.field', labels, row.field.term, setField),
+      row.sign && choice(`sign-${i}`, 'segment.sign', signs, row.sign, sign => (row.sign = sign)),
+      valueControls(row, `value-${i}`, recount),
+      rows.length > 1 && h('button', { ...remove, 'aria-label': t('remove') }, icon('close', 12)),
+    );
+  }
+  const joints = ['and', 'or'].map(joint => [joint, t(`segment.joint.${joint}`)]),
+    joint = choice('joint', 'segment.joint', joints, draft.joint, value => (draft.joint = value)),
+    onclick = redrawing(null, () => rows.push(emptyRow(fields[0]))),
+    add = h('button', { type: 'button', class: 'button', id: 'add-condition', onclick }, t('segment.add'));
+  list.append(...rows.map(line));
+  recount();
+  return { element: h('div', { class: 'builder' }, joint, list, add, result), rule };
+}

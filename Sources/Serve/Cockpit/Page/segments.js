@@ -1,0 +1,106 @@
+// Saved segments: choosing one as the filter, and saving, comparing and deleting it.
+import { session, segments, ask, change, chosenSegment, filter, href, isFiles, may, renew, unscoped } from './api.js';
+import { h, t, day, money, num, ordered, pct, rung, table } from './ui.js';
+import { builder } from './builder.js';
+import { inputField, InvalidField, openDialog } from './dialog.js';
+import { editButton } from './edits.js';
+import { inWords } from './meaning.js';
+import { dropDown } from './selection.js';
+
+/** @typedef {{id: number, name: string, where: string, author: ?string, time: string, problem?: string}} Segment */
+
+const maySave = () => Boolean(session.segments) && may('export');
+
+/** @type {(q: Object<string, string>) => void} Lists the customers of these filters alone. */
+function showCustomers(q) {
+  const before = location.hash;
+  location.hash = href('customers', { ...unscoped(), ...q });
+  if (location.hash === before) renew();
+}
+
+/** @type {(method: string, parameters: Partial<Segment>) => Promise<void>} */
+const store = (method, parameters) =>
+  ask('segments', parameters, method === 'POST' ? {} : undefined, method).catch(error => {
+    if (error.status !== 409) throw error;
+    renew();
+    throw new InvalidField(error.problem.parameter, t(`segment.conflict.${error.problem.parameter}`));
+  });
+
+/** @type {(segment: Partial<Segment>) => void} Without a name, the customers are only listed. */
+function edit({ id, name: value, where }) {
+  const { element, rule } = builder(where ?? ''),
+    action = name => t(id || name ? 'save' : 'segment.show'),
+    oninput = ({ target }) => (target.form.querySelector('.primary').textContent = action(target.value.trim())),
+    label = t(isFiles() ? 'segment.name.files' : 'segment.name'),
+    fields = [element, maySave() && inputField('name', label, { value, maxlength: 40, oninput })];
+  openDialog({ title: t(id ? 'segment.edit' : 'segment.new'), action: action(), fields }, async values => {
+    const [name, where] = [values.name?.trim(), rule()];
+    await (id || name ? store('POST', { id, name, where }) : ask('count', { where }));
+    showCustomers(name ? { segment: name } : { rule: where });
+  });
+}
+
+/** @type {(segment: Segment) => void} */
+function remove({ id, name }) {
+  const content = { title: t('segment.delete.title', { name }), text: t('segment.delete.text'), action: t('delete') };
+  openDialog(content, () => store('DELETE', { id }).then(() => change({ segment: null })));
+}
+
+/** @type {(where?: string) => Promise<[*, string][]>} A selection's figures, each with its label. */
+async function figures(where) {
+  const sums = ['spend(365d)', 'orders(365d)'].map(sum => ask('count', { where, sum })),
+    [{ ladders }, spend, orders] = await Promise.all([ask('overview', { where }), ...sums]),
+    ratio = (part, whole, format) => (+whole ? format(part / whole, 1) : '–');
+  const shares = ({ name, rungs }) => {
+    const buyers = rungs.reduce((sum, one) => sum + one.customers, 0),
+      share = key => ratio(rungs.find(one => one.rung === key)?.customers ?? 0, buyers, pct);
+    return ordered(name).map(key => [rung(name, key), share(key)]);
+  };
+  return [
+    [t('nav.customers'), num(spend.total)],
+    [t('kpi.revenue'), money(spend.sum)],
+    [t('segment.spend'), ratio(spend.sum, spend.total, money)],
+    [t('segment.orders'), ratio(orders.sum, orders.total, num)],
+    [t('segment.order.value'), ratio(spend.sum, orders.sum, money)],
+    ...ladders.slice(0, 1).flatMap(shares),
+  ];
+}
+
+/** @type {(segment: Segment) => Promise<void>} */
+async function compare({ name, where }) {
+  const [own, all] = await Promise.all([figures(where), figures()]),
+    title = t('segment.compare'),
+    heads = [t('segment.figure'), name, t('segment.none')],
+    columns = heads.map((head, i) => ({ head, num: i > 0, cell: row => row[i] })),
+    rows = own.map((row, i) => [...row, all[i][1]]),
+    fields = [table(columns, rows, { caption: title, kind: 'plain' })],
+    text = t('segment.compare.text');
+  openDialog({ title, text, action: t('segment.show'), fields }, () => showCustomers({ segment: name }));
+}
+
+/** @type {(segment: Segment) => HTMLElement} */
+const description = ({ where, author, time }) =>
+  h('p', { class: 'small' }, inWords(where), ' · ', author, ' ', day(time));
+
+/** @type {(address: {view: string, q: Object<string, string>}) => ?HTMLElement} */
+export function segmentBar({ view, q }) {
+  const isList = view === 'customers',
+    segment = chosenSegment(q),
+    isUsable = segment && !segment.problem,
+    known = [...new Set([...segments.map(({ name }) => name), q.segment].filter(Boolean))];
+  if (!known.length && !isList) return null;
+  const options = [['', t('segment.none')], ...known.map(name => [name, name])],
+    button = (key, act) => editButton(t(key), 'button', () => act(segment)),
+    problem = segment ? t('segment.broken', { x: segment.problem }) : t('segment.gone');
+  return h(
+    'section',
+    { class: 'segments', 'aria-label': t('segment') },
+    known.length > 0 &&
+      dropDown({ id: 'segment', 'aria-label': t('segment') }, options, q.segment, name => change({ segment: name })),
+    isUsable && button('segment.compare', compare),
+    isList && segment && maySave() && [button('segment.edit', edit), button('delete', remove)],
+    isList && button('segment.new', () => edit(filter({ ...q, segment: null }))),
+    isList && isUsable && description(segment),
+    q.segment && !isUsable && h('p', { class: 'problem', role: 'alert' }, problem),
+  );
+}
