@@ -1,6 +1,8 @@
 // Tests how the cockpit's edits apply to a configuration file, and that they can be moved into it.
 import Codec
 import Config
+import Delivery
+import Foundation
 import Model
 import Rules
 import Settings

@@ -117,6 +117,7 @@ enum BackupCommand {
         writer.manifest.release = programVersion
         writer.manifest.clusterID = (try? admin.clusterID()) ?? ""
         var options = BackupCut.Options(topics: topics, version: configuration.version, partitions: partitions)
+        (options.ladders, options.optionalOutputs) = (configuration.possibleLadders, configuration.optionalOutputs)
         (options.snapshotInterval, options.isLenient) = (snapshots.interval, isLenient)
         options.isSource = configuration.sources.map(\.topic).contains
         options.patience = max(options.patience, 2 * client.transactionTimeoutMilliseconds)

@@ -103,7 +103,7 @@ enum RestoreCommand {
     private static func finish(
         _ restore: Restore, _ files: ServiceFileRestore, _ ports: KafkaRestorePorts, isMove: Bool
     ) throws {
-        let (outputs, version) = (ports.deletion.configuration.outputs, ports.deletion.configuration.version)
+        let (outputs, configuration) = (ports.configuration.outputs, ports.configuration)
         var reread = restore.plan.offsets
         reread[outputs.requests] = restore.sameOffsets(outputs.requests)
         if restore.sameOffsets(outputs.events) != nil {
@@ -111,8 +111,8 @@ enum RestoreCommand {
         }
         try ports.deletion.supersedeDeadLetters(
             from: Dictionary(reread.flatMap { zip(try ports.partitions(of: $0), $1) }) { $1 })
-        let published = try (outputs.eventTopics(of: version) + [outputs.deadLetters, outputs.alerts]).flatMap(
-            ports.partitions)
+        let events = outputs.eventTopics(ladders: configuration.possibleLadders, using: configuration.optionalOutputs)
+        let published = try (events + [outputs.deadLetters, outputs.alerts]).flatMap(ports.partitions)
         let backup = restore.plan.backup
         try files.updateAlerts(of: backup.group, from: restore.publishedAlerts)
         try files.apply(

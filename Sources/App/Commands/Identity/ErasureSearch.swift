@@ -165,7 +165,7 @@ struct ErasureSearch {
 
     /// Every topic that rfmd may have written, including those of features that have since been turned off.
     private var ownTopics: [String] {
-        let named = outputs.allOutputs(ladders: configuration.version.ladders, using: .all, hasIntake: true).map(
+        let named = outputs.allOutputs(ladders: configuration.possibleLadders, using: .all, hasIntake: true).map(
             \.topic)
         return Set(named + [outputs.downgrades, outputs.alerts]).subtracting(configuration.inputTopics).sorted()
     }

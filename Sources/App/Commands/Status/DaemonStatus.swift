@@ -40,6 +40,9 @@ struct DaemonStatus {
         if scraped["config_last_reload_successful"] == 0 {
             lines.append("the last reload was rejected and the previous configuration is still active; see the log")
         }
+        if scraped["edits_unusable"] ?? 0 > 0 {
+            lines.append("some of the cockpit's edits are left out; see 'rfmd edits'")
+        }
         lines.append("")
         lines += TextTable.lines(summary(since: previous))
         let shards = shardRows(limit: rows)

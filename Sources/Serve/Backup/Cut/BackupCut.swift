@@ -5,6 +5,7 @@
 import Codec
 import Engine
 import Model
+import Rules
 import Worker
 
 package final class BackupCut {
@@ -13,6 +14,9 @@ package final class BackupCut {
         let version: Version
         let partitions: [String: Int32]
         package var shards: Int32
+        /// The outputs whose positions are saved. Edits may use more of them than the configured rules do.
+        package var ladders: [LadderSource]
+        package var optionalOutputs: OptionalOutputs
         /// How often the daemon writes snapshots, in ms. It may delete applied events after that time.
         package var snapshotInterval: Int64 = 0
         /// How long to wait for open transactions to end, in ms.
@@ -25,6 +29,7 @@ package final class BackupCut {
         /// `version` holds the configured rules, and `partitions` the partition count of every existing topic.
         package init(topics: OutputTopics, version: Version, partitions: [String: Int32]) {
             (self.topics, self.version, self.partitions) = (topics, version, partitions)
+            (ladders, optionalOutputs) = (version.ladders, version.optionalOutputs)
             shards = partitions[topics.journal] ?? 0
         }
     }
@@ -51,10 +56,11 @@ package final class BackupCut {
     package func run(_ shards: CommittedShards) throws(TransportFailure) {
         let (topics, version) = (options.topics, options.version)
         let outputs = topics.allOutputs(
-            ladders: version.ladders, using: version.optionalOutputs,
+            ladders: options.ladders, using: options.optionalOutputs,
             hasIntake: version.mappings.contains { $0.topic == topics.events })
         writer.manifest.topics = Dictionary(outputs) { $1 }
-        let published = (topics.eventTopics(of: version) + [topics.deadLetters]).flatMap(partitions)
+        let events = topics.eventTopics(ladders: options.ladders, using: options.optionalOutputs)
+        let published = (events + [topics.deadLetters]).flatMap(partitions)
         let outputEnds = published.isEmpty ? [:] : try reader.lastStableOffsets(of: published)
         for kind in [BackupTopic.versions, .erased, .intake] { copier.follow(kind, partitions(kind).first, from: 0) }
         try copier.copy(to: reader.lastStableOffsets(of: copier.partitions))

@@ -1,0 +1,48 @@
+// Tests that the commands work with the cockpit's edits, although the configuration file does not mention them.
+import Codec
+import Foundation
+import Model
+import TestSupport
+import Testing
+import Worker
+
+extension BrokerTests {
+    @Suite struct EditCommands {
+        @Test func anEditIsFittedListedAndRestored() throws {
+            let fixture = try DaemonFixture(
+                "edited", partitions: 1,
+                ladders: ["card", "engagement", "learner", "rfm_group", "subscription", "value_group"])
+            (fixture.hasTags, fixture.hasPlaybooks) = (true, true)
+            let yaml = fixture.yaml { $0.extraYAML = "cockpit: { editing: true, folder: \(fixture.folder.url.path) }" }
+            let path = try fixture.folder.write(yaml, to: "rfmd.yaml")
+            @discardableResult func rfmd(_ arguments: String...) throws -> String {
+                let result = try Command.run(try Repository.binary(), arguments + ["--config", path])
+                try #require(result.status == 0, "\(result.errorText)")
+                return result.outputText
+            }
+            let (daemon, producer) = (try DaemonProcess(yaml).awaitReady(), try fixture.producer())
+            let orders = (1...300).map {
+                NewRecord(
+                    "c\($0)",
+                    #"{"type":"purchase","customer_id":"c\#($0)","order_id":"1","amount":"\#($0)","occurred_at":"2025-01-01T10:00:00Z"}"#
+                )
+            }
+            try producer.send(orders, to: fixture.inputs[0])
+            try fixture.awaitDrained(daemon)
+            let edit = Edit(object: .init(kind: .tag, name: "big"), change: .set("when: spend(90d) > mean(spend(90d))"))
+            let revision = Revision(number: 1, nonce: Digest(of: []), author: "li\nx:", time: 0, edits: [edit])
+            let (key, value) = EditLog(group: fixture.group).record(of: revision, id: revision.nonce)
+            try producer.send([NewRecord(key: key, value: value)], to: fixture.outputs.versions)
+
+            #expect(try rfmd("validate", "--connect").contains("revision 1: left out"))
+            #expect(try rfmd("fit", "--scheduled").contains("Published the fit"))
+            let printed = try rfmd("edits")
+            #expect(printed.split(separator: "\n").drop { $0.hasPrefix("#") }.starts(with: ["tags:", "  - name: big"]))
+            try rfmd("backup", path + ".backup")
+            try daemon.stop()
+            try fixture.cluster.delete(fixture.outputs.versions)
+            try rfmd("restore", path + ".backup", "--yes", "--accept-loss")
+            #expect(try rfmd("edits") == printed)
+        }
+    }
+}
