@@ -3,11 +3,14 @@ import { session, segments, ask, change, chosenSegment, filter, href, isFiles, m
 import { h, t, day, money, num, ordered, pct, rung, table } from './ui.js';
 import { builder } from './builder.js';
 import { inputField, InvalidField, openDialog } from './dialog.js';
-import { editButton } from './edits.js';
+import { editButton, loadEdits, mayManage, review } from './edits.js';
+import { caution } from './fit.js';
 import { inWords } from './meaning.js';
 import { dropDown } from './selection.js';
 
 /** @typedef {{id: number, name: string, where: string, author: ?string, time: string, problem?: string}} Segment */
+
+const TAG_NAME = /^[a-z][a-z0-9_]{0,63}$/;
 
 const maySave = () => Boolean(session.segments) && may('export');
 
@@ -44,6 +47,20 @@ function edit({ id, name: value, where }) {
 function remove({ id, name }) {
   const content = { title: t('segment.delete.title', { name }), text: t('segment.delete.text'), action: t('delete') };
   openDialog(content, () => store('DELETE', { id }).then(() => change({ segment: null })));
+}
+
+/** @type {(segment: Segment) => Promise<void>} Copies the segment's rule to a tag, which the daemons maintain. */
+async function makeTag({ id, name: label, where: when }) {
+  const { revision, objects } = await loadEdits(),
+    title = t('segment.tag'),
+    derived = label.toLowerCase().replace(/[ -]+/g, '_'),
+    fields = [inputField('name', t('tag'), { value: TAG_NAME.test(derived) ? derived : `segment_${id}` })];
+  openDialog({ title, text: t('segment.tag.text'), action: t('edit.next'), fields }, ({ name }) => {
+    if (!TAG_NAME.test(name)) throw new InvalidField('name', t('segment.tag.invalid'));
+    const isTaken = objects.some(each => each.kind === 'tag' && each.name === name),
+      body = () => isTaken && caution(t('segment.tag.taken'));
+    return review({ revision, changes: [{ kind: 'tag', name, definition: { name, when } }] }, { title, body });
+  });
 }
 
 /** @type {(where?: string) => Promise<[*, string][]>} A selection's figures, each with its label. */
@@ -98,6 +115,7 @@ export function segmentBar({ view, q }) {
     known.length > 0 &&
       dropDown({ id: 'segment', 'aria-label': t('segment') }, options, q.segment, name => change({ segment: name })),
     isUsable && button('segment.compare', compare),
+    isList && isUsable && mayManage() && button('segment.tag', makeTag),
     isList && segment && maySave() && [button('segment.edit', edit), button('delete', remove)],
     isList && button('segment.new', () => edit(filter({ ...q, segment: null }))),
     isList && isUsable && description(segment),
