@@ -20,7 +20,7 @@ export function audience({ kind, selection }) {
   if (!selection) return line(t(kind === 'external' ? 'audience.external' : 'audience.unknown'));
   const { trigger, list, reason, due, where, moved, ordered, first_ordered: first } = selection;
   const parts = [
-    trigger && triggered(trigger),
+    trigger && !trigger.once && triggered(trigger),
     list && t(reason || due ? 'audience.list.part' : 'audience.list'),
     names.warnings.some(({ name }) => name === reason) && warningName(reason),
     where && inWords(where, Boolean(trigger)),
