@@ -62,6 +62,9 @@ struct Subscriber {
                 if let problem = fold(event, after: restore), time < world.rebuildTimes.first ?? .max {
                     throw Violation("\(problem): \(text)")
                 }
+                // A rebuilt shard announces a merge, but cannot first end the episodes that it has forgotten.
+                let isRebuilt = world.rebuildTimes.contains { $0 > restore?.beganAt ?? .min && $0 <= time }
+                if isRebuilt && event["type"] == "rfm.customer.merged.v1" { views[event["subject", default: ""]] = nil }
             }
         }
     }
