@@ -77,6 +77,15 @@ import Testing
         #expect(exportedIDs(named, "calls") == ["bo"])
     }
 
+    @Test func theFileForAMailToolHasOnlyContactsAndConsents() throws {
+        let shop = try CampaignShop(NamedShop.make())
+        #expect(shop.send("POST /v1/campaigns", ["name": "a", "holdout": "0", "q": "007"]).status == 200)
+        let file = shop.send("GET /v1/campaigns/a/recipients", ["columns": "mail"]).text
+        #expect(file == "\u{FEFF}customer_id,email,name,marketing,sms\r\n007,marker@x.org,Zoë Marker,true,false\r\n")
+        #expect(shop.send("GET /v1/campaigns/a/recipients").text.contains("spend_total"))
+        #expect(shop.send("GET /v1/campaigns/a/recipients", ["columns": "few"]).status == 400)
+    }
+
     @Test func anUploadIsIdempotentAndANewWindowIsMeasuredAgain() throws {
         let path = "/v1/campaigns/春/a b"
         let body = #"{"recipients":[["c7","",\#(sentAt)],["c8",null,\#(sentAt)],["x","holdout",\#(sentAt)]]}"#

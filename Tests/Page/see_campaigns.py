@@ -150,7 +150,7 @@ def own_campaigns_from_a_selection(place: Place) -> None:
         sent = parameters(request.value.url)
         wanted = {"name": MARKUP, "holdout": "0.5", "margin": "0.125", "cost": "0.005", "cost_per_order": "1000"}
         expect(sent == wanted | {"where": 'tier == "high_value"'}, f"the form sent {sent}")
-        expect(parameters(first.value.url) == {"excel": "comma"}, "the chosen file format is ignored")
+        expect(parameters(first.value.url) == {"excel": "comma", "columns": "mail"}, "the file has another format")
         recipients = ids(first.value)
         expect_text(visit, ".note", f"Recipients: {len(recipients)}. Held out: {selected - len(recipients)}.")
         page.locator(".note button").click()

@@ -141,7 +141,7 @@ extension Route {
         Route(.post, "/v1/campaigns", parameters: Parameters.oneOffCampaign, role: .editor) {
             call throws(Problem) in try call.cockpit.createOneOffCampaign(call.request, call.principal)
         },
-        Route(.get, "/v1/campaigns/{id}/recipients", parameters: ["excel"], role: .editor) {
+        Route(.get, "/v1/campaigns/{id}/recipients", parameters: ["excel", "columns"], role: .editor) {
             call throws(Problem) in try call.cockpit.exportRecipients(of: call.id, call.request, call.principal)
         },
         Route(.post, "/v1/campaigns/{id}/recipients", parameters: Parameters.campaignSettings, role: .editor) {

@@ -133,6 +133,10 @@ extension Cockpit {
         -> HTTPResponse
     {
         let (recorder, format) = (try requireCampaignRecorder(), try RowFormat(csv: request.parameters))
+        let wanted = request.parameters["columns"] ?? "all"
+        guard let columns = RecipientStream.Columns(rawValue: wanted) else {
+            throw .invalidParameter("columns", wanted, "expected all or mail")
+        }
         let count: Int?
         do throws(DatabaseFailure) {
             try recorder.applyMerges(shards, now: options.now())
@@ -141,7 +145,7 @@ extension Cockpit {
         } catch { throw .campaignStore(error) }
         guard let count else { throw Problem(404, "there is no one-off campaign named '\(name)'") }
         try shards.query { _ in }.requireCurrentConsents()
-        let recipients = try RecipientStream(name, recorder.store, shards, try displayFit(), format)
+        let recipients = try RecipientStream(name, recorder.store, shards, try displayFit(), format, columns)
         reportExport(request, principal, rows: count)
         return HTTPResponse(
             200, stream(recipients.nextPart), type: format.contentType, headers: Cockpit.headers(format, "recipients"))

@@ -9,6 +9,9 @@ import Worker
 
 /// A stream is used by only one thread at a time: the one that is sending the response.
 final class RecipientStream: @unchecked Sendable {
+    enum Columns: String { case all, mail }
+
+    private let columns: Columns
     private let shards: FollowedShards
     private let display: DisplayFit
     private let format: RowFormat
@@ -21,9 +24,10 @@ final class RecipientStream: @unchecked Sendable {
     private typealias Row = (id: [UInt8], formerIDs: [[UInt8]], text: [UInt8])
 
     init(
-        _ name: String, _ store: CampaignStore, _ shards: FollowedShards, _ display: DisplayFit, _ format: RowFormat
+        _ name: String, _ store: CampaignStore, _ shards: FollowedShards, _ display: DisplayFit, _ format: RowFormat,
+        _ columns: Columns = .all
     ) throws(Problem) {
-        (self.shards, self.display, self.format) = (shards, display, format)
+        (self.shards, self.display, self.format, self.columns) = (shards, display, format, columns)
         do throws(DatabaseFailure) {
             sent = try Database(temporary: "sent (id PRIMARY KEY) WITHOUT ROWID")
             try store.forEachCustomer(of: name, arm: PlaybookSource.Arm.defaultName) { [ids] in ids.append($0) }
@@ -57,9 +61,9 @@ final class RecipientStream: @unchecked Sendable {
         let out = ByteBuffer(capacity: 1_024)
         let rows = ids.compactMap(reader.decisions.ordinal(ofAnyID:)).filter(consent.mayContact).map { ordinal -> Row in
             out.removeAll()
-            writer.append(ordinal, to: out)
+            if columns == .mail { writer.appendForMail(ordinal, to: out) } else { writer.append(ordinal, to: out) }
             return (reader.decisions.id(of: ordinal), reader.decisions.formerIDs(of: ordinal), out.array)
         }
-        return (writer.header(), rows)
+        return (columns == .mail ? writer.mailHeader : writer.header(), rows)
     }
 }

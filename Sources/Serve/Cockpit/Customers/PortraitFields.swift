@@ -134,7 +134,13 @@ struct PortraitFields {
         return cells
     }
 
-    private func cell(_ field: Int, _ portrait: Portrait) -> CellWriter.Cell {
+    /// The contacts and the consents, which are all that a mail tool needs.
+    var mailColumns: [(field: Int, name: String)] {
+        visible.filter { [.contact, .consent].contains(schema.attributes[$0].type) }
+            .map { ($0, schema.attributes[$0].name) }
+    }
+
+    func cell(_ field: Int, _ portrait: Portrait) -> CellWriter.Cell {
         let value = text(field, portrait) ?? ""
         return schema.attributes[field].type.isText ? .text(value) : .formatted(value)
     }

@@ -90,6 +90,18 @@ struct RowWriter {
             + ["first_seen", "last_order", "last_event", "warnings"]
         names += scores.map(\.name) + laddersWithGrace.map { "\($0)_downgrade_at" } + lastColumns
         names += portraitFields.columns(isForFile: format.isCSV)
+        return header(naming: names)
+    }
+
+    var mailHeader: [UInt8] { header(naming: ["customer_id"] + portraitFields.mailColumns.map(\.name)) }
+
+    func appendForMail(_ ordinal: Int, to out: ByteBuffer) {
+        let portrait = reader.decisions.portrait(of: ordinal)
+        let values = portraitFields.mailColumns.map { portraitFields.cell($0.field, portrait) }
+        reader.withCustomer(ordinal) { cells.append([.id($0.id)] + values, to: out) }
+    }
+
+    private func header(naming names: [String]) -> [UInt8] {
         let out = ByteBuffer(capacity: 512)
         // Without a byte order mark, Excel assumes the Windows code page instead of UTF-8.
         if format.isCSV { out.append(contentsOf: [0xEF, 0xBB, 0xBF]) }

@@ -16,7 +16,7 @@ export const mayEditCampaigns = () => may('export') && session.history && !isFil
 const campaignPath = name => `campaigns/${encodeURIComponent(name)}`;
 
 /** @type {(name: string) => string} */
-const recipientsURL = name => url(`${campaignPath(name)}/recipients`, formatParameters());
+const recipientsURL = name => url(`${campaignPath(name)}/recipients`, { ...formatParameters(), columns: 'mail' });
 
 /** @type {(text: string) => number} Reads 0.02, 0,02, ¥1,000 and ２０％. It returns NaN for anything else. */
 function decimal(text) {
