@@ -121,10 +121,22 @@ import Testing
     }
 
     @Test func aPlaybookKeepsItsConsentAndDestinationsKeepTheirEvents() throws {
-        let edited = try moved([edit(.playbook, "back", "{ trigger: { tag: big }, to: erp, consent: null }")])
-        #expect(edited.version.playbooks[0].consent == "sms")
+        let edited = try moved([
+            edit(.playbook, "back", "{ trigger: { tag: big }, consent: null }"),
+            edit(.playbook, "mail", "{ trigger: { tag: big }, to: erp }"),
+        ])
+        #expect(edited.version.playbooks.map(\.consent) == ["sms", nil])
         #expect(edited.topics(ofDestination: "crm")?.events == [])
         #expect(edited.topics(ofDestination: "erp")?.events == ["rfm.tier-changes", "rfm.churn-warnings"])
+    }
+
+    @Test func aPlaybookNeedsTheConsentOfItsDestination() throws {
+        let edited = try moved([edit(.playbook, "x", "{ trigger: { tag: big }, to: crm }")])
+        #expect(edited.version.playbooks[1].consent == "sms")
+        #expect(edited.definitions.last?.json == #"{"name":"x","trigger":{"tag":"big"},"to":"crm"}"#)
+        #expect(refusal([edit(.playbook, "back", "{ trigger: { tag: big }, to: erp }")]) == "playbooks.back.to")
+        let mixed = "{ trigger: { tag: big }, arms: [{ name: a, to: crm }, { name: b, to: erp }] }"
+        #expect(refusal([edit(.playbook, "x", mixed)]) == "playbooks.x.arms[1].to")
     }
 
     @Test func aPauseOutlivesAChangedFileAndAnUnusableEdit() throws {

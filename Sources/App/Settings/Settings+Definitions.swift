@@ -39,8 +39,6 @@ extension Settings {
             do { node = try YAMLNode.read(edit: text) } catch { return problems.add(start, path, error.message) }
             guard case .mapping? = node?.content else { return problems.add(start, path, "expected a mapping") }
         }
-        let consent = section == .playbooks ? index.flatMap { playbooks[$0].consent?.value } : nil
-        node?.setDefault("consent", consent)
         node?.setDefault("name", name)
         func replace<Item>(in items: inout [Item], _ read: (YAMLNode, String, Problems) -> Item?) -> Item? {
             let item = node.flatMap { read($0, path, problems) }
@@ -54,14 +52,33 @@ extension Settings {
         case .warnings: written = replace(in: &warnings, SettingsLoader.warning)?.name
         case .tags: written = replace(in: &tags, SettingsLoader.tag)?.name
         case .playbooks:
-            let playbook = replace(in: &playbooks, SettingsLoader.editedPlaybook)
-            written = playbook?.name
-            if let chosen = playbook?.consent, chosen.value != consent {
-                problems.add(at: chosen, "only the configuration file can choose a consent: remove this key")
-            }
+            let draft = node.flatMap { SettingsLoader.editedPlaybook($0, path, Problems()) }
+            node?.setDefault(
+                "consent", draft.flatMap { consent(of: $0, replacing: index.map { playbooks[$0] }, problems) })
+            written = replace(in: &playbooks, SettingsLoader.editedPlaybook)?.name
         }
         if let written, written.value != name { problems.add(at: written, "must be '\(name)'") }
         if let node { definitions[section, default: [:]][name] = Definition(node: node) }
+    }
+
+    /// Returns the `consent` of an edited playbook. A consent often stands for a channel, so it must be one under which
+    /// the file sends to the same destinations. A playbook of the file keeps the consent that it names.
+    private func consent(of edited: PlaybookSettings, replacing old: PlaybookSettings?, _ problems: Problems) -> String?
+    {
+        let (destinations, usual) = (edited.arms.compactMap(\.action.destination), contact.consent?.value)
+        let allowed = destinations.map { destinationConsents[$0.value] ?? [usual] }
+        let inherited = allowed.first { $0.count == 1 && $0 != [usual] }?.first ?? nil
+        let consent = old?.consent?.value ?? inherited
+        for (name, allowed) in zip(destinations, allowed) where !allowed.contains(consent ?? usual) {
+            problems.add(
+                at: name,
+                "'\(name.value)' needs a different consent: choose another destination, or define this playbook in the configuration file"
+            )
+        }
+        if let chosen = edited.consent, chosen.value != consent {
+            problems.add(at: chosen, "only the configuration file can choose a consent: remove this key")
+        }
+        return consent
     }
 
     /// Returns the top-level keys to replace in `file` so that it has these edited rules.

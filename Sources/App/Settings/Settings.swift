@@ -39,7 +39,9 @@ package struct Settings: Sendable {
     /// The automated campaigns.
     package var playbooks: [PlaybookSettings] = []
     /// The destinations of the file's own playbooks. Edits do not change which events a destination gets by default.
-    package var playbookDestinations: Set<String> = []
+    package var playbookDestinations: Set<String> { Set(destinationConsents.keys) }
+    /// The consents under which the file's playbooks send to each destination. Nil stands for all consents.
+    var destinationConsents: [String: Set<String?>] = [:]
     /// The ladders, warnings, tags and playbooks as written, by name.
     package var definitions: [RuleSection: [String: Definition]] = [:]
     /// The names that the presets define, including those that the file replaces.

@@ -105,8 +105,13 @@ package enum SettingsLoader {
         settings.inputs = inputs(&root, settings, isRequired: needsKafka)
         if settings.routesCustomers { settings.requests = nativeInput("requests", root, settings) }
         settings.playbooks = playbooks(&root, &settings.definitions[.playbooks, default: [:]])
-        settings.playbookDestinations = Set(settings.playbooks.flatMap(\.arms).compactMap(\.action.destination?.value))
         settings.contact = contact(&root)
+        for playbook in settings.playbooks {
+            let consent = (playbook.consent ?? settings.contact.consent)?.value
+            for name in playbook.arms.compactMap(\.action.destination?.value) {
+                settings.destinationConsents[name, default: []].insert(consent)
+            }
+        }
         settings.campaigns = campaigns(&root)
         settings.time = time(&root)
         settings.money = money(&root)

@@ -39,9 +39,12 @@ extension YAMLNode {
         content = .mapping([(nodes[0], nodes[1])] + pairs)
     }
 
-    /// The definition with its variables expanded. All values but ranks, weights and flags are strings.
+    /// The definition with its variables expanded. All values but ranks, weights and flags are strings. It omits
+    /// `consent`, which an edit cannot choose.
     package var json: String {
-        json(path: [], sortsKeys: false) { raw, path in
+        guard case .mapping(let pairs) = content else { return "null" }
+        let editable = pairs.filter { if case .scalar("consent", _) = $0.key.content { false } else { true } }
+        return YAMLNode(content: .mapping(editable), location: location).json(path: [], sortsKeys: false) { raw, path in
             let text = location.file == 0 ? (try? Environment.expand(raw, keepsUnsetVariables: true)) ?? raw : raw
             return switch path {
             case ["rungs", "rank"], ["arms", "weight"]: String(Int(text) ?? 0)
