@@ -13,6 +13,8 @@ struct EditDraft {
 
     /// The last revision that the author has seen.
     var revision = 0
+    /// The `RuleFile.fingerprint` that the author has seen.
+    var fingerprint: String?
     var comment = ""
     var isConfirmed = false
     var changes: [Change] = []
@@ -23,18 +25,32 @@ struct EditDraft {
 
     var onlyPauses: Bool { undoes == nil && changes.allSatisfy { $0.object.kind == .pause && $0.definition != nil } }
 
-    /// Throws if somebody else has changed one of the objects since `revision`. Nothing stands in the way of a pause.
+    /// Throws if somebody else has changed one of the objects since `revision`. A pause is never out of date.
     func edits(_ file: any RuleFile, _ log: EditLog) throws(Problem) -> [Edit] {
         var edits = changes.map { change in
             let base = file.base(of: change.object)
             let removal: Edit.Change = base == nil ? .revert : .remove
             return Edit(object: change.object, change: change.definition.map { .set($0) } ?? removal, base: base)
         }
-        if onlyPauses { return edits }
+        let latest = log.revisions.latestEdits
+        if onlyPauses {
+            if edits.allSatisfy(latest.contains) { throw .invalidEdit("changes", "the playbook is already paused") }
+            return edits
+        }
         if revision > log.head { throw Problem(409, "unknown revision", "the latest is \(log.head): reload the page") }
+        if let fingerprint, fingerprint != file.fingerprint {
+            throw Problem(409, "the draft is out of date", "the configuration file has changed: reload the page")
+        }
         if let undoes {
             guard let undone = log.revisions.first(where: { $0.number == undoes }) else {
                 throw .invalidEdit("undo", "there is no revision \(undoes)")
+            }
+            // Undoing must not discard a later change. All pauses look alike, so any later one counts.
+            for edit in undone.edits {
+                let isCurrent = latest.first { $0.object == edit.object }?.change ?? .revert == edit.change
+                let last = log.revisions.last { $0.edits.map(\.object).contains(edit.object) } ?? undone
+                if last.number == undoes || isCurrent && edit.object.kind != .pause { continue }
+                throw .invalidEdit("undo", "\(last.author) has changed '\(edit.object.name)' since: undo that first")
             }
             let earlier = log.revisions.prefix { $0.number < undoes }.latestEdits
             edits = undone.edits.map(\.object).map { object in
@@ -43,11 +59,16 @@ struct EditDraft {
             }
             for case .set(let text) in edits.map(\.change) { try EditDraft.refuseOneOff(text, "undo") }
         }
-        let (objects, latest) = (Set(edits.map(\.object)), log.revisions.latestEdits)
+        let objects = Set(edits.map(\.object))
         for rival in log.revisions.reversed() where rival.number > revision {
             guard let name = rival.edits.map(\.object).first(where: objects.contains)?.name else { continue }
             let detail = "\(rival.author) has changed '\(name)' in revision \(rival.number): review that first"
             throw Problem(409, "the draft is out of date", detail, extraMembers: { $0.string("author", rival.author) })
+        }
+        // A new playbook does not inherit the pause of a removed namesake.
+        for object in changes.map(\.object) where object.kind == .playbook && file.applying(latest)[object] == nil {
+            let pause = Edit.Object(kind: .pause, name: object.name)
+            if !objects.contains(pause) { edits.append(Edit(object: pause, change: .revert)) }
         }
         edits.removeAll { latest.contains($0) || $0.change == .revert && !latest.map(\.object).contains($0.object) }
         if edits.isEmpty { throw .invalidEdit("changes", "this would change nothing") }
@@ -82,6 +103,7 @@ extension EditDraft {
             }
             switch member.memberName {
             case "revision": break
+            case "file": fingerprint = member.text
             case "confirm": isConfirmed = member.asText == "true"
             case "comment":
                 comment = member.text ?? ""
@@ -96,7 +118,7 @@ extension EditDraft {
                 let items = member.isArray ? Array(member.children) : []
                 try expect((1...Self.maxChanges).contains(items.count), "a list of 1 to \(Self.maxChanges) changes")
                 for item in items { try add(item) }
-            default: try expect(false, "only revision, comment, confirm, changes, preset or undo")
+            default: try expect(false, "only revision, file, comment, confirm, changes, preset or undo")
             }
         }
     }

@@ -108,6 +108,7 @@ extension Cockpit {
         return json { json in
             json.bool("enabled", true)
             json.number("revision", Int64(state.published.edits.head))
+            json.string("file", state.file.fingerprint)
             json.bool("settled", isSettled ?? false)
             json.strings("presets", state.file.presets)
             json.objects("destinations", state.file.destinations) { name, kind in
@@ -131,6 +132,11 @@ extension JSONWriter {
         let bytes = Array((text ?? "null").utf8)
         if bytes.withUnsafeBytes({ Document().read($0) == nil }) { string(key, nil) } else { raw(key, bytes) }
     }
+}
+
+extension RuleFile {
+    /// Changes whenever one of the file's objects does.
+    var fingerprint: String { Digest(of: applying([]).definitions.flatMap(\.json.utf8)).short }
 }
 
 extension Edit.Object {

@@ -7,9 +7,10 @@ import { caution } from './fit.js';
 
 /**
  * @typedef {{kind: string, name: string, definition: ?Object}} Edit
- * @typedef {{revision: number, changes?: Edit[], preset?: string, undo?: number}} Draft `revision` is the one that the
- *   user saw when they began.
- * @typedef {{revision: number, settled: boolean, objects: Object[], presets: string[], history: Object[]}} Edits
+ * @typedef {{revision: number, file?: string, changes?: Edit[], preset?: string, undo?: number}} Draft `revision` and
+ *   `file` are what the user saw when they began.
+ * @typedef {{revision: number, file: string, settled: boolean, objects: Object[], presets: string[],
+ *   history: Object[]}} Edits
  */
 
 const POLL_MS = 1000,

@@ -86,7 +86,7 @@ function start(edits, campaigns, { template, to, holdout, code }) {
     changes.push({ kind: 'tag', name: tag, definition: { name: tag, when: tagRule } });
   const twin = playbooksOf(edits).find(each => !each.paused && each.name.startsWith(template));
   return review(
-    { revision: edits.revision, changes },
+    { revision: edits.revision, file: edits.file, changes },
     {
       title: t('playbook.title'),
       action: t('playbook.start'),

@@ -33,7 +33,8 @@ export const applyButton = (edits, changed) =>
       revision = /^\d+$/.test(q.revision) ? Math.min(+q.revision, edits.revision) : edits.revision;
     // Once the user knows of the other change, their draft continues from it.
     const onConflict = () => keep({ ...q, revision: null });
-    if (await review({ revision, changes }, { title: t('edit.review'), onConflict })) location.hash = href('rules');
+    const draft = { revision, file: edits.file, changes };
+    if (await review(draft, { title: t('edit.review'), onConflict })) location.hash = href('rules');
   });
 
 /** @type {(edits: Edits, rule: Rule) => void} */
@@ -47,7 +48,7 @@ function rename(edits, rule) {
   openDialog({ title, action: t('edit.next'), fields }, values => {
     const label = Object.fromEntries(Object.entries({ ...labels, ...values }).filter(([, text]) => text.trim())),
       changes = changesTo(edits, [rule], rung => (rung.label = label));
-    return review({ revision: edits.revision, changes }, { title });
+    return review({ revision: edits.revision, file: edits.file, changes }, { title });
   });
 }
 

@@ -1,0 +1,268 @@
+// Tests /v1/edits with the real compiler, a replayed shop and a log of edits in memory.
+import Codec
+import Config
+import Foundation
+import HTTPServer
+import Model
+import Offline
+import Rules
+import Synchronization
+import TestSupport
+import Testing
+import Worker
+
+@testable import Cockpit
+@testable import Daemon
+
+private final class EditedShop: RuleEditor {
+    static let text = """
+        kafka: { bootstrap: b }
+        inputs: [{ topic: t }]
+        cockpit: { editing: true }
+        ladders: [{ name: tier, rungs: [{ name: top, when: orders_total >= 8 }, { name: rest }] }]
+        destinations:
+          - { name: crm, kind: slack, url: "http://127.0.0.1:1/", events: [tier] }
+          - { name: falls, kind: slack, url: "http://127.0.0.1:1/", events: [tier], to: rest }
+        playbooks: [{ name: back, trigger: { ladder: tier, to: top }, to: crm }]
+
+        """
+    private static let shard = Result { try replay(text) }
+
+    let group = "rfmd"
+    private let log = Mutex(PublishedFits(group: "rfmd"))
+    private let loaded: Mutex<LoadedFile>
+    /// Runs between the check of the next draft and its publication.
+    let rival = Mutex<(@Sendable () throws -> Void)?>(nil)
+    let daemon = Mutex(DaemonReport())
+    let shards = FollowedShards()
+
+    init() throws {
+        loaded = Mutex(try Self.load(Self.text))
+        shards.start([try Self.shard.get()])
+    }
+
+    private static func load(_ text: String) throws -> LoadedFile {
+        let configuration = try Configuration.load(text: Array(text.utf8), file: "f", isForKafka: false)
+        return try #require(LoadedFile(configuration, changedAt: TrustedClock.systemClocks().real))
+    }
+
+    static func replay(_ text: String) throws -> StaticShard {
+        let runs = try BacktestRuns()
+        defer { withExtendedLifetime(runs) {} }
+        let events = try runs.write(SampleOrder.shop(customers: 300, days: 300).ndjson)
+        return try SavedState.read(runs.state(events, runs.write(text)))
+    }
+
+    func rewriteFile(_ text: String) throws { try loaded.withLock { $0 = try Self.load(text) } }
+
+    var file: any RuleFile { loaded.withLock { $0 } }
+    var published: PublishedFits? { log.withLock { $0 } }
+    var head: Int { log.withLock { $0.edits.head } }
+    var version: Version { file.inForce(log.withLock { $0 }).compiled.version }
+    var threshold: String? { version.ladders.first { $0.name == "tier" }?.rungs[0].rule }
+
+    func publish(_ revision: Revision, after fit: FitRecord?) -> Bool {
+        #expect(throws: Never.self) { try rival.withLock { $0.take() }?() }
+        return log.withLock { log in
+            log = EditState(self, log).adding(revision, after: fit)
+            return log.edits.revisions.last == revision
+        }
+    }
+
+    var cockpit: Cockpit {
+        var options = Cockpit.Options()
+        options.editor = self
+        options.daemonReport = { self.daemon.withLock { $0 } }
+        return Cockpit(shards, options)
+    }
+
+    @discardableResult
+    func send(_ request: HTTPRequest, as role: Role = .manager, expecting status: UInt32 = 200) throws -> [String: Any]
+    {
+        let (authenticator, folder) = (Authenticator(hostNames: []), try TemporaryFolder())
+        var request = request
+        request.headers = ["host": "localhost", "origin": "http://localhost"]
+        request.headers["cookie"] = authenticator.startSession(Principal(name: "梅", role: role), request)
+        let response = CockpitServer(cockpit, authenticator, try UserStore(folder.url("people").path)).handle(request)
+        guard case .whole(let body) = response.body else { throw TextFailure(text: "the response is streamed") }
+        #expect(response.status == status, "\(String(decoding: request.body.prefix(200) + body, as: UTF8.self))")
+        return try #require(try JSONSerialization.jsonObject(with: Data(body)) as? [String: Any])
+    }
+
+    @discardableResult
+    func post(
+        _ draft: String, to path: String = "", from seen: Int? = nil, as role: Role = .manager,
+        expecting status: UInt32 = 200
+    ) throws -> [String: Any] {
+        let body = Array(#"{"revision":\#(seen ?? head),\#(draft)}"#.utf8)
+        return try send(HTTPRequest("/v1/edits" + path, [:], post: body), as: role, expecting: status)
+    }
+
+    func list(_ query: [String: String] = [:]) throws -> [String: Any] {
+        try send(HTTPRequest("/v1/edits", query), as: .viewer)
+    }
+    func states() throws -> [String?] {
+        try list().rows("history").flatMap { $0.rows("changes") }.map { $0["state"] as? String }
+    }
+}
+
+extension [String: Any] {
+    fileprivate func rows(_ key: String) -> [[String: Any]] { self[key] as? [[String: Any]] ?? [] }
+}
+
+private func change(_ kind: String, _ name: String, _ definition: String) -> String {
+    #""changes":[{"kind":"\#(kind)","name":"\#(name)","definition":\#(definition)}]"#
+}
+
+private func tier(_ orders: Int) -> String {
+    change("ladder", "tier", #"{"rungs":[{"name":"top","when":"orders_total >= \#(orders)"},{"name":"rest"}]}"#)
+}
+
+private func tag(_ name: String, _ rule: String = "orders_total > 1") -> String {
+    change("tag", name, #"{"when":"\#(rule)"}"#)
+}
+
+@Suite struct EditRouteTests {
+    private let shop: EditedShop
+    private let pause = change("pause", "back", "{}")
+    private let resume = change("pause", "back", "null")
+
+    init() throws { shop = try EditedShop() }
+
+    @Test func anEditorCanOnlyPauseAndNeedsNoShardForThat() throws {
+        shop.shards.start([])
+        try shop.post(pause, as: .viewer, expecting: 403)
+        try shop.post(pause, as: .editor)
+        let mixed = pause.dropLast() + #",{"kind":"playbook","name":"back","definition":null}]"#
+        for draft in [resume, tier(7), #""undo":1"#, #""preset":"metal""#, String(mixed)] {
+            try shop.post(draft, as: .editor, expecting: 403)
+        }
+        try shop.post(tier(7), expecting: 503)
+        #expect(shop.head == 1 && shop.version.playbooks.isEmpty)
+        #expect(try shop.list().rows("objects").last?["paused"] as? Bool == true)
+        try shop.post(resume)
+        #expect(shop.version.playbooks.count == 1)
+        for status: UInt32 in [200, 422] { try shop.post(pause, from: 0, as: .editor, expecting: status) }
+    }
+
+    @Test func aNewPlaybookDoesNotInheritAPause() throws {
+        let start = change("playbook", "p", #"{"trigger":{"ladder":"tier","to":"rest"}}"#)
+        for draft in [start, change("pause", "p", "{}"), #""undo":1"#, start] { try shop.post(draft) }
+        #expect(shop.version.playbooks.map(\.name) == ["back", "p"])
+    }
+
+    @Test func aPreviewCountsEachDestinationsEventsAndALargeMoveNeedsConfirmation() throws {
+        let preview = try shop.post(tier(2), to: "/preview", as: .viewer)
+        let count = try shop.send(HTTPRequest("/v1/count", ["where": "orders_total >= 2 && orders_total < 8"]))
+        let moved = try #require(count["total"] as? Int)
+        #expect(preview.rows("events").map { $0["count"] as? Int } == [moved, 0])
+        #expect(preview["needs_confirmation"] as? Bool == true)
+        try shop.post(tier(2), expecting: 428)
+        #expect(shop.head == 0)
+        try shop.post(tier(2) + #","confirm":true"#)
+        let playbook = change("playbook", "hello", #"{"trigger":{"ladder":"tier","to":"rest"},"to":"crm"}"#)
+        #expect(try shop.post(playbook, to: "/preview").rows("reach").map { $0["name"] as? String } == ["hello"])
+    }
+
+    @Test func undoReturnsToTheEarlierEditAndThenToTheFile() throws {
+        let original = shop.version
+        for draft in [tier(7), tier(9), #""undo":2"#] { try shop.post(draft) }
+        #expect(try shop.threshold == "orders_total >= 7" && shop.list()["settled"] as? Bool == false)
+        let second = try #require(shop.list(["before": "3"]).rows("history").first?.rows("changes").first)
+        let rules = ["before", "after"].map { (second[$0] as? [String: Any])?.rows("rungs")[0]["when"] as? String }
+        #expect(rules == ["orders_total >= 7", "orders_total >= 9"])
+        try shop.post(#""undo":1"#)
+        #expect(try shop.version == original && shop.list()["settled"] as? Bool == true)
+        #expect(try shop.states() == ["in_force", "replaced", "replaced", "replaced"])
+    }
+
+    @Test func neitherAnUndoNorAnOldFormDiscardsALaterChange() throws {
+        for draft in [tier(7), tier(9), pause, resume, pause] { try shop.post(draft) }
+        for number in [1, 3] { try shop.post(#""undo":\#(number)"#, expecting: 422) }
+        let draft = tier(10) + #","file":"\#(try #require(shop.list()["file"] as? String))""#
+        try shop.post(draft, to: "/preview")
+        try shop.rewriteFile(EditedShop.text.replacing(">= 8", with: ">= 6"))
+        try shop.post(draft, expecting: 409)
+    }
+
+    @Test func theLoserOfARaceIsCheckedAgain() throws {
+        func race(_ winner: String, _ loser: String, _ status: UInt32) throws -> [String: Any] {
+            shop.rival.withLock { $0 = { [shop] in _ = try shop.post(winner) } }
+            return try shop.post(loser, expecting: status)
+        }
+        #expect(try race(tier(7), tier(9), 409)["author"] as? String == "梅")
+        #expect(try race(tag("a"), tag("b"), 200)["revision"] as? Int == 3)
+        _ = try race(change("tag", "a", "null"), change("playbook", "p", #"{"trigger":{"tag":"a"}}"#), 422)
+        #expect(shop.threshold == "orders_total >= 7" && shop.version.tags.map(\.name) == ["b"])
+    }
+
+    @Test func aBadDraftNamesItsFieldAndPublishesNothing() throws {
+        let deep = String(repeating: "[", count: 40) + String(repeating: "]", count: 40)
+        let drafts = [
+            (tag("a", "recncy > 1"), "tags.a.when"), (tag("a", "orders(700d) > 1"), "changes"),
+            (change("tag", "a", #"{"when":\#(deep)}"#), "tags.a"), (change("tag", "a", "null"), "changes"),
+            (change("destination", "crm", "{}"), "changes[0]"), (change("tag", "a", "7"), "changes[0]"),
+            (change("pause", "none", "{}"), "playbooks.none"), (#""changes":[]"#, "changes"),
+            (change("playbook", "p", #"{"trigger":{"ladder":"tier","to":"top"},"to":"x"}"#), "playbooks.p.to"),
+            (change("playbook", "p", #"{"trigger":{"once":"2024-01-01T00:00:00Z"}}"#), "changes[0]"),
+            (#""undo":1"#, "undo"), (#""preset":"x""#, "preset"), (tier(7) + #","confrim":true"#, "confrim"),
+        ]
+        for (draft, field) in drafts {
+            let problem = try shop.post(draft, expecting: 422)
+            #expect((problem["field"] as? String)?.hasPrefix(field) == true, "\(problem)")
+        }
+        try shop.post(tag("a", String(repeating: "1", count: Revision.maxBytes)), expecting: 413)
+        try shop.post(tier(7), from: 5, expecting: 409)
+        try shop.post("", expecting: 400)
+        #expect(shop.head == 0)
+    }
+
+    @Test func labelsStayText() throws {
+        try shop.post(tier(8).replacing(#""rest""#, with: #""rest","label":{"en":"\ud83d\ude00 ${HOME} \"<b>\/"}"#))
+        #expect(shop.version.ladders[0].rungs[1].labels["en"] == "😀 ${HOME} \"<b>/")
+    }
+
+    @Test func aNewStatisticIsAddedToTheFitInForce() throws {
+        try shop.post(tag("a", "spend_total > percentile(spend_total, 71)"))
+        var fit = try #require(shop.published?.records.first?.fit)
+        fit.statistics["percentile(spend_total, 71)"] = .init(coefficient: 1, scale: 0)
+        #expect(
+            shop.publish(
+                try shop.cockpit.editState().revision([], by: "fit", fit.asOf),
+                after: FitRecord(fit, publishedAt: fit.asOf)))
+        try shop.post(tag("b", "spend_total > percentile(spend_total, 72)"))
+        let record = try #require(shop.published?.records.first)
+        #expect(record.fit.statistics.filter { $0.key != "percentile(spend_total, 72)" } == fit.statistics)
+        #expect(record.publishedAt == fit.asOf && shop.version.tags.count == 2)
+    }
+
+    @Test func aPresetIsOneRevision() throws {
+        try shop.rewriteFile(String(EditedShop.text.split(separator: "destinations:")[0]))
+        let original = shop.version
+        try shop.post(#""preset":"adaptive","confirm":true"#)
+        #expect(shop.version.ladders != original.ladders && shop.published?.records.count == 1)
+        try shop.post(#""undo":1"#)
+        #expect(shop.version == original)
+    }
+
+    /// With 7, the engineer has copied the edit into the file.
+    @Test(arguments: [6, 7]) func anOverriddenEditIsRetiredOnlyAfterTheDaemonsReload(orders: Int) throws {
+        func text(_ orders: Int) -> String { EditedShop.text.replacing(">= 8", with: ">= \(orders)") }
+        try shop.post(tier(7))
+        shop.shards.start([try EditedShop.replay(text(7))])
+        try shop.rewriteFile(text(orders))
+        shop.cockpit.retireEdits()
+        #expect(try shop.states() == ["overridden"])
+        if orders == 7 {
+            shop.daemon.withLock {
+                $0.configurationLoadedAt = shop.file.changedAt
+                $0.shards[0] = .init(lagRecords: 0, lagSeconds: 0, snapshotAgeSeconds: 0)
+            }
+        } else {
+            shop.shards.start([try EditedShop.replay(text(orders))])
+        }
+        for _ in 0..<2 { shop.cockpit.retireEdits() }
+        try shop.rewriteFile(text(8))
+        #expect(try shop.states() == ["in_force", "overridden"] && shop.threshold == "orders_total >= 8")
+    }
+}
