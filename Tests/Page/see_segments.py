@@ -1,0 +1,50 @@
+"""Saved segments when something goes wrong. explored.py checks the usual way against the real binary."""
+
+import server
+from visit import Place, Visit, expect
+
+QUIET = {"id": 7, "name": "Quiet ones", "where": "recency >= 40", "author": "mei", "time": "2025-01-01T00:00:00Z"}
+
+
+def open_segment(visit: Visit, segment: dict[str, object], **session: object) -> None:
+    """Lists the customers of the only segment."""
+    visit.page.route("**/v1/session", lambda r: r.fulfill(json=server.who("bo", "") | {"segments": True} | session))
+    visit.page.route("**/v1/segments", lambda r: r.fulfill(json={"segments": [segment]}))
+    visit.open(f"customers?segment={segment['name']}", ".segments")
+
+
+def own_segment_that_is_broken(place: Place) -> None:
+    """It selects nobody and says why. A conflict keeps the form open."""
+    with Visit(place) as visit:
+        with visit.page.expect_request("**/v1/customers?where=false*"):
+            open_segment(visit, QUIET | {"where": 'club == "gold"', "problem": "unknown feature 'club'"})
+        expect("'club'" in visit.text(".segments .problem"), "nothing says what is wrong")
+        visit.page.route("**/v1/segments?id=7*", lambda r: r.fulfill(status=409, json={"parameter": "id"}))
+        visit.page.click("text=Edit segment")
+        visit.page.click("dialog .primary")
+        visit.page.wait_for_selector("dialog >> text=Someone has just changed")
+        expect(visit.page.input_value("[name=value-0]") == 'club == "gold"', "the rule is lost")
+
+
+def own_segment_of_a_viewer(place: Place) -> None:
+    """A viewer can build and compare, but not save."""
+    with Visit(place) as visit:
+        open_segment(visit, QUIET, may=["look"])
+        buttons = visit.page.locator(".segments button").all_inner_texts()
+        expect(buttons == ["Compare with all", "New segment"], f"a viewer is offered {buttons}")
+        visit.page.click("text=New segment")
+        expect(not visit.page.locator("#dialog-name").count(), "a viewer is asked for a name")
+
+
+def own_segment_sent_without_a_confirmation(place: Place) -> None:
+    """The retry does not advise another name, which would send the campaign twice."""
+    with Visit(place) as visit:
+        edits, statuses = {"settled": True, "destinations": [{"name": "crm", "kind": "webhook"}]}, [503, 409]
+        visit.page.route("**/v1/edits", lambda r: r.fulfill(json=edits))
+        visit.page.route("**/v1/campaigns?*to=crm*", lambda r: r.fulfill(status=statuses.pop(0), json={}))
+        open_segment(visit, QUIET, editing=True, can_manage=True)
+        visit.page.click("#send-campaign")
+        visit.page.click("dialog .primary")
+        for words in ("may have been sent", "has already started"):
+            visit.page.click("text=Send now")
+            visit.page.wait_for_selector(f"text={words}")
