@@ -23,6 +23,9 @@ package struct ContactHistory: Equatable, Sendable {
         package var playbook: String
         package var time: Int64
 
+        /// The longest time for which an entry can count towards `again` or the cap.
+        package static let lifetime = 400 * CivilTime.millisecondsPerDay
+
         package init(playbook: String, time: Int64) { (self.playbook, self.time) = (playbook, time) }
     }
 
@@ -58,6 +61,10 @@ package struct ContactHistory: Equatable, Sendable {
         erasedAt = max(erasedAt, other.erasedAt)
         for entry in other.entries { entries.addUnlessKnown(entry) }
         entries.removeAll { [erasedAt] in $0.time <= erasedAt }
+        // Each one-off campaign has a new name, so the latest entry of each playbook cannot be kept for ever.
+        while entries.count > Limits.cappedEntries, entries[entries.count - 1].time - entries[0].time > Entry.lifetime {
+            entries.removeFirst()
+        }
     }
 
     // MARK: Encoding (docs/development/formats/contacts.md)
