@@ -28,7 +28,7 @@ extension Configuration {
                 warnings.append((settings.playbooks[index].name.location, "playbooks[\(index)].\(key)", message))
             }
             if let window = settings.playbooks[index].window, window < day { warn("measure.for", tooShort) }
-            if source.again < source.window {
+            if source.again < source.window && source.onceTime == nil {
                 warn(
                     "again",
                     "is shorter than measure.for, so a customer can enter '\(source.name)' again while their orders are still being measured"
@@ -60,6 +60,7 @@ extension Configuration {
         }
         let chosen = ChosenEvents(destination, settings)
         switch playbook.trigger {
+        case .once: return false
         case .warning(let index):
             return chosen.hasWarnings && passes(.warnings, version.warnings[index].name)
                 && passes(.types, EventType.warningRaised.rawValue)

@@ -13,6 +13,7 @@ extension PlaybookSource {
             switch playbook.trigger {
             case .warning(let name)?: .warning(name.value)
             case .tag(let name)?: .tag(name.value)
+            case .once(let time)?: .once(time)
             case .ladder(let name, let from, let to)?: .ladder(name.value, from: from.map(\.value), to: to.map(\.value))
             // A missing trigger has already been reported as a problem. This placeholder lets the playbook's rule be
             // checked too.

@@ -49,6 +49,7 @@ struct PlaybookCheck {
         switch trigger {
         case .warning(let name): check(name, is: "warning", among: settings.warnings.map(\.name.value))
         case .tag(let name): check(name, is: "tag", among: settings.tags.map(\.name.value))
+        case .once: break
         case .ladder(let name, let from, let to):
             check(name, is: "ladder", among: settings.ladders.map(\.name.value))
             guard let rungs = settings.ladders.first(where: { $0.name.value == name.value })?.rungs.map(\.name) else {

@@ -73,9 +73,9 @@ package final class Query: Sendable {
             currencyExponent: rules.currencyExponent,
             ladders: rules.ladders.map { ($0.source.name, $0.source.rungs.map(\.name)) }, texts: rules.texts)
         scope.query = QueryScope(
-            warnings: rules.warnings.map(\.source.name), retentionDays: rules.retentionDays,
-            statistics: rules.statistics.map(\.name) + (rules.fit?.statistics.keys.sorted() ?? []),
-            tags: rules.tags.map(\.source.name))
+            retentionDays: rules.retentionDays,
+            statistics: rules.statistics.map(\.name) + (rules.fit?.statistics.keys.sorted() ?? []))
+        scope.decided = (rules.warnings.map(\.source.name), rules.tags.map(\.source.name))
         (scope.scores, scope.fit, scope.schema) = (rules.scores, rules.fit, rules.schema)
         condition = try Query.compile(source.condition, .condition, .condition, &scope)
         let order = try Query.compile(source.order, .value(orLadder: true), .order, &scope)

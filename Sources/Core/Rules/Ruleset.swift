@@ -93,6 +93,8 @@ package final class Ruleset: Sendable {
     package let warnings: [Warning]
     package let tags: [Tag]
     package let playbooks: [Playbook]
+    /// The index and the time of each playbook that is a one-off campaign.
+    package let oneOffs: [(index: Int, time: Int64)]
     package let contact: ContactPolicy
     package let schema: PortraitSchema
     /// The indexes of the consent attributes in `schema.attributes`.
@@ -100,6 +102,7 @@ package final class Ruleset: Sendable {
     /// True if the customer's portrait (profile) is read by any ladder, warning, tag or playbook (automated campaign).
     package let readsPortraits: Bool
     package let readsUsualGap: Bool
+    package let readsWarnings: Bool
     /// The ladders and warnings as raw memory, for fast evaluation. The table is valid for the lifetime of the ruleset.
     package let decisions: DecisionTable
     private let shared: SharedConstants
@@ -164,6 +167,7 @@ package final class Ruleset: Sendable {
         playbooks = try zip(playbookSources, conditions).map { source, condition throws(RulesetProblem) in
             try Playbook(source, condition: condition, contact, ladderSources, warningSources, tagSources, schema)
         }
+        oneOffs = playbookSources.enumerated().compactMap { index, source in source.onceTime.map { (index, $0) } }
         (self.contact, self.mergesCustomers) = (contact, mergesCustomers)
         let rules =
             ladders.flatMap(\.compiled) + warnings.map(\.compiled) + tags.map(\.compiled)
@@ -177,6 +181,7 @@ package final class Ruleset: Sendable {
             throw .shape("the rules use more than \(Fit.maxStatistics / 4) different statistics")
         }
         readsUsualGap = reads.contains(where: \.usualGap)
+        readsWarnings = reads.contains { $0.warnings != 0 }
         needsModel = reads.contains(where: \.model)
         (self.scores, self.fit) = (scope.scores, fit)
         scorer = usesScores || fit != nil ? Ruleset.makeScorer(&scope) : nil
@@ -316,10 +321,12 @@ package final class Ruleset: Sendable {
             } catch { problems.append(.warning(index, error)) }
         }
         var tags: [Tag] = []
+        scope.decided = (warningSources.map(\.name), [])
         for (index, source) in tagSources.enumerated() {
             do throws(RuleProblem) {
-                tags.append(Tag(source: source, compiled: try CompiledRule(source.rule, scope: &scope)))
+                tags.append(Tag(source, try CompiledRule(source.rule, scope: &scope), after: warnings, tags))
             } catch { problems.append(.tag(index, error)) }
+            scope.decided?.tags.append(source.name)
         }
         return (ladders, warnings, tags, problems)
     }

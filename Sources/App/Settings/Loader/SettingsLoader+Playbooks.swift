@@ -29,12 +29,16 @@ extension SettingsLoader {
     static func editedPlaybook(_ node: YAMLNode, _ path: String, _ problems: Problems) -> PlaybookSettings? {
         var section = Section(node, path: path, problems: problems)
         guard let name = section.required("name", at: node.location) else { return nil }
-        checkName(name, problems)
         return playbook(&section, name)
     }
 
     private static func playbook(_ section: inout Section, _ name: Located<String>) -> PlaybookSettings {
         var playbook = PlaybookSettings(name: name, trigger: trigger(&section))
+        if case .once? = playbook.trigger {
+            if !name.value.isCampaignName { section.problems.add(at: name, "expected \(String.campaignNameRule)") }
+        } else {
+            checkName(name, section.problems)
+        }
         playbook.wait = section.duration("wait", in: delayRange)
         playbook.when = section.nonEmpty("when")
         playbook.again = section.duration("again", in: delayRange)
@@ -63,7 +67,7 @@ extension SettingsLoader {
 
     private static func trigger(_ playbook: inout Section) -> PlaybookSettings.Trigger? {
         let (key, problems) = (playbook.fullKey("trigger"), playbook.problems)
-        let forms = "{ warning: NAME }, { tag: NAME } or { ladder: NAME, from: RUNG, to: RUNG }"
+        let forms = "{ warning: NAME }, { tag: NAME }, { once: TIME } or { ladder: NAME, from: RUNG, to: RUNG }"
         guard let node = playbook.node("trigger") else {
             problems.add(playbook.location, key, "is required: \(forms)")
             return nil
@@ -76,15 +80,21 @@ extension SettingsLoader {
         var section = Section(node, path: key, problems: problems)
         let (warning, tag) = (section.nonEmpty("warning"), section.nonEmpty("tag"))
         let (ladder, from, to) = (section.nonEmpty("ladder"), section.words("from"), section.words("to"))
+        let once = section.nonEmpty("once")
         section.finish()
         guard problems.list.count == problemsBefore else { return nil }
-        switch (warning, tag, ladder, (from + to).first) {
-        case (let warning?, nil, nil, nil): return .warning(warning)
-        case (nil, let tag?, nil, nil): return .tag(tag)
-        case (nil, nil, let ladder?, _?): return .ladder(ladder, from: from, to: to)
-        case (nil, nil, _?, nil):
+        switch (once, warning, tag, ladder, (from + to).first) {
+        case (let once?, nil, nil, nil, nil):
+            if let time = CivilTime.parse(once.value), (Limits.earliestTime...Limits.latestTime).contains(time) {
+                return .once(time)
+            }
+            problems.add(at: once, "expected a time such as 2026-11-23T09:00:00Z")
+        case (nil, let warning?, nil, nil, nil): return .warning(warning)
+        case (nil, nil, let tag?, nil, nil): return .tag(tag)
+        case (nil, nil, nil, let ladder?, _?): return .ladder(ladder, from: from, to: to)
+        case (nil, nil, nil, _?, nil):
             problems.add(node.location, key, "specify a rung of the ladder in 'from', 'to' or both")
-        case (_, _, nil, let rung?):
+        case (_, _, _, nil, let rung?):
             problems.add(
                 at: rung,
                 "inside 'trigger', 'from' and 'to' refer to rungs and require 'ladder'; to set a destination, put 'to' at the same level as 'trigger'"
@@ -110,6 +120,7 @@ extension SettingsLoader {
             var section = Section(item, path: "\(key)[\(index)]", problems: problems)
             guard case .mapping = item.content else { return nil }
             let name = section.uniqueName(among: &names, "the playbook already has an arm named")
+            if let name { checkName(name, problems) }
             if let name, name.value == Assignment.holdoutName {
                 problems.add(
                     at: name,
@@ -213,7 +224,6 @@ extension Section {
     fileprivate mutating func uniqueName(among names: inout Set<String>, _ duplicateMessage: String) -> Located<String>?
     {
         guard let name = required("name", at: location) else { return nil }
-        SettingsLoader.checkName(name, problems)
         if !names.insert(name.value).inserted {
             problems.add(at: name, "\(duplicateMessage) '\(name.value)'")
         }

@@ -10,6 +10,7 @@ package struct PlaybookSettings: Sendable {
         case warning(Located<String>)
         case tag(Located<String>)
         case ladder(Located<String>, from: [Located<String>], to: [Located<String>])
+        case once(Int64)
     }
 
     /// What is sent to a customer, where it goes and what it costs.

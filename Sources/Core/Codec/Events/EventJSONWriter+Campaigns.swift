@@ -37,6 +37,7 @@ extension CampaignTemplate.Playbook {
             switch source.trigger {
             case .warning(let name): ("warning", JSONFragments.json(name))
             case .tag(let name): ("tag", JSONFragments.json(name))
+            case .once(let time): ("once", JSONFragments.json(CivilTime.text(time)))
             case .ladder(let name, _, _): ("ladder", JSONFragments.json(name))
             }
         let holdout = ByteBuffer()

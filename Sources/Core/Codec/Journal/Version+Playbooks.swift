@@ -41,6 +41,7 @@ extension PlaybookSource {
         switch trigger {
         case .warning(let name): buffer.appendStrings(["warning", name])
         case .tag(let name): buffer.appendStrings(["tag", name])
+        case .once(let time): buffer.appendStrings(["once", String(time)])
         case .ladder(let name, let from, let to):
             for texts in [["ladder", name], from, to] { buffer.appendStrings(texts) }
         }
@@ -62,6 +63,7 @@ extension PlaybookSource {
             switch words[0] {
             case "warning": .warning(words[1])
             case "tag": .tag(words[1])
+            case "once": .once(Int64(words[1]) ?? .min)
             default: .ladder(words[1], from: try reader.readStrings(), to: try reader.readStrings())
             }
         self.init(name: name, trigger: trigger)

@@ -20,12 +20,14 @@ extension Engine {
         guard let catchUp, catchUp.isComplete, let mergedAt = catchUp.mergedAt, let key = heldKey(decision.ordinal)
         else { return nil }
         let known = catchUp[key]
-        let (subject, name): (EffectKind, String) =
+        let change: (EffectKind, String)? =
             switch playbook.source.trigger {
             case .warning(let name): (.warningRaised, name)
             case .tag(let name): (.tagEntered, name)
             case .ladder(let name, _, _): (.rungChanged, name)
+            case .once: nil
             }
+        guard let (subject, name) = change else { return nil }
         let last = known.index(of: subject, name).map { known[$0] }
         if let last, last.decidedAt > decision.decidedAt { return nil }
         var isPublished = last?.isOpen == true
@@ -52,6 +54,7 @@ extension Ruleset {
             switch playbook.trigger {
             case .warning(let index): ["warning", warnings[index].source.name, warnings[index].source.rule]
             case .tag(let index): ["tag", tags[index].source.name, tags[index].source.rule]
+            case .once(let time): ["once", String(time)]
             case .ladder(let index, let from, let to):
                 ["ladder", ladders[index].source.name, "\(from) \(to)"] + ladders[index].source.rungs.compactMap(\.rule)
             }

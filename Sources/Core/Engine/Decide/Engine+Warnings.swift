@@ -76,6 +76,15 @@ extension Engine {
         return (paid == counted ? features.lastOrderDay : rules.constants.zone.day(of: paid)) + 1 << 20
     }
 
+    /// Returns the value of `Features.openWarnings`.
+    func openWarnings(_ ordinal: Int) -> UInt32 {
+        rules.warnings.indices.reduce(0) { isOpen(warning: $1, table.row(ordinal)) ? $0 | 1 << $1 : $0 }
+    }
+
+    func isOpen(warning index: Int, _ row: UnsafeMutablePointer<CustomerRow>) -> Bool {
+        find(.warning, rules.warnings[index].key, row)?.pointee.flags.contains(.open) == true
+    }
+
     func emitWarning(_ index: Int, _ kind: EffectKind, _ decision: Decision, raisedAt: Int64) {
         emit(
             decision, kind, name: names.warnings[index], from: nil, to: names.severities[index], rung: 0,

@@ -11,15 +11,17 @@ import Rules
 
 extension Engine {
     /// Advances the customer's waits and actions, and starts a wait for each playbook that was triggered. Returns the
-    /// end time of the customer's next wait.
+    /// time of the next entry or one-off campaign.
     @inline(never)
     func decidePlaybooks(_ features: Features, _ decision: Decision) -> Int64 {
         if defersPlaybooks { return .max }
+        let nextOneOff = rules.oneOffs.isEmpty ? .max : noteOneOffs(decision)
         let (ordinal, fired) = (decision.ordinal, exchange(&firedTriggers, with: FiredTriggers()))
-        if fired.all == 0 && !playbookStates.hasState(ordinal) { return .max }
+        if fired.all == 0 && !playbookStates.hasState(ordinal) { return nextOneOff }
         var features = features
         // Storing the customer's tags may have moved the profile data that `features` points to, so load it again.
         if portrait != nil { loadPortrait(ordinal, into: &features) }
+        if rules.readsWarnings { features.openWarnings = openWarnings(ordinal) }
         if catchUp != nil { adoptTrials(ordinal, upTo: decision.decidedAt, includesUnmatched: false) }
         let before = playbookStates[ordinal]
         var pass = PlaybookPass(engine: self, features: features, decision: decision, state: before)
@@ -32,7 +34,7 @@ extension Engine {
         }
         if pass.state != before { playbookStates[ordinal] = pass.state }
         if pass.state.entries != before.entries { remember(ordinal) }
-        return pass.state.steps.reduce(.max) { $1.isAction ? $0 : min($0, $1.until) }
+        return pass.state.steps.reduce(nextOneOff) { $1.isAction ? $0 : min($0, $1.until) }
     }
 
     /// Withdraws the actions and ends the waits of an id that is merged or erased. An erased person's waits end without
@@ -161,14 +163,17 @@ private struct PlaybookPass {
     }
 
     mutating func beginWait(of playbook: Playbook, isReward: Bool) {
+        let isOneOff = playbook.source.onceTime != nil
+        if isOneOff && (!meetsCondition(playbook) || hasHad(oneOff: playbook.source)) { return }
         let since = engine.triggerAfterMerge(of: playbook, decision) ?? now
         if let catchUp = engine.catchUp, isHeld, since < catchUp.start(of: engine.rules.triggerKey(of: playbook)) {
             return
         }
         guard state.step(of: playbook.source.name, isAction: false) == nil else { return }
-        let until = entryTime(playbook, from: max(now + 1, since + playbook.source.wait))
+        let earliest = max(now + 1, since + playbook.source.wait)
+        let until = isOneOff ? earliest : entryTime(playbook, from: earliest)
         let earlierOrder = since < now ? min(lastOrder, since) : lastOrder
-        let lastOrder = playbook.source.onOrder.map { $0 == .continue } ?? isReward ? .max : earlierOrder
+        let lastOrder = playbook.source.onOrder.map { $0 == .continue } ?? (isReward || isOneOff) ? .max : earlierOrder
         state.steps.append(
             .init(playbook: playbook.source.name, arm: "", since: since, until: until, lastOrder: lastOrder))
     }
@@ -185,8 +190,8 @@ private struct PlaybookPass {
     private func stands(_ trigger: Playbook.Trigger) -> Bool {
         let row = engine.table.row(decision.ordinal)
         switch trigger {
-        case .warning(let index):
-            return engine.find(.warning, engine.rules.warnings[index].key, row)?.pointee.flags.contains(.open) == true
+        case .once: return true
+        case .warning(let index): return engine.isOpen(warning: index, row)
         case .tag(let index):
             let items = engine.portraits.items(decision.ordinal)
             return items.index(of: .tags).map { items[$0].value >> index & 1 == 1 } ?? false
@@ -198,16 +203,24 @@ private struct PlaybookPass {
 
     private func mayContact(_ playbook: Playbook) -> Bool { playbook.mayContact(engine.consents(of: decision.ordinal)) }
 
+    private func meetsCondition(_ playbook: Playbook) -> Bool {
+        playbook.condition?.code.evaluate(features, engine.rules.constants).holds != false
+    }
+
+    private func hasHad(oneOff source: PlaybookSource) -> Bool {
+        source.onceTime.map { time in state.entries.contains { $0.playbook == source.name && $0.time >= time } } == true
+    }
+
     private func reasonToSkip(_ playbook: Playbook) -> PlaybookReason? {
         let (source, rules) = (playbook.source, engine.rules)
-        if playbook.condition?.code.evaluate(features, rules.constants).holds == false { return .condition }
+        if !meetsCondition(playbook) { return .condition }
         if !mayContact(playbook) { return .consent }
         var entries = state.entries
         if decision.mute == .rebuild && rules.edition >= .second {
             // A rebuild has recalled entries that lie ahead of it.
             entries.removeAll { $0.time > now || $0.time == now && $0.playbook == source.name }
         }
-        if state.step(of: source.name, isAction: true) != nil
+        if state.step(of: source.name, isAction: true) != nil || hasHad(oneOff: source)
             || entries.contains(where: { $0.playbook == source.name && now - $0.time < source.again })
         {
             return .again

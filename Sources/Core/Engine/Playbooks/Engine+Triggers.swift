@@ -42,6 +42,28 @@ extension Engine {
         }
     }
 
+    /// Records the one-off campaigns that are due, and returns the time of the next one. Every customer has a timer for
+    /// that time. If it has passed when the campaign is installed, the sweep takes the timer's place.
+    func noteOneOffs(_ decision: Decision) -> Int64 {
+        var next = Int64.max
+        for (index, time) in rules.oneOffs {
+            let delay = decision.decidedAt - time
+            if delay < 0 { next = min(next, time) }
+            // Backfill, a rebuild and a restore pass through times at which the campaign may have been sent already.
+            guard (0..<PlaybookSource.maxOnceDelay).contains(delay), mute(ofDeadline: decision.decidedAt) == .none,
+                time > catchUp?.restoredAt ?? .min
+            else { continue }
+            if delay == 0 || isSweptIn(rules.playbooks[index], decision) { firedTriggers.all |= 1 << index }
+        }
+        return next
+    }
+
+    /// Returns true if the decision belongs to the sweep that adds the playbook or changes its trigger.
+    private func isSweptIn(_ playbook: Playbook, _ decision: Decision) -> Bool {
+        guard let sweep, decision.cause == .version, decision.decidedAt == sweep.clock else { return false }
+        return sweep.oldRules.playbooks.first { $0.source.name == playbook.source.name }?.trigger != playbook.trigger
+    }
+
     /// Returns true if a tag takes a cart for abandoned only because `since_order` ignores a refunded order.
     func isReturnedCart(_ tag: Int, _ ordinal: Int) -> Bool {
         guard rules.edition >= .second else { return false }

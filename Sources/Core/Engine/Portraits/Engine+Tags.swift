@@ -12,30 +12,36 @@ extension Engine {
         until: Int64, dependsOnClicks: Bool
     ) {
         let (ordinal, codes) = (decision.ordinal, rules.decisions.tags)
-        let index = portraits.items(ordinal).index(of: .tags)
-        let before = index.map { portraits.items(ordinal)[$0].value } ?? 0
-        var (tags, until, dependsOnClicks) = (0 as Int64, Int64.max, false)
+        var tags = portraits.items(ordinal).index(of: .tags).map { portraits.items(ordinal)[$0].value } ?? 0
+        var (features, until, dependsOnClicks) = (features, Int64.max, false)
+        if rules.readsWarnings { features.openWarnings = openWarnings(ordinal) }
         for (tag, code) in codes.enumerated() {
             let result = code.rule.evaluate(features, rules.constants)
             (until, dependsOnClicks) = (min(until, result.until), dependsOnClicks || result.dependsOnClicks)
-            if result.holds { tags |= 1 << tag }
-            if (tags ^ before) >> tag & 1 == 0 { continue }
+            if result.holds == (tags >> tag & 1 == 1) { continue }
+            tags ^= 1 << tag
+            // Later tags may read this one.
+            setTags(tags, of: ordinal)
+            if portrait != nil { loadPortrait(ordinal, into: &features) }
             profileMarks?.insert(ordinal)
             let decision = causes.decision(forRulesNaming: code.namedLadders, decision)
             emitTag(result.holds ? .tagEntered : .tagLeft, name: names.tags[tag], decision)
             if result.holds { noteTriggers(decision) { $0.trigger == .tag(tag) && !isReturnedCart(tag, ordinal) } }
         }
+        return (until, dependsOnClicks)
+    }
+
+    private func setTags(_ tags: Int64, of ordinal: Int) {
         let item = PortraitItem(.tags, value: tags)
-        if let index {
+        if let index = portraits.items(ordinal).index(of: .tags) {
             if tags == 0 {
                 portraits.remove(index..<index + 1, of: ordinal)
             } else {
                 portraits.replace(at: index, with: item, of: ordinal)
             }
-        } else if tags != 0 {
+        } else {
             portraits.insert(item, at: portraits.items(ordinal).lowerBound(item), of: ordinal)
         }
-        return (until, dependsOnClicks)
     }
 
     func emitTag(_ kind: EffectKind, name: UnsafeRawBufferPointer, _ decision: Decision) {

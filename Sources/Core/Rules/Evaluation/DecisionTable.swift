@@ -131,7 +131,7 @@ package struct DecisionTable: @unchecked Sendable {
         self.hasPlaybooks = hasPlaybooks
         self.tags = .allocate(capacity: tags.count)
         _ = self.tags.initialize(
-            from: tags.map { TagCode(rule: $0.compiled.code, namedLadders: $0.compiled.reads.ladders) })
+            from: tags.map { TagCode(rule: $0.compiled.code, namedLadders: $0.namedLadders) })
         self.ladders = .allocate(capacity: ladders.count)
         _ = self.ladders.initialize(from: ladders.map(\.code))
         self.warnings = .allocate(capacity: warnings.count)

@@ -29,7 +29,7 @@ package struct Features {
     package var activity1: Double = -1
     package var activityAt: Int64 = 0
 
-    /// Bit n is set if warning n has been raised and not yet resolved. Only queries read this.
+    /// Bit n is set if warning n has been raised and not yet resolved. It is set only if something reads it.
     package var openWarnings: UInt32 = 0
     /// `usual_gap` in days. It is set only if the rule or the query reads it.
     package var usualGap: Int16 = 0

@@ -62,7 +62,7 @@ extension RuleCode {
                     holds: !decisive, until: min(firstResult.until, secondResult.until),
                     dependsOnClicks: firstResult.dependsOnClicks || secondResult.dependsOnClicks)
             }
-        case .compareText:
+        case .compareText, .warned:
             return RuleResult(holds: holds(nodeIndex, features, constants), until: .max, dependsOnClicks: false)
         case .portraitTest:
             // No test has both a window and a timer of its own.

@@ -8,6 +8,7 @@ package final class Playbook: Sendable {
         case tag(Int)
         /// Bit n of a mask stands for rung n. An empty mask matches any rung.
         case ladder(Int, from: UInt64, to: UInt64)
+        case once(Int64)
     }
 
     package let source: PlaybookSource
@@ -31,6 +32,7 @@ package final class Playbook: Sendable {
         switch source.trigger {
         case .warning(let name): trigger = .warning(try index(of: name, in: warnings.map(\.name), "warning"))
         case .tag(let name): trigger = .tag(try index(of: name, in: tags.map(\.name), "tag"))
+        case .once(let time): trigger = .once(time)
         case .ladder(let name, let from, let to):
             let ladder = try index(of: name, in: ladders.map(\.name), "ladder")
             func mask(_ rungs: [String]) throws(RulesetProblem) -> UInt64 {

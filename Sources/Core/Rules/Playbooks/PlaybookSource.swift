@@ -10,6 +10,8 @@ package struct PlaybookSource: Sendable, Equatable {
         /// A move between the rungs (segments) of a ladder (segmentation). An empty list matches any rung, and at most
         /// one of the two lists may be empty.
         case ladder(String, from: [String], to: [String])
+        /// The time of a one-off campaign, which goes to all customers for whom `condition` then holds.
+        case once(Int64)
     }
 
     package struct Arm: Sendable, Equatable {
@@ -52,12 +54,21 @@ package struct PlaybookSource: Sendable, Equatable {
     package var onOrder: OrderReaction?
 
     /// The valid values of `wait` and `again`. The upper bound is how long rfmd remembers a customer's entries.
-    package static let delays: ClosedRange<Int64> = 0...400 * CivilTime.millisecondsPerDay
+    package static let delays: ClosedRange<Int64> = 0...ContactHistory.Entry.lifetime
     /// The valid values of `expires` and `window`. A window must end while its orders are still retained.
     package static let lifetimes: ClosedRange<Int64> = 60_000...365 * CivilTime.millisecondsPerDay
     package static let holdouts = 0...Assignment.buckets - 1
+    /// How long after its time a one-off campaign may reach a shard and still be sent.
+    package static let maxOnceDelay: Int64 = 3_600_000
 
     package init(name: String, trigger: Trigger) { (self.name, self.trigger, salt) = (name, trigger, name) }
+
+    package var onceTime: Int64? { if case .once(let time) = trigger { time } else { nil } }
+
+    /// When the last action of a one-off campaign has expired. Quiet hours delay an entry by up to a day.
+    package var onceEnd: Int64? {
+        onceTime.map { $0 + Self.maxOnceDelay + wait + CivilTime.millisecondsPerDay + expires }
+    }
 
     /// A hash of the experiment's design, as eight hexadecimal digits. It changes whenever the salt, holdout, window or
     /// arms change, because results from before and after such a change must not be combined.
@@ -88,6 +99,7 @@ package struct PlaybookSource: Sendable, Equatable {
         return [wait, again].allSatisfy(Self.delays.contains) && [expires, window].allSatisfy(Self.lifetimes.contains)
             && Self.holdouts.contains(holdout) && (1...Limits.arms).contains(arms.count)
             && arms.allSatisfy { Arm.weights.contains($0.weight) } && Set(names).count == names.count
+            && onceTime.map((Limits.earliestTime...Limits.latestTime).contains) != false
             && !names.contains(Assignment.holdoutName)
             && (names + [name]).allSatisfy { (1...Limits.campaignNameBytes).contains($0.utf8.count) }
     }

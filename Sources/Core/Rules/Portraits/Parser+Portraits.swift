@@ -11,7 +11,7 @@ extension Parser {
     /// function.
     mutating func parsePortraitExpression(_ name: String, offset: Int) throws(RuleProblem) -> Int32? {
         if name.hasPrefix(Parser.attributePrefix) { return try parseAttribute(name, offset: offset) }
-        guard Parser.portraitFunctions.contains(name) || name == "tagged" && scope.query != nil else { return nil }
+        guard Parser.portraitFunctions.contains(name) || name == "tagged" && scope.decided != nil else { return nil }
         let usage =
             switch name {
             case "has": "has(customer.region)"
@@ -85,7 +85,9 @@ extension Parser {
             return node
         default:
             guard case .text(let name) = token.kind else { throw misuse }
-            return try term(.test(.tagged(try takeName(name, among: scope.query?.tags ?? [], "tag"))), offset: offset)
+            let tag = try takeName(name, among: scope.decided?.tags ?? [], "tag")
+            reads.tags |= 1 << tag
+            return try term(.test(.tagged(tag)), offset: offset)
         }
     }
 

@@ -11,6 +11,18 @@ package struct TagSource: Sendable, Equatable {
 package struct Tag: Sendable {
     package let source: TagSource
     package let compiled: CompiledRule
+    /// Bit n is set if the rule refers to the nth ladder, directly or through a warning or a tag.
+    let namedLadders: UInt8
+
+    init(_ source: TagSource, _ compiled: CompiledRule, after warnings: [Warning], _ tags: [Tag]) {
+        let reads = compiled.reads
+        var ladders = reads.ladders
+        for index in warnings.indices where reads.warnings >> index & 1 == 1 {
+            ladders |= warnings[index].compiled.reads.ladders
+        }
+        for index in tags.indices where reads.tags >> index & 1 == 1 { ladders |= tags[index].namedLadders }
+        (self.source, self.compiled, namedLadders) = (source, compiled, ladders)
+    }
 }
 
 /// A tag's compiled rule in raw memory, for fast evaluation. It is valid for the lifetime of the `CompiledRule`.

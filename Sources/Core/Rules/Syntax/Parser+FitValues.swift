@@ -50,8 +50,8 @@ extension Parser {
         // restored afterwards, including the list of windows.
         let start = token.offset
         let outer = (scope, nodes, comparisons, reads)
-        scope.query = QueryScope(warnings: [], retentionDays: Limits.orderRetentionDays, statistics: [])
-        (scope.windows, reads) = ([], RuleReads())
+        scope.query = QueryScope(retentionDays: Limits.orderRetentionDays, statistics: [])
+        (scope.windows, scope.decided, reads) = ([], ([], []), RuleReads())
         isInStatistic = true
         let value = try parseSum()
         isInStatistic = false

@@ -26,6 +26,8 @@ package struct RuleScope {
     package var edition = Edition.current
     /// Set when a query is compiled, and nil for a rule in the configuration.
     var query: QueryScope?
+    /// The names that `warned` and `tagged` accept. They are nil for ladders and warnings, which are decided first.
+    var decided: (warnings: [String], tags: [String])?
 
     package init(
         windows: [Int] = [], halfLives: [Int64], currencyExponent: Int, ladders: [(name: String, rungs: [String])] = [],
@@ -42,7 +44,7 @@ package struct RuleScope {
     /// The portrait (customer profile) functions that an error message may suggest. A function is listed only if the
     /// configuration declares data for such functions to read.
     var portraitNames: [String] {
-        (schema.isEmpty ? [] : Parser.portraitFunctions) + (query?.tags.isEmpty == false ? ["tagged"] : [])
+        (schema.isEmpty ? [] : Parser.portraitFunctions) + (decided?.tags.isEmpty == false ? ["tagged"] : [])
     }
 
     mutating func index(ofText text: String) -> Int32 {
@@ -56,14 +58,10 @@ package struct RuleScope {
 /// The extra context of a query. A query is evaluated once, so it needs no timers and has fewer restrictions than a
 /// rule.
 struct QueryScope {
-    /// The names of the warnings that `warned` accepts.
-    var warnings: [String]
     /// The order retention period in days.
     var retentionDays: Int
     /// The names of the statistics that the fit has or will have.
     var statistics: [String]
-    /// The names of the tags that `tagged` accepts.
-    var tags: [String] = []
 }
 
 /// The inputs that a rule reads besides the customer's own events.
@@ -78,8 +76,10 @@ struct RuleReads {
     /// True if the rule reads a score whose cut points come from the fit.
     var fittedCuts = false
     var statistics: [Statistic] = []
-    /// Bit n is set if the rule names ladder n.
+    /// Bit n is set if the rule names ladder, warning or tag n.
     var ladders: UInt8 = 0
+    var warnings: UInt32 = 0
+    var tags: UInt32 = 0
 
     /// True if the rule itself reads the model, a statistic or a score. This includes scores with configured cut
     /// points.
@@ -312,7 +312,7 @@ struct Parser {
                 message:
                     "the ladder '\(name)' cannot be used here: a rule may only use ladders that come before its own")
         }
-        if let query = scope.query, name == "warned" { return try parseWarned(query.warnings, offset: offset) }
+        if let names = scope.decided?.warnings, name == "warned" { return try parseWarned(names, offset: offset) }
         if let value = try parseFitValue(name, offset: offset) { return value }
         if let node = try parsePortraitExpression(name, offset: offset) {
             return nodes[Int(node)].kind == .portraitTest ? addCondition(node, from: offset) : node
@@ -320,7 +320,7 @@ struct Parser {
         guard let known = Feature.allCases.first(where: { $0.descriptor.name == name }) else {
             let names =
                 Feature.names + Parser.fitValueNames + scope.ladders.map(\.name)
-                + (scope.query == nil ? [] : ["warned"]) + scope.portraitNames
+                + (scope.decided == nil ? [] : ["warned"]) + scope.portraitNames
             var hint = Parser.suggestion(for: name, among: names) ?? "if you meant a string, put it in quotes."
             if scope.schema.field(ofAttribute: name) != nil { hint = "did you mean 'customer.\(name)'?" }
             if scope.schema.dimensions.contains(name) || name == "hour" || name == "weekday" {
@@ -369,6 +369,7 @@ struct Parser {
         }
         try advance()
         try expectClosing(of: opening)
+        reads.warnings |= 1 << index
         var node = Node(.warned, .boolean, offset: offset)
         node.index = Int32(index)
         return append(node)

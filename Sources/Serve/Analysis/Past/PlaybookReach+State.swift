@@ -56,6 +56,7 @@ extension PlaybookReach {
         let source = playbook.source
         var inputs = source.condition.flatMap(version.inputs).map { [$0] } ?? []
         switch playbook.trigger {
+        case .once: break
         case .warning(let index): inputs.append(rules.inputs(of: rules.warnings[index]))
         case .ladder(let index, _, _): inputs.append(rules.inputs(of: rules.ladders[index]))
         case .tag(let index): inputs += version.inputs(ofRule: version.tags[index].rule).map { [$0] } ?? []
@@ -81,6 +82,7 @@ extension Version {
     /// a warning's rule, so it is compiled as one.
     fileprivate func inputs(ofRule rule: String) -> RuleInputs? {
         var version = withoutPlaybooks
+        version.tags = []
         version.warnings = [WarningSource(name: "rule", severity: .low, rule: rule)]
         return (try? version.ruleset()).map { $0.inputs(of: $0.warnings[0]) }
     }

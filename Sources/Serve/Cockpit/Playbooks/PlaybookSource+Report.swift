@@ -10,6 +10,7 @@ extension PlaybookSource {
             switch trigger {
             case .warning(let name): json.string("warning", name)
             case .tag(let name): json.string("tag", name)
+            case .once(let time): json.timestamp("once", time)
             case .ladder(let name, let from, let to):
                 json.string("ladder", name)
                 json.strings("from", from)
