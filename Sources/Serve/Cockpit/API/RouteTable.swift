@@ -217,7 +217,7 @@ extension Route {
 }
 
 /// The parameter lists that several routes share, or that are too long for the table.
-private enum Parameters {
+enum Parameters {
     static let filter: [String] = [
         "where", "q", "contactable", "moved", "on", "from", "to", "ordered", "min_orders", "first_ordered",
     ]

@@ -23,16 +23,9 @@ struct CampaignRequest {
     private static let validSendTimes: Range<Int64> = 100_000_000_000..<10_000_000_000_000
     private static let maxCost = 1e9
 
-    /// Checks that a name is usable in a URL path. `.` and `..` are not, because browsers remove them.
     static func check(name: String, of owner: String = "campaign") throws(Problem) {
-        let hasControlCharacters = name.unicodeScalars.contains { $0.properties.generalCategory == .control }
-        if (1...Limits.campaignNameBytes).contains(name.utf8.count), !hasControlCharacters, name != ".", name != ".." {
-            return
-        }
-        throw .invalidParameter(
-            "name", name,
-            "give the \(owner) a name of 1 to \(Limits.campaignNameBytes) bytes, without control characters, and other than '.' or '..'"
-        )
+        if name.isCampaignName { return }
+        throw .invalidParameter("name", name, "give the \(owner) \(String.campaignNameRule)")
     }
 
     /// Requires the body to be empty or `{}`. Silently ignoring a selection in the body would enrol every customer.

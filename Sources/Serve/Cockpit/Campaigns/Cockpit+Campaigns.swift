@@ -80,13 +80,15 @@ extension Cockpit {
         try CampaignRequest.check(name: name)
         let (rules, parameters) = (try AllShards(shards).activeRules(), CampaignRequest(request: request))
         try parameters.requireEmptyBody()
+        let sending = try OneOffSending(request, principal, self, rules.version)
         let holdout = try parameters.holdout()
         let changes = try parameters.changes(currencyExponent: rules.rules.currencyExponent)
         if try kind(ofCampaign: name, recorder, rules.version) != nil { throw .campaignNameTaken(name) }
-        let drawn = try OneOffDraw(
+        let draw = OneOffDraw(
             name: name, holdout: holdout, criteria: try CustomerQuery(request: request, principal),
-            candidates: try campaignCandidates(request, principal), display: try displayFit()
-        ).run(shards)
+            candidates: try sending == nil ? campaignCandidates(request, principal) : candidates(nil),
+            display: try displayFit())
+        let drawn = try draw.run(shards)
         let heldOut = drawn.members.count { $0.arm == Assignment.holdoutName }
         if heldOut == drawn.members.count {
             throw Problem(
@@ -94,16 +96,26 @@ extension Cockpit {
                 "of the selected customers, \(drawn.leftOut) may not be contacted and \(heldOut) would be in the holdout"
             )
         }
-        let shares = Assignment.shares(
-            holdout: Double(holdout) / Double(Assignment.buckets), weights: [(PlaybookSource.Arm.defaultName, 1)])
-        var campaign = CampaignRecord(name: name, kind: .oneOff, window: recorder.settings.window, shares: shares)
-        campaign.selection = parameters.selection
-        _ = try add(drawn.members, to: campaign, changes, recorder)
+        var revision: Int?
+        if let sending {
+            let playbook = sending.playbook(
+                draw, at: drawn.time ?? options.now(), window: changes.window ?? recorder.settings.window)
+            do { revision = try applyEdits([playbook], comment: "", by: principal) } catch {
+                throw error.status == 409 ? .campaignNameTaken(name) : error
+            }
+        } else {
+            let shares = Assignment.shares(
+                holdout: Double(holdout) / Double(Assignment.buckets), weights: [(PlaybookSource.Arm.defaultName, 1)])
+            var campaign = CampaignRecord(name: name, kind: .oneOff, window: recorder.settings.window, shares: shares)
+            campaign.selection = parameters.selection
+            _ = try add(drawn.members, to: campaign, changes, recorder)
+        }
         return json { json in
             json.string("name", name)
             json.number("recipients", Int64(drawn.members.count - heldOut))
             json.number("held_out", Int64(heldOut))
             json.number("left_out", Int64(drawn.leftOut))
+            if let revision { json.number("revision", Int64(revision)) }
         }
     }
 

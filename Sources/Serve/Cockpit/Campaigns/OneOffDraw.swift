@@ -10,6 +10,8 @@ struct OneOffDraw {
         var members: [CampaignMember] = []
         /// The number of selected customers who must not be contacted. They are in neither group.
         var leftOut = 0
+        /// The latest time at which a shard was read.
+        var time: Int64?
     }
 
     let name: String
@@ -22,7 +24,8 @@ struct OneOffDraw {
     func run(_ shards: FollowedShards) throws(Problem) -> Outcome {
         let (parts, metadata) = try shards.map(draw)
         try metadata.requireCurrentConsents()
-        return Outcome(members: parts.flatMap(\.members), leftOut: parts.reduce(0) { $0 + $1.leftOut })
+        return Outcome(
+            members: parts.flatMap(\.members), leftOut: parts.reduce(0) { $0 + $1.leftOut }, time: metadata.latestTime)
     }
 
     private func draw(_ shard: ShardView) throws(Problem) -> Outcome {

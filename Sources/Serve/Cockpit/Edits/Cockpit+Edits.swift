@@ -83,7 +83,8 @@ extension Cockpit {
     }
 
     private func plan(_ draft: EditDraft, by author: String, _ state: EditState) throws(Problem) -> Plan {
-        var revision = state.revision(try draft.edits(state.file, state.published.edits), by: author, options.now())
+        let edits = try draft.edits(state.file, state.published.edits).map(state.endingOneOff)
+        var revision = state.revision(edits, by: author, options.now())
         (revision.comment, revision.undoes) = (draft.comment, draft.undoes)
         if revision.encoded.count > Revision.maxBytes {
             throw .invalidEdit("changes", "the changes exceed \(Revision.maxBytes) bytes: shorten them", status: 413)
@@ -131,14 +132,15 @@ extension Cockpit {
     /// they do not come back if the file changes back. Call it once a second, off the main thread.
     package func retireEdits() {
         guard let state = try? editState(), !state.inForce.edits.isEmpty,
-            let running = try? fitter.shards.scanShards({ (version: $0.version, time: $0.engine.clock) })
+            let running = try? fitter.shards.scanShards({ $0.version })
         else { return }
         let (file, edits) = (state.file, state.inForce.edits)
         let retired = edits.filter { edit in
             let (object, base) = (edit.object, file.base(of: edit.object))
+            if let end = state.end(ofOneOff: object) { return end < shards.query { _ in }.asOf ?? .min }
             if edit.base == base { return false }
             let expected = state.inForce.compiled.version
-            guard running.allSatisfy({ $0.version.agrees(with: expected, on: object) }) else { return false }
+            guard running.allSatisfy({ $0.agrees(with: expected, on: object) }) else { return false }
             // If the edit was copied into the file, the shards look the same before and after the daemons' reload.
             let rebased = edits.map { $0 == edit ? Edit(object: object, change: edit.change, base: base) : $0 }
             return !file.applying(rebased).compiled.version.agrees(with: expected, on: object)

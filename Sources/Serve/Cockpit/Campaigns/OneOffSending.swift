@@ -1,0 +1,75 @@
+// Turns a request to send a one-off campaign into a playbook with the trigger `once`, which the daemons then run.
+import Codec
+import HTTPServer
+import Model
+import Rules
+import Worker
+
+struct OneOffSending {
+    private let parameters: [String: String]
+
+    /// Returns nil unless `to` is a destination. Together with `moved`, it usually names rungs instead.
+    init?(_ request: HTTPRequest, _ principal: Principal, _ cockpit: Cockpit, _ version: Version) throws(Problem) {
+        let parameters = request.parameters.compactMapValues(CustomerQuery.trimmed)
+        guard let destination = parameters["to"] else { return nil }
+        let known = cockpit.options.editor?.file.destinations.map(\.name) ?? []
+        let isRung = version.ladders.flatMap(\.rungs).contains { $0.name == destination }
+        if parameters["moved"] != nil && (isRung || !known.contains(destination)) { return nil }
+        guard principal.canManage else { throw Problem(403, "only a manager may send a campaign") }
+        let state = try cockpit.editState()
+        guard known.contains(destination) else {
+            let advice = known.isEmpty ? "add one to the configuration" : "use \(known.joined(separator: " or "))"
+            throw Problem(422, "no destination named '\(destination)' takes actions", advice, parameter: "to")
+        }
+        let accepted = Parameters.campaignSettings + ["name", "holdout", "to", "where", "contactable"]
+        if let other = Parameters.oneOffCampaign.first(where: { parameters[$0] != nil && !accepted.contains($0) }) {
+            throw Problem(
+                422, "only a selection by a rule can be sent",
+                "'\(other)' is not a rule: select with 'where' alone, or export the recipients", parameter: other)
+        }
+        // The cockpit would count the customers with a fit of its own, and the daemons would select others.
+        let (rules, fit) = (state.inForce.compiled.rules, version.fit)
+        let query = try CustomerQuery(parameters).compiled(for: rules)
+        if query.readsFit && rules.needsFit && fit == nil || query.readsModel && rules.needsModel && fit?.model == nil {
+            throw Problem(422, "the rule needs a fit that the daemons lack", "run 'rfmd fit' first", parameter: "where")
+        }
+        self.parameters = parameters
+    }
+
+    func playbook(_ draw: OneOffDraw, at time: Int64, window: Int64) -> EditDraft.Change {
+        let json = JSONWriter()
+        func copy(_ key: String, digits: Int) {
+            guard let value = parameters[key].flatMap(Double.init) else { return }
+            json.decimal(key, Int128((0..<digits).reduce(value) { value, _ in value * 10 }.rounded()), digits: digits)
+        }
+        json.object {
+            json.object("trigger") { json.timestamp("once", time) }
+            if let rule = parameters["where"] { json.string("when", rule) }
+            json.string("to", parameters["to"])
+            json.decimal("holdout", Int128(draw.holdout), digits: 4)
+            for key in ["cost", "cost_per_order"] { copy(key, digits: 6) }
+            json.object("measure") {
+                let (days, rest) = window.quotientAndRemainder(dividingBy: CivilTime.millisecondsPerDay)
+                json.string("for", rest == 0 ? "\(days)d" : "\(window / 1_000)s")
+                copy("margin", digits: 4)
+            }
+        }
+        let definition = String(decoding: json.out.array, as: UTF8.self)
+        return .init(object: .init(kind: .playbook, name: draw.name), definition: definition)
+    }
+}
+
+extension EditState {
+    /// Turns the pause of a one-off campaign into its end. Resuming it would select its customers a second time.
+    func endingOneOff(_ edit: Edit) -> Edit {
+        let playbook = Edit.Object(kind: .playbook, name: edit.object.name)
+        guard edit.object.kind == .pause, edit.change != .revert, end(ofOneOff: playbook) != nil else { return edit }
+        return Edit(object: playbook, change: .revert, base: nil)
+    }
+
+    /// Returns when a one-off campaign that the cockpit has sent is over, or nil for any other object.
+    func end(ofOneOff object: Edit.Object) -> Int64? {
+        guard object.kind == .playbook, file.base(of: object) == nil else { return nil }
+        return inForce.compiled.version.playbooks.first { $0.name == object.name }?.onceEnd
+    }
+}
