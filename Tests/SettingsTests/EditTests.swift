@@ -2,7 +2,6 @@
 import Codec
 import Config
 import Delivery
-import Foundation
 import Model
 import Rules
 import Settings
@@ -15,7 +14,8 @@ import Testing
         "destinations":
             "[{ name: crm, kind: slack, url: 'https://a.example' }, { name: erp, kind: slack, url: 'https://b.example' }]",
         "tags": "[{ name: big, when: 'orders_total > ${RFMD_UNSET:-5}' }]",
-        "playbooks": "[{ name: back, trigger: { warning: overdue }, consent: sms, to: crm, with: { off: $5 } }]",
+        "playbooks":
+            "[{ name: back, trigger: { warning: overdue }, consent: sms, to: crm, with: { off: $$5, key: $PATH } }]",
     ]
     private let file: Configuration
 
@@ -137,6 +137,23 @@ import Testing
         #expect(refusal([edit(.playbook, "back", "{ trigger: { tag: big }, to: erp }")]) == "playbooks.back.to")
         let mixed = "{ trigger: { tag: big }, arms: [{ name: a, to: crm }, { name: b, to: erp }] }"
         #expect(refusal([edit(.playbook, "x", mixed)]) == "playbooks.x.arms[1].to")
+    }
+
+    @Test func aParameterKeepsItsVariableWithoutShowingIt() throws {
+        let json = try #require(file.definitions.last?.json)
+        #expect(json.hasSuffix(#""with":{"off":"$5","key":"$PATH"}}"#))
+        let edited = try moved([edit(.playbook, "back", json.replacing("$5", with: "$PATH"))])
+        let parameters = edited.version.playbooks[0].arms[0].parameters
+        #expect(parameters["off"] == "$PATH" && parameters["key"]?.contains("/bin") == true)
+        #expect(edited.definitions.last?.json.contains("/bin") == false)
+    }
+
+    @Test func aDestinationCanWaitForTheFirstTag() throws {
+        let waiting = try Self.load([
+            "preset": "four-tier", "tags": "[]",
+            "destinations": "[{ name: crm, kind: slack, url: 'https://a.example', events: [tags] }]",
+        ])
+        #expect(waiting.topics(ofDestination: "crm")?.events == [waiting.outputs.tags])
     }
 
     @Test func aPauseOutlivesAChangedFileAndAnUnusableEdit() throws {

@@ -119,7 +119,7 @@ struct DestinationCheck {
                 )
             } else if text.value == "downgrades" && !settings.ladders.contains(where: { $0.grace ?? 0 > 0 }) {
                 add(text, "there are no pending downgrades, because no ladder has a grace period")
-            } else if text.value == "tags" && tagNames.isEmpty {
+            } else if text.value == "tags" && tagNames.isEmpty && !settings.cockpit.allowsEditing {
                 add(text, "there are no tag events, because the configuration has no tags")
             } else if text.value == "identity" && destination.kind != .webhook {
                 add(

@@ -52,6 +52,7 @@ extension Settings {
         case .warnings: written = replace(in: &warnings, SettingsLoader.warning)?.name
         case .tags: written = replace(in: &tags, SettingsLoader.tag)?.name
         case .playbooks:
+            if let old = definitions[section]?[name] { node = node?.keepingParameters(of: old.node) }
             let draft = node.flatMap { SettingsLoader.editedPlaybook($0, path, Problems()) }
             node?.setDefault(
                 "consent", draft.flatMap { consent(of: $0, replacing: index.map { playbooks[$0] }, problems) })

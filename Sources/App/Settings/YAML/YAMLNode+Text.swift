@@ -10,16 +10,23 @@ extension YAMLNode {
             return units.isEmpty ? String(match.0) : String(decoding: units, as: UTF16.self)
         }
         let yaml = joined.unicodeScalars.map { $0 < " " ? String($0) : escaped($0) }.joined()
-        return try YAMLReader.read(Array(yaml.utf8), SourceText(yaml))?.inFile(FileLocation.edit).withoutNulls
+        return try YAMLReader.read(Array(yaml.utf8), SourceText(yaml))?.inFile(FileLocation.edit)
+            .replacingValues { if case .scalar("null", isPlain: true) = $2.content { nil } else { $2 } }
     }
 
-    private var withoutNulls: YAMLNode {
+    /// Replaces the value of every mapping entry at any depth, or drops the entry if `change` returns nil.
+    private func replacingValues(
+        under parent: String = "", _ change: (_ parent: String, _ key: String, YAMLNode) -> YAMLNode?
+    ) -> YAMLNode {
         switch content {
         case .scalar: return self
-        case .sequence(let items): return YAMLNode(content: .sequence(items.map(\.withoutNulls)), location: location)
+        case .sequence(let items):
+            return YAMLNode(content: .sequence(items.map { $0.replacingValues(change) }), location: location)
         case .mapping(let pairs):
-            let kept = pairs.filter { if case .scalar("null", isPlain: true) = $1.content { false } else { true } }
-            return YAMLNode(content: .mapping(kept.map { ($0, $1.withoutNulls) }), location: location)
+            let kept = pairs.compactMap { key, value in
+                change(parent, key.raw, value.replacingValues(under: key.raw, change)).map { (key: key, value: $0) }
+            }
+            return YAMLNode(content: .mapping(kept), location: location)
         }
     }
 
@@ -39,13 +46,15 @@ extension YAMLNode {
         content = .mapping([(nodes[0], nodes[1])] + pairs)
     }
 
-    /// The definition with its variables expanded. All values but ranks, weights and flags are strings. It omits
-    /// `consent`, which an edit cannot choose.
+    /// The definition for the cockpit. All values but ranks, weights and flags are strings. It omits `consent`, which an
+    /// edit cannot choose. Variables are expanded, except in `with`, where they may hold secrets.
     package var json: String {
         guard case .mapping(let pairs) = content else { return "null" }
-        let editable = pairs.filter { if case .scalar("consent", _) = $0.key.content { false } else { true } }
-        return YAMLNode(content: .mapping(editable), location: location).json(path: [], sortsKeys: false) { raw, path in
-            let text = location.file == 0 ? (try? Environment.expand(raw, keepsUnsetVariables: true)) ?? raw : raw
+        let editable = YAMLNode(content: .mapping(pairs.filter { $0.key.raw != "consent" }), location: location)
+        return editable.json(path: [], sortsKeys: false) { node, path in
+            if path.dropLast().last == "with" { return Self.quoted(node.unexpanded) }
+            let expanded = node.location.file == 0 ? try? Environment.expand(node.raw) : nil
+            let text = expanded ?? node.raw
             return switch path {
             case ["rungs", "rank"], ["arms", "weight"]: String(Int(text) ?? 0)
             case ["rungs", "lost"], ["once_per_silence"]: String(Section.flags[text.lowercased()] == true)
@@ -54,16 +63,34 @@ extension YAMLNode {
         }
     }
 
-    /// A form that depends on neither layout nor environment. Edits store its digest, so it must never change.
-    var canonical: String {
-        json(path: [], sortsKeys: true) { text, path in
-            Self.quoted(path.last == "when" ? text.split { " \t\n".contains($0) }.joined(separator: " ") : text)
+    private var raw: String { if case .scalar(let text, _) = content { text } else { "" } }
+    private var unexpanded: String { location.file == 0 ? raw.replacing("$$", with: "$") : raw }
+
+    /// The entries of `with` in a playbook and its arms.
+    private var parameters: [(key: String, value: YAMLNode)] {
+        if case .sequence(let items) = content { return items.flatMap(\.parameters) }
+        return entries.flatMap { $0 == "with" ? $1.entries : $1.parameters }
+    }
+
+    /// Takes each unchanged value of `with` from the file's playbook, so that its variables still work.
+    func keepingParameters(of file: YAMLNode) -> YAMLNode {
+        let parameters = file.parameters
+        return replacingValues { parent, key, value in
+            guard parent == "with", case .scalar(let text, _) = value.content else { return value }
+            return parameters.first { $0 == key && $1.unexpanded == text }?.value ?? value
         }
     }
 
-    private func json(path: [String], sortsKeys: Bool, _ scalar: (String, [String]) -> String) -> String {
+    /// A form that depends on neither layout nor environment. Edits store its digest, so it must never change.
+    var canonical: String {
+        json(path: [], sortsKeys: true) { node, path in
+            Self.quoted(path.last == "when" ? node.raw.split { " \t\n".contains($0) }.joined(separator: " ") : node.raw)
+        }
+    }
+
+    private func json(path: [String], sortsKeys: Bool, _ scalar: (YAMLNode, [String]) -> String) -> String {
         switch content {
-        case .scalar(let text, _): return scalar(text, path)
+        case .scalar: return scalar(self, path)
         case .sequence(let items):
             return "[\(items.map { $0.json(path: path, sortsKeys: sortsKeys, scalar) }.joined(separator: ","))]"
         case .mapping:
