@@ -109,7 +109,7 @@ extension Cockpit {
             json.bool("enabled", true)
             json.number("revision", Int64(state.published.edits.head))
             json.string("file", state.file.fingerprint)
-            json.bool("settled", isSettled ?? false)
+            json.bool("settled", isSettled == true && (objects.isEmpty || aggregatesCache.reflectsActiveRules()))
             json.strings("presets", state.file.presets)
             json.objects("destinations", state.file.destinations) { name, kind in
                 json.string("name", name)

@@ -74,6 +74,12 @@ final class CustomerAggregatesCache: Sendable {
         return aggregates
     }
 
+    /// Whether the aggregates show the full effect of the rules that the shards run.
+    func reflectsActiveRules() -> Bool {
+        let active = shards.query { _ in }.appliedVersions
+        return !active.contains(nil) && (try? current())?.metadata.appliedVersions == active
+    }
+
     /// Starts a new scan in the background and does not wait for it.
     func refresh() {
         let startsScan = state.withLock { state in

@@ -1,6 +1,7 @@
+import Codec
 // Runs a query on this process's read-only replicas of all shards, and waits for the results. Each replica is
 // maintained by a follower, a thread that replays the daemon's journal topic.
-import Codec
+import Engine
 import Model
 import Synchronization
 import Worker
@@ -132,6 +133,8 @@ package struct QueryMetadata: Sendable {
     private(set) var latestTime: Int64?
     /// The active rules version. While a new version is taking effect, it is the version of an arbitrary shard.
     package private(set) var version: Digest?
+    /// The versions by which the shards have evaluated all their customers. Nil stands for a shard that is not done.
+    private(set) var appliedVersions: Set<Digest?> = []
     package let shardCount: Int
     package private(set) var respondingShards = 0
     package private(set) var staleShards: [Int32] = []
@@ -144,6 +147,7 @@ package struct QueryMetadata: Sendable {
         respondingShards += 1
         if let time = shard.asOf { (asOf, latestTime) = (min(asOf ?? time, time), max(latestTime ?? time, time)) }
         version = version ?? shard.digest
+        appliedVersions.insert(shard.engine.isSweeping ? nil : shard.digest)
         if shard.version.mergesCustomers || shard.version.erasesCustomers || shard.version.visitors?.clears == true {
             removesCustomers = true
         }
