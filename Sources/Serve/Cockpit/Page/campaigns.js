@@ -169,7 +169,7 @@ function campaignCard([current, ...earlier], version, edits) {
     },
     audience(current),
     results(current, name, true),
-    kind === 'playbook' && !current.measured && reach(name, version),
+    kind === 'playbook' && !current.measured && !current.selection?.trigger?.once && reach(name, version),
     earlier.map(phase),
     playbookControls(edits, name),
     campaignTools(current.entered ? current : (earlier[0] ?? current)),

@@ -1,5 +1,5 @@
 // Describes in words how an edit changes a ladder, a warning, a tag or a playbook.
-import { h, t, labelled, ladderName, playbookName, rungName, tagName, warningName } from './ui.js';
+import { h, t, icon, labelled, ladderName, playbookName, rungName, tagName, warningName } from './ui.js';
 import { inWords } from './meaning.js';
 
 /** @typedef {{kind: string, name: string, before: ?Object, after: ?Object}} Change */
@@ -46,10 +46,12 @@ function rows(before, after, rung) {
   });
 }
 
-/** @type {(change: Change) => HTMLElement} */
-export function difference(change) {
+/** @type {(change: Change, index: number, all: Change[]) => HTMLElement} Many changes, such as a preset's, are folded. */
+export function difference(change, _, all) {
   const { kind, before, after } = change,
     verb = kind === 'pause' ? (after ? 'paused' : 'resumed') : !after ? 'removed' : before ? 'changed' : 'added',
-    title = h('b', {}, t(`edit.${verb}`, { name: objectName(change) }));
-  return h('div', { class: 'difference' }, title, h('dl', {}, rows(before, after)));
+    title = h('b', {}, t(`edit.${verb}`, { name: objectName(change) })),
+    list = h('dl', {}, rows(before, after));
+  if (all.length <= 2) return h('div', { class: 'difference' }, title, list);
+  return h('details', { class: 'difference' }, h('summary', {}, icon('right', 12), title), list);
 }

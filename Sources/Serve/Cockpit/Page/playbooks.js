@@ -1,9 +1,10 @@
 // Starts a playbook from a template, and pauses, resumes or ends it.
 import { names, may, number } from './api.js';
-import { h, t, bestName, num, ordered, pct, playbookName } from './ui.js';
+import { h, t, bestName, num, ordered, pct, playbookName, rich } from './ui.js';
 import { inputField, InvalidField, openDialog, selectField } from './dialog.js';
 import { apply, editButton, mayManage, review } from './edits.js';
 import { caution } from './fit.js';
+import { inWords } from './meaning.js';
 import { figure } from './uplift.js';
 
 /**
@@ -82,15 +83,20 @@ function start(edits, campaigns, { template, to, holdout, code }) {
   for (let n = 2; taken.includes(name); n += 1) name = `${template}_${n}`;
   const definition = { name, ...keys, holdout: `${share}%`, ...(to && { to }), ...(code && { with: { code } }) },
     changes = [{ kind: 'playbook', name, definition }];
-  if (tag && !edits.objects.some(each => each.kind === 'tag' && each.name === tag))
-    changes.push({ kind: 'tag', name: tag, definition: { name: tag, when: tagRule } });
-  const twin = playbooksOf(edits).find(each => !each.paused && each.name.startsWith(template));
+  const ownRule = edits.objects.find(each => each.kind === 'tag' && each.name === tag)?.definition.when;
+  if (tag && !ownRule) changes.push({ kind: 'tag', name: tag, definition: { name: tag, when: tagRule } });
+  const overlaps = trigger => Object.entries(keys.trigger).every(([key, x]) => [trigger?.[key]].flat().includes(x)),
+    twin = playbooksOf(edits).find(each => !each.paused && overlaps(each.definition?.trigger));
+  const cautions = [
+    twin && caution(t('playbook.twin', { name: playbookName(twin.name) })),
+    ownRule && ownRule !== tagRule && caution(h('span', {}, rich('playbook.own.tag', { x: inWords(ownRule) }))),
+  ];
   return review(
     { revision: edits.revision, file: edits.file, changes },
     {
       title: t('playbook.title'),
       action: t('playbook.start'),
-      body: preview => [body(preview), twin && caution(t('playbook.twin', { name: playbookName(twin.name) }))],
+      body: preview => [cautions, body(preview)],
     },
   );
 }
@@ -128,21 +134,22 @@ export function playbookControls(edits, name) {
   const playbook = playbooksOf(edits).find(each => each.name === name);
   if (!playbook) return null;
   const { paused, source, definition } = playbook,
+    isOneOff = Boolean(definition?.trigger.once),
     { revision } = edits,
     which = t('aside', { x: playbookName(name) }),
     removal = kinds => ({ revision, changes: kinds.map(kind => ({ kind, name, definition: null })) });
   const button = (key, act) =>
     editButton([t(key), h('span', { class: 'sr' }, which)], 'button', () => act({ title: t(key) + which, action: t(key) }));
   const pause = words =>
-    openDialog({ ...words, text: t('playbook.pause.text') }, () =>
+    openDialog({ ...words, text: t(isOneOff ? 'playbook.end.text' : 'playbook.pause.text') }, () =>
       apply({ revision, changes: [{ kind: 'pause', name, definition: {} }] }),
     );
   const resume = words => review(removal(['pause']), { ...words, body }),
     end = words =>
       review(removal(paused ? ['playbook', 'pause'] : ['playbook']), { ...words, body: () => t('playbook.end.text') }),
-    mayChange = mayManage() && !definition?.trigger.once;
+    mayChange = mayManage() && !isOneOff;
   const buttons = [
-    !paused && may('export') && button('playbook.pause', pause),
+    !paused && may('export') && button(isOneOff ? 'playbook.end' : 'playbook.pause', pause),
     paused && mayChange && button('playbook.resume', resume),
     source === 'edit' && mayChange && button('playbook.end', end),
   ];
