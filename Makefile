@@ -36,7 +36,7 @@ PREFIX ?= /usr/local
 SYSCONFDIR ?= /etc
 BINARY ?= .build/release/rfmd
 
-.PHONY: run dev build profile build-tests check test test-release page page-explored screenshots browser long shop simulate chaos soak fuzz sanitize packages deps deps-test packages-test install uninstall deb deb-test format lint
+.PHONY: run dev build profile build-tests check test test-release page page-explored self-service screenshots browser long shop simulate chaos soak fuzz sanitize packages deps deps-test packages-test install uninstall deb deb-test format lint
 
 # The demo needs no speed, so it is built without optimisation, which takes a third of the time.
 # With FILE, it explores that file instead, and passes OPTIONS on. That needs the development build, whose hot modules are optimised.
@@ -102,6 +102,12 @@ page: browser
 # Tests the page that the real binary serves for a generated shop. If BINARY is given, it runs that file instead of building.
 page-explored: browser $(if $(filter file,$(origin BINARY)),dev)
 	$(BROWSER)/bin/python Tests/Page/explored.py $(if $(filter file,$(origin BINARY)),.build/debug/rfmd,$(BINARY)) $(PICTURES)
+
+# Tests a manager's jobs in a browser, with a broker and two daemons. If BINARY is given, it runs that file instead of building.
+self-service: browser packages-test $(if $(filter file,$(origin BINARY)),dev)
+	@test -n "$(KAFKA_HOME)" || { echo "self-service needs a broker: set KAFKA_HOME to a Kafka distribution" >&2; exit 1; }
+	PYTHONPATH="Tests/Page:$$(realpath $(RECEIVERS)/lib/*/site-packages)" $(BROWSER)/bin/python -B Tests/Shop/self_service.py \
+	    $(if $(filter file,$(origin BINARY)),.build/debug/rfmd,$(BINARY)) $(PICTURES)
 
 # Regenerates the manual's pictures from the demo. If BINARY is given, it runs that file instead of building.
 screenshots: browser $(if $(filter file,$(origin BINARY)),dev)

@@ -60,6 +60,9 @@ class Installation:
         # PostgreSQL may run as another user.
         self.folder.chmod(0o711)
         self.start("database", f"{shlex.quote(str(ROOT))}/Tests/postgres.sh {self.folder}/database")
+        self.start_receivers_and_broker()
+
+    def start_receivers_and_broker(self) -> None:
         self.start("receivers", f"python3 {shlex.quote(str(ROOT))}/Tests/Receivers/receivers.py . "
                    "erp=webhook klaviyo=klaviyo")
         self.start_broker("broker", "controller")
@@ -160,6 +163,9 @@ class Installation:
             return
         topics = [each["topic"] for each in self.settings["inputs"]]
         self.wait("the intake to catch up", lambda: self.kafka.intake_has_read(topics))
+        self.await_readiness()
+
+    def await_readiness(self) -> None:
         for name, query in ("daemon", "?lag=0"), ("second", "?lag=0"), ("cockpit", "?behind=5"), ("sender", ""):
             if name in self.services:
                 where = self.ports[name], f"/readyz{query}"

@@ -1,0 +1,64 @@
+"""What a manager does in the cockpit's page. Controls are found by their words, in either language."""
+
+import json
+
+from page import ROOT
+from playwright.sync_api import Locator, expect
+from processes import TIMEOUT
+from visit import Place, Visit
+
+
+class Manager(Visit):
+    def __init__(self, place: Place, language: str, width: int = 1280) -> None:
+        super().__init__(place, language, width=width)
+        self.language = language
+        self.catalog = json.loads((ROOT / f"Sources/Serve/Cockpit/Page/{language}.json").read_text())
+        self.page.set_default_timeout(TIMEOUT * 1000)
+        self.dialogs = self.page.locator("dialog[open]")
+        self.dialog, self.main = self.dialogs.last, self.page.locator("main")
+        self.page.goto(place.url)
+        self.page.wait_for_selector("main h1")
+
+    def words(self, key: str, **values: object) -> str:
+        text = self.catalog[key]
+        return (text if isinstance(text, str) else text["other"]).format(**values)
+
+    def go(self, view: str) -> None:
+        """Passes through another view, so that this one is loaded afresh."""
+        for each in "operations", view:
+            self.page.goto(f"{self.place.base}#/{each}")
+            self.answered(each)
+
+    def button(self, key: str, within: Locator | None = None, **values: object) -> Locator:
+        return (within or self.main).get_by_role("button", name=self.words(key, **values)).first
+
+    def inspect(self, name: str) -> None:
+        self.picture(f"{name}-{self.language}")
+        self.fits()
+        self.usable()
+
+    def preview(self, button: Locator) -> None:
+        """Presses a button that leads to the review of a draft."""
+        button.click()
+        self.page.wait_for_selector(".review, dialog .problem:not(:empty)")
+        assert self.dialog.locator(".review").count(), self.dialog.inner_text()
+
+    def confirm(self) -> None:
+        self.dialog.locator(".primary").click()
+        self.page.wait_for_selector("body:not(:has(dialog)), dialog .problem:not(:empty)")
+        assert not self.dialogs.count(), self.dialog.inner_text()
+
+    def cancel(self) -> None:
+        count = self.dialogs.count()
+        self.button("cancel", self.dialog).click()
+        expect(self.page.locator("dialog")).to_have_count(count - 1)
+
+    def draft_threshold(self, amount: int) -> None:
+        self.go("rules")
+        self.button("rules.edit").click()
+        self.main.locator(".rules input:visible").fill(str(amount))
+        self.button("edit.apply").wait_for()
+
+    def preview_playbook(self, template: str) -> None:
+        self.dialog.get_by_label(self.words("playbook.template")).select_option(template)
+        self.preview(self.button("edit.next", self.dialog))
