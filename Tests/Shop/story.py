@@ -14,6 +14,7 @@ import traceback
 
 import delivery_checks
 import disasters
+import edit_checks
 import history
 import profile_checks
 import scenes
@@ -112,6 +113,8 @@ def tell(site: Installation, options: argparse.Namespace) -> None:
         site.snapshots = {"every": "15s"}
     site.open()
     go_live(site, shop, audit, size)
+    edit_checks.edit(site)
+    audit.checks.append(edit_checks.edits)
     if options.long:
         storm(site, shop)
     else:
