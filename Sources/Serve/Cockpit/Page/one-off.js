@@ -7,10 +7,10 @@ import { inWords } from './meaning.js';
 import { formatParameters } from './export.js';
 
 /**
- * A cockpit stores campaigns if it can store its history. Files bring no later orders to measure a campaign by.
+ * A cockpit stores campaigns if its folder is writable. Files bring no later orders to measure a campaign by.
  * @type {() => boolean}
  */
-export const mayEditCampaigns = () => may('export') && session.history && !isFiles();
+export const mayEditCampaigns = () => may('export') && (session.segments || session.history) && !isFiles();
 
 /** @type {(name: string) => string} */
 const campaignPath = name => `campaigns/${encodeURIComponent(name)}`;
