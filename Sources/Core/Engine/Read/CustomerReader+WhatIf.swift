@@ -17,6 +17,8 @@ extension CustomerReader {
         package var rungs: [(before: Int32, after: Int32, selected: Int32)]
         /// The number of warnings that would be raised or resolved.
         package var warnings: Int
+        /// The new value of `Features.openWarnings`.
+        package var openWarnings: UInt32 = 0
         package var hasOrder = false
         /// The number of warnings that would be raised without an event, because the query's rules are the first to
         /// have a fitted churn model or statistic.
@@ -75,12 +77,14 @@ extension CustomerReader {
             let emittedAt = warningEntries[index].flatMap { $0.flags.contains(.muted) ? nil : $0.time }
             let isCooldownOver = emittedAt.map { $0 + warning.source.cooldown <= timestamp } ?? true
             if isOpen && !holds && emittedAt != nil { change.warnings += 1 }
+            if isOpen && holds { change.openWarnings |= 1 << index }
             guard !isOpen, holds, isCooldownOver else { continue }
             if holdEnd(of: ordinal, warning: index, features) != nil { continue }
             let marker = engine.lastOrderMarker(engine.table.row(ordinal), features)
             if warning.isOncePerSilence && warningEntries[index]?.wasRaised(since: marker, features) == true {
                 continue
             }
+            change.openWarnings |= 1 << index
             if warning.beginsQuietly && rules.hasFirstFit(after: engine.rules) {
                 change.mutedWarnings += 1
             } else {

@@ -44,6 +44,7 @@ package final class Portrait {
         _ ordinal: Int, items: UnsafeBufferPointer<PortraitItem>, texts: UnsafeBufferPointer<PortraitText>, day: Int64
     ) {
         (self.ordinal, self.items, self.texts, self.day, hasLoadedOrders) = (ordinal, items, texts, day, false)
+        assumedTags = nil
     }
 
     // MARK: Attributes and tags
@@ -79,7 +80,10 @@ package final class Portrait {
     }
 
     /// Bit n is set if the customer has tag n.
-    package var tags: UInt32 { items.index(of: .tags).map { UInt32(items[$0].value) } ?? 0 }
+    /// Replaces the stored tags until the next `load`, for a preview of new rules.
+    package var assumedTags: UInt32?
+
+    package var tags: UInt32 { assumedTags ?? items.index(of: .tags).map { UInt32(items[$0].value) } ?? 0 }
 
     // MARK: Actions
 

@@ -45,16 +45,18 @@ struct PortraitChanges: Sendable {
         declarations += old.filter { !new.contains($0) }.map { Declaration(kind: kind, name: $0, change: "removed") }
     }
 
-    /// Evaluates one customer's tags under the reader's rules. A tag's rule can refer to a ladder (segmentation), so
-    /// the evaluation uses the customer's new rungs (segments).
+    /// Evaluates one customer's tags under the reader's rules, with their new rungs, warnings and earlier tags.
     mutating func add(_ ordinal: Int, _ change: CustomerReader.Change, _ reader: CustomerReader) {
         let rules = reader.query.rules
         if rules.tags.isEmpty { return }
-        let (before, features) = (reader.portrait(of: ordinal).tags, reader.features(ordinal))
+        var (held, features) = (reader.portrait(of: ordinal).tags, reader.features(ordinal))
+        features.openWarnings = change.openWarnings
         for (ladder, rungs) in change.rungs.enumerated() { features.rungStringIDs[ladder] = rungs.after }
         for (index, tag) in rules.tags.enumerated() {
             let holds = tag.compiled.holds(features, reader.query.constants)
-            if holds == (before >> index & 1 == 1) { continue }
+            if holds == (held >> index & 1 == 1) { continue }
+            held ^= 1 << index
+            features.portrait?.takeUnretainedValue().assumedTags = held
             if holds { tags[index].entering += 1 } else { tags[index].leaving += 1 }
         }
     }
