@@ -124,12 +124,14 @@ struct Subscriber {
     }
 
     private mutating func enter(_ id: String, _ event: Event) -> String? {
-        guard let playbook = world.versions[0].playbooks.first(where: { $0.name == event["playbook"] }),
+        let playbooks = world.versions[0].playbooks + [SimulatedPlaybooks.oneOff]
+        guard let playbook = playbooks.first(where: { $0.name == event["playbook"] }),
             let time = event["time"].flatMap({ CivilTime.parse($0) })
         else { return "an unknown playbook" }
         let isHeldOut = Array(id.utf8).withUnsafeBytes { playbook.arm(of: $0) == nil }
         if isHeldOut != (event["arm"] == "holdout") { return "the holdout has changed" }
         let last = lastEntries[id, default: [:]].updateValue(time, forKey: playbook.name)
+        if playbook.onceTime != nil && last != nil { return "a one-off campaign was sent twice" }
         let isNew = facts[id, default: []].insert([playbook.name, event["triggered_at"]]).inserted
         return !isNew || last.map { time - $0 < playbook.again } == true ? "a second entry into \(playbook.name)" : nil
     }

@@ -38,6 +38,9 @@ final class EditPublisher {
             edits.reduce(into: file) { version, edit in
                 guard case .set(let text) = edit.change else { return }
                 if edit.object.kind == .pause { return version.playbooks.removeAll { $0.name == edit.object.name } }
+                if !file.playbooks.isEmpty, let serial = Int64(text), serial % 3 != 0 {
+                    version.playbooks.append(SimulatedPlaybooks.oneOff)
+                }
                 let rule = Int64(text).map { "orders_total > \($0 % 4)" } ?? text
                 version.warnings.append(
                     .init(name: edit.object.name, severity: .low, rule: rule, cooldown: Int64(text) ?? 0))

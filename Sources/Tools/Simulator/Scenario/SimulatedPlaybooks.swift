@@ -8,6 +8,13 @@ import Model
 import Rules
 
 enum SimulatedPlaybooks {
+    /// A one-off campaign that edits add and remove repeatedly, before and after its time.
+    static var oneOff: PlaybookSource {
+        var sale = PlaybookSource(name: "sale", trigger: .once(World.startTime + 5_000))
+        (sale.again, sale.holdout, sale.condition) = (0, 2_000, "warned('edited') || tagged('left_cart')")
+        return sale
+    }
+
     /// Rule set 1 reorders the playbooks of rule set 0, removes one of them, drops an arm (variant) from another, and
     /// changes the contact policy. Rule set 2 has no playbooks.
     static func add(to version: inout Version, number: Int) {

@@ -18,7 +18,7 @@ final class World: @unchecked Sendable {
         outputs.downgrades, outputs.tags, outputs.actions, outputs.trials, outputs.identity,
     ]
     /// The true time at the start of a run. It is 20 s before midnight, so that most runs cross a day boundary.
-    private static let startTime: Int64 = 1_772_409_580_000
+    static let startTime: Int64 = 1_772_409_580_000
 
     private(set) var options: Options
     let sourceOptions: SourceOptions
