@@ -24,7 +24,7 @@ extension BrokerTests {
             let orders = (1...300).map {
                 NewRecord(
                     "c\($0)",
-                    #"{"type":"purchase","customer_id":"c\#($0)","order_id":"1","amount":"\#($0)","occurred_at":"2025-01-01T10:00:00Z"}"#
+                    #"{"type":"purchase","customer_id":"c\#($0)","event_id":"1","amount":"\#($0)","occurred_at":"2025-01-01T10:00:00Z"}"#
                 )
             }
             try producer.send(orders, to: fixture.inputs[0])
