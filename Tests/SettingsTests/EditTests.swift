@@ -153,7 +153,15 @@ import Testing
             "preset": "four-tier", "tags": "[]",
             "destinations": "[{ name: crm, kind: slack, url: 'https://a.example', events: [tags] }]",
         ])
-        #expect(waiting.topics(ofDestination: "crm")?.events == [waiting.outputs.tags])
+        #expect(waiting.topics(ofDestination: "crm")?.events == ["rfm.tags"])
+    }
+
+    @Test func aDestinationWithAnUnknownConsentIsRefused() throws {
+        let file = try Self.load(["contact": "{ consent: mail }", "playbooks": "[]"])
+        let draft = [edit(.playbook, "x", "{ trigger: { tag: big }, to: crm }")]
+        let problem = #expect(throws: EditProblem.self) { try file.applying(draft, after: []) }
+        #expect(problem?.field == "playbooks.x.to")
+        #expect(file.applying(draft).configuration.version.playbooks.isEmpty)
     }
 
     @Test func aPauseOutlivesAChangedFileAndAnUnusableEdit() throws {

@@ -67,13 +67,15 @@ extension Settings {
     private func consent(of edited: PlaybookSettings, replacing old: PlaybookSettings?, _ problems: Problems) -> String?
     {
         let (destinations, usual) = (edited.arms.compactMap(\.action.destination), contact.consent?.value)
-        let allowed = destinations.map { destinationConsents[$0.value] ?? [usual] }
+        // The channel of any other destination is unknown, so it is safe only if every declared consent is checked.
+        let fallback: Set<String?> = usual == nil || schema.fields(of: .consent).count == 1 ? [usual] : []
+        let allowed = destinations.map { destinationConsents[$0.value] ?? fallback }
         let inherited = allowed.first { $0.count == 1 && $0 != [usual] }?.first ?? nil
         let consent = old?.consent?.value ?? inherited
         for (name, allowed) in zip(destinations, allowed) where !allowed.contains(consent ?? usual) {
             problems.add(
                 at: name,
-                "'\(name.value)' needs a different consent: choose another destination, or define this playbook in the configuration file"
+                "'\(name.value)' may need a different consent: choose another destination, or add a playbook with this 'to' and its 'consent' to the configuration file"
             )
         }
         if let chosen = edited.consent, chosen.value != consent {
