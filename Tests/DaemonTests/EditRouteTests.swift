@@ -245,6 +245,21 @@ private func tag(_ name: String, _ rule: String = "orders_total > 1") -> String 
         #expect(shop.version == original)
     }
 
+    @Test func aFinishedOneOffIsRetiredWithItsPauseAndCannotReturn() throws {
+        func send(_ name: String, year: Int) throws {
+            let json = #"{"trigger":{"once":"\#(year)-01-01T00:00:00Z"},"when":"orders_total > 1","to":"crm"}"#
+            let change = EditDraft.Change(object: .init(kind: .playbook, name: name), definition: json)
+            try shop.cockpit.applyEdits([change], comment: "", by: .localProcess)
+        }
+        for (name, year) in [("old", 2020), ("new", 2030)] { try send(name, year: year) }
+        try shop.post(change("pause", "old", "{}"))
+        shop.cockpit.retireEdits()
+        #expect(shop.published?.edits.revisions.latestEdits.map(\.object.name) == ["new"])
+        try shop.post(#""undo":4"#, expecting: 422)
+        let problem = #expect(throws: Problem.self) { try send("old", year: 2020) }
+        #expect(problem?.status == 409)
+    }
+
     /// With 7, the engineer has copied the edit into the file.
     @Test(arguments: [6, 7]) func anOverriddenEditIsRetiredOnlyAfterTheDaemonsReload(orders: Int) throws {
         func text(_ orders: Int) -> String { EditedShop.text.replacing(">= 8", with: ">= \(orders)") }
