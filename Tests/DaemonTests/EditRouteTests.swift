@@ -1,4 +1,5 @@
 // Tests /v1/edits with the real compiler, a replayed shop and a log of edits in memory.
+import Analysis
 import Codec
 import Config
 import Foundation
@@ -35,6 +36,7 @@ private final class EditedShop: RuleEditor {
     let rival = Mutex<(@Sendable () throws -> Void)?>(nil)
     let daemon = Mutex(DaemonReport())
     let shards = FollowedShards()
+    let recorder = Mutex<CampaignRecorder?>(nil)
 
     init() throws {
         loaded = Mutex(try Self.load(Self.text))
@@ -73,7 +75,7 @@ private final class EditedShop: RuleEditor {
         var options = Cockpit.Options()
         options.editor = self
         options.daemonReport = { self.daemon.withLock { $0 } }
-        return Cockpit(shards, options)
+        return Cockpit(shards, options, campaignRecorder: recorder.withLock { $0 })
     }
 
     @discardableResult
@@ -128,6 +130,45 @@ private func tag(_ name: String, _ rule: String = "orders_total > 1") -> String 
     private let resume = change("pause", "back", "null")
 
     init() throws { shop = try EditedShop() }
+
+    @Test func aPreviewCountsTagsThatReadNewWarningsAndTags() throws {
+        try shop.post(change("warning", "few", #"{"severity":"low","when":"orders_total < 3"}"#) + #","confirm":true"#)
+        try shop.post(tag("first", "warned('few')") + #","confirm":true"#)
+        try shop.post(tag("second", "tagged('second')"), expecting: 422)
+        let tags = try shop.post(tag("second", "tagged('first')"), to: "/preview").rows("tags")
+        #expect(tags.count == 2 && tags[0]["entering"] as? Int == tags[1]["entering"] as? Int)
+    }
+
+    @Test func aCampaignIsSentOnceAndRetired() throws {
+        let (folder, name) = (try TemporaryFolder(), "双11: ${sale} 🎉")
+        defer { withExtendedLifetime(folder) {} }
+        try shop.recorder.withLock { $0 = try CampaignRecorder(folder.url("db").path, CampaignSettings()) { _ in } }
+        @discardableResult
+        func send(_ more: [String: String] = [:], as role: Role = .manager, _ status: UInt32) throws -> String? {
+            let usual = ["name": name, "to": "crm", "where": "tier == 'top'", "margin": "0.4", "cost": "0.07"]
+            let request = HTTPRequest("/v1/campaigns", usual.merging(more) { $1 }, post: [])
+            return try shop.send(request, as: role, expecting: status)["parameter"] as? String
+        }
+        try send(as: .editor, 403)
+        for (key, value) in ["to": "nowhere", "q": "c1", "moved": "30d", "list": "follow-up", "where": "("] {
+            #expect(try send([key: value], 422) == key)
+        }
+        try send(["where": "false"], 422)
+        try send([:], 200)
+        #expect(try send([:], 409) == "name")
+        shop.cockpit.retireEdits()
+        let sent = try #require(shop.version.playbooks.last)
+        #expect(sent.name == name && sent.condition == "tier == 'top'" && sent.holdout == 2_000 && sent.onceTime != nil)
+        try shop.post(change("pause", name, "{}"), as: .editor)
+        try shop.post(change("pause", name, "null"), expecting: 422)
+        try shop.post(#""undo":2"#, expecting: 422)
+        try send([:], 409)
+        let old = EditDraft.Change(
+            object: .init(kind: .playbook, name: "old"), definition: #"{"trigger":{"once":"2001-01-01T00:00:00Z"}}"#)
+        try shop.cockpit.applyEdits([old], comment: "", by: Principal(name: "梅", role: .manager))
+        shop.cockpit.retireEdits()
+        #expect(shop.version.playbooks.map(\.name) == ["back"])
+    }
 
     @Test func anEditorCanOnlyPauseAndNeedsNoShardForThat() throws {
         shop.shards.start([])

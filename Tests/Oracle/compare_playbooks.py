@@ -29,7 +29,7 @@ SEEDS_FOR_COVERAGE = 6
 # A replay has a single rules version, so the reason `removed` cannot occur.
 REQUIRED_CASES = [
     *(f"{ENTERED}: {case}" for case in ("warning", "tag", "ladder from", "ladder to", "ladder from to", "holdout",
-                                        "action", "arm_0", "arm_1")),
+                                        "action", "arm_0", "arm_1", "once")),
     *(f"{SKIPPED}: {reason}" for reason in ("ordered", "ended", "condition", "consent", "again", "cap")),
     *(f"{WITHDRAWN}: {case}" for case in ("ordered", "ended", "consent", "backfill")),
     *(f"{FEEDBACK}: {kind}" for kind in FEEDBACK_KINDS),

@@ -5,6 +5,7 @@ from fractions import Fraction
 from itertools import accumulate
 
 from business_days import to_datetime
+from events import instant
 from portrait_rules import PortraitRule
 from rules import parse_duration
 
@@ -60,8 +61,9 @@ class Arm:
 
 class Trigger:
     def __init__(self, given):
-        self.kind = next(kind for kind in ("warning", "tag", "ladder") if kind in given)
+        self.kind = next(kind for kind in ("warning", "tag", "ladder", "once") if kind in given)
         self.name = given[self.kind]
+        self.time = instant(self.name) if self.kind == "once" else None
         self.from_rungs, self.to_rungs = as_list(given.get("from", [])), as_list(given.get("to", []))
 
     def fires_on(self, event):
@@ -77,6 +79,8 @@ class Trigger:
         return (leaves or not self.from_rungs) and (arrives or not self.to_rungs)
 
     def stands(self, facts):
+        if self.kind == "once":
+            return True
         if self.kind == "warning":
             episode = facts.customer.episodes.get(self.name)
             return episode is not None and episode.open

@@ -61,6 +61,7 @@ class PlaybookOracle(PortraitOracle):
         conditions = [playbook.when for playbook in self.playbooks if playbook.when]
         self.config.windows = sorted(set(self.config.windows).union(*(rule.windows for rule in conditions)))
         self.progress = defaultdict(lambda: {playbook.name: Progress() for playbook in self.playbooks})
+        self.decided_at = {}
         self.reads_feedback = given.get("campaigns", {}).get("feedback", False)
         # Why the present decision fires no trigger, or None.
         self.reason_not_to_fire = None
@@ -116,6 +117,8 @@ class PlaybookOracle(PortraitOracle):
 
     def _next_instant(self, customer, limit):
         entries = [own.wait.enters_at for own in self.progress[customer.id].values() if own.wait]
+        entries += [time for each in self.playbooks
+                    if (time := each.trigger.time) and time > self.decided_at.get(customer.id, time)]
         return min([super()._next_instant(customer, limit), *entries])
 
     def _decide(self, customer, t, cause, backfill=False):
@@ -130,6 +133,12 @@ class PlaybookOracle(PortraitOracle):
                 self._decide_wait(playbook, own, facts, cause)
             if not own.wait and (change := next(filter(playbook.trigger.fires_on, changes), None)):
                 self._start_wait(playbook, own, facts, change)
+            if not own.wait and t == playbook.trigger.time and (not playbook.when or playbook.when.holds(facts)):
+                enters_at = t + max(1, playbook.wait)
+                if self.contact.is_quiet(enters_at):
+                    enters_at = playbook.entry_times(customer.id, t)[-1]
+                own.wait = Wait(t, facts.last, enters_at, playbook.on_order == "end")
+        self.decided_at[customer.id] = t
         return facts, muting
 
     def _start_wait(self, playbook, own, facts, change):

@@ -67,6 +67,12 @@ class PortraitRule(ScoringRule):
             return Node("number", lambda facts: portrait.years(facts, read(facts)), DAILY)
         if name == "anniversary":
             return self._anniversary(start)
+        if name == "warned":
+            [warning] = self._arguments(self._string)
+            return Node("bool", lambda facts: getattr(facts.customer.episodes.get(warning), "open", False))
+        if name == "tagged":
+            [tag] = self._arguments(self._string)
+            return self._condition(start, lambda facts: tag in facts.portrait.tags)
         if name == "ordered_since":
             [action] = self._arguments(self._string)
             return self._condition(start, lambda facts: portrait.ordered_since(facts, action))

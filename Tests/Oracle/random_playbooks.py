@@ -74,6 +74,14 @@ def playbook(random, name, trigger, maker):
     return result | {"arms": arms}
 
 
+def add_one_offs(random: Random, given: dict, start: int) -> None:
+    given["tags"].append({"name": "segment", "when": 'warned("silent") && !tagged("in_cart")'})
+    for number, rule in enumerate(['tagged("segment")', 'warned("silent") || recency < 3', 'pace != "away"']):
+        trigger = {"once": stamp(start + random.randrange(120 * DAY))}
+        options = some(random, {"wait": (0.3, ["1d"]), "holdout": (0.7, list(HOLDOUTS)), "on_order": (0.3, ["end"])})
+        given["playbooks"].append({"name": f'双11 "{number}"', "trigger": trigger, "when": rule, **options})
+
+
 def playbook_configuration(random, seed, start):
     given = configuration(random, seed, start)
     if given["route"] == "debezium":
@@ -89,6 +97,7 @@ def playbook_configuration(random, seed, start):
         "at_most": (0.7, [{"times": 1, "in": "1d"}, {"times": 2, "in": "3d"}, {"times": 5, "in": "7d"}]),
         "quiet": (0.8, QUIET_HOURS), "consent": (0.4, ["marketing", "sms"]), "requires_consent": (0.3, [True])})
     given["campaigns"] = {"feedback": seed % 5 != 0}
+    add_one_offs(Random(seed), given, start)
     return given
 
 

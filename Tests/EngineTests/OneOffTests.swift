@@ -1,0 +1,102 @@
+// Tests the trigger `once` where the oracle cannot: with new rules, merges, rebuilds and restores.
+import Model
+import Rules
+import Testing
+
+@testable import Engine
+
+@Suite struct OneOffTests {
+    private let sent = ["a trialEntered sale action", "a actionDue sale action"]
+
+    private func rules(at time: Int64 = time(ofDay: 12), when rule: String = "warned('silent')", wait: Int64 = 0) throws
+        -> Ruleset
+    {
+        var sale = PlaybookSource(name: "sale", trigger: .once(time))
+        (sale.condition, sale.again, sale.wait) = (rule, 0, wait)
+        return try Merging.rules(playbooks: [sale])
+    }
+
+    /// On day 12, `a` is silent and `b` is not.
+    private func shop(_ engine: Engine? = nil) throws -> Engine {
+        let engine = try engine ?? Merging.engine()
+        Merging.event(.purchase, "a", "1", 100).apply(to: engine)
+        Merging.event(.purchase, "b", "2", 100, on: 12).apply(to: engine)
+        try engine.summaries()
+        return engine
+    }
+
+    private func run(_ engine: Engine, _ rules: Ruleset? = nil, for duration: Int64 = 10) throws -> [String] {
+        if let rules { engine.install(rules, limits: StateLimits()) }
+        let end = try #require(engine.clock) + duration
+        repeat { engine.finishSlice(advancingTo: end) } while !engine.isSettled || engine.clock != end
+        return try engine.summaries().filter { $0.contains("sale") }
+    }
+
+    @Test(arguments: [-3_599_999, 0, 5] as [Int64])
+    func itReachesOnlyItsAudienceAtOnce(offset: Int64) throws {
+        let engine = try shop()
+        #expect(try run(engine, rules(at: time(ofDay: 12) + offset)) == sent)
+        #expect(try run(engine, for: 60 * Merging.day) == [])
+        #expect(!engine.playbookStates.hasState(1))
+    }
+
+    @Test func anOldOneIsNotSent() throws {
+        #expect(try run(shop(), rules(at: time(ofDay: 12) - 3_600_000)) == [])
+    }
+
+    @Test func theAudienceIsChosenAtItsTimeAlsoAfterASnapshot() throws {
+        let (engine, rules) = (try shop(), try rules(at: time(ofDay: 15), when: "recency == 15"))
+        #expect(try run(engine, rules) == [])
+        #expect(try run(engine.restored(rules: rules), for: 60 * Merging.day) == sent)
+    }
+
+    @Test func laterRulesAndAPauseRepeatNothing() throws {
+        let engine = try shop()
+        #expect(try run(engine, rules()) == sent)
+        #expect(try run(engine, rules(when: "true")) == [])
+        #expect(try run(engine, Merging.rules()) == ["a actionWithdrawn sale action removed"])
+        #expect(try run(engine, rules()) == [])
+    }
+
+    @Test func aMergedPersonGetsItOnce() throws {
+        let (first, second) = (try shop(), try shop())
+        #expect(try run(first, rules()) == sent)
+        #expect(try run(second, rules(when: "!warned('silent')", wait: 15)) == [])
+        second.absorb(first)
+        #expect(try run(second) == ["b trialSkipped sale again"])
+    }
+
+    @Test func aRecountARebuildAndARestoreSendNothing() throws {
+        let (rules, end) = (try rules(at: time(ofDay: 13), wait: 2 * Merging.day), time(ofDay: 14))
+        let restored = Engine(rules: rules, hashKey: 0)
+        restored.beginCatchUp(restoredAt: end, isComplete: true)
+        let recounted = Engine(rules: rules, hashKey: 0, emitFrom: end)
+        for engine in [recounted, Engine(rules: rules, hashKey: 0, rebuiltUpTo: end), restored] {
+            #expect(try run(shop(engine), for: 5 * Merging.day) == [] && engine.playbookStates.size == 0)
+        }
+        #expect(try run(shop(Merging.engine(rules: rules)), for: 5 * Merging.day) == sent)
+    }
+
+    @Test(arguments: ["again", "cap"])
+    func aPausedPlaybookKeepsItsLimits(reason: String) throws {
+        var (playbook, contact) = (PlaybookSource(name: "sale", trigger: .warning("silent")), ContactPolicy())
+        if reason == "cap" { (playbook.again, contact.cap) = (0, .init(times: 1, period: 30 * Merging.day)) }
+        let rules = try Merging.rules(playbooks: [playbook], contact: contact)
+        let engine = try shop(Merging.engine(rules: rules))
+        _ = try run(engine, Merging.rules())
+        Merging.event(.purchase, "a", "3", 100, on: 13).apply(to: engine)
+        let resumed = try run(engine.restored(rules: engine.rules), rules, for: 11 * Merging.day)
+        #expect(resumed.filter { $0.hasPrefix("a") } == ["a trialSkipped sale \(reason)"])
+    }
+
+    @Test func yearsOfCampaignsLeaveTheEntriesOf400Days() throws {
+        let engine = try shop()
+        var ledger = ContactHistory()
+        for week in 0..<200 {
+            let sale = PlaybookSource(name: "sale \(week)", trigger: .once(try #require(engine.clock)))
+            _ = try run(engine, Merging.rules(playbooks: [sale]), for: 7 * Merging.day)
+            ledger.add(ContactHistory(entries: engine.playbookStates[0].entries))
+        }
+        #expect(ledger.entries.count == 58 && ledger.entries == engine.playbookStates[0].entries)
+    }
+}
