@@ -236,7 +236,7 @@ let package = Package(
             "SettingsTests",
             [
                 "Config", "Commands", "Analysis", "CRDKafka", "Settings", "Codec", "Engine", "Rules", "Model",
-                "TestSupport",
+                "Delivery", "TestSupport",
             ]),
         tests(
             "DaemonTests",
