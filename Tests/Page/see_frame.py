@@ -151,7 +151,7 @@ def own_words(place: Place) -> None:
     english, chinese = (json.loads((server.PAGE / f"{language}.json").read_text()) for language in ("en", "zh-CN"))
     expect(english.keys() == chinese.keys(), f"only in one catalog: {english.keys() ^ chinese.keys()}")
     sources = "".join(path.read_text() for path in server.PAGE.glob("*.js"))
-    begun = re.findall(r"`([a-z]+\.)\$\{", sources) + ["ladder.", "rung.", "warning.", "field.", "action.", "tag."]
+    begun = re.findall(r"`([a-z.]+\.)\$\{", sources) + ["ladder.", "rung.", "warning.", "field.", "action.", "tag."]
     unused = [key for key in english if f"'{key}'" not in sources and not any(key.startswith(part) for part in begun)]
     expect(not unused, f"nobody says {unused}")
     documented = (server.PAGE.parents[3] / "docs" / "events.md").read_text().partition("| reason | meaning |")[2]
