@@ -154,7 +154,8 @@ function reach(name, version) {
 
 /** @type {(phases: Campaign[], version: string, edits: ?Object) => HTMLElement} */
 function campaignCard([current, ...earlier], version, edits) {
-  const { name, kind } = current;
+  const { name, kind } = current,
+    isSentOnce = Boolean(current.selection?.trigger?.once);
   const phase = campaign => {
     const title = t('campaign.phase', { days: entryDates(campaign) }),
       content = results(campaign, `${name}, ${title}`, false);
@@ -164,12 +165,12 @@ function campaignCard([current, ...earlier], version, edits) {
     {
       kind: 'campaign',
       title: h('bdi', {}, playbookName(name)),
-      note: [t(`kind.${kind}`), entryDates(current)].filter(Boolean).join(' · '),
+      note: [t(`kind.${isSentOnce ? 'one_off' : kind}`), entryDates(current)].filter(Boolean).join(' · '),
       more: verdictTag(verdictOf(current)) ?? h('span', { class: 'tag' }, t('difference.tag')),
     },
     audience(current),
     results(current, name, true),
-    kind === 'playbook' && !current.measured && !current.selection?.trigger?.once && reach(name, version),
+    kind === 'playbook' && !current.measured && !isSentOnce && reach(name, version),
     earlier.map(phase),
     playbookControls(edits, name),
     campaignTools(current.entered ? current : (earlier[0] ?? current)),

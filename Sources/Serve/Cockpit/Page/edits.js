@@ -77,6 +77,7 @@ function impact({ changes, moves, moved, customers, tags = [], events, fit }) {
   return [
     (moved > 0 || !tags.length) && h('h3', {}, t('rules.draft', { n: moved, all: customers })),
     h('ul', { class: 'moves' }, moves.slice(0, MOST_MOVES).map(move), tags.map(tagChange)),
+    moved > 0 && changes.some(({ after }) => parseFloat(after?.grace) > 0) && caution(t('edit.grace')),
     fit?.private && caution(t('preview.refit')),
     sent.map(({ destination: name, count: n }) => caution(t('edit.events', { name, n }))),
     !sent.length && h('p', {}, t('edit.events.none')),
