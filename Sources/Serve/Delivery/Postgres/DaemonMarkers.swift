@@ -28,7 +28,7 @@ package final class DaemonMarkers {
         if end < next { throw TableFeed.replaced }
         if end == next { return false }
         var hasChanged = false
-        try reader.read(partition, from: next, end: end, progress: {}) { record in
+        func add(_ record: RawRecord) {
             pause.add(record)
             guard let key = record.key else { return }
             // A restore or recount may move customers into a shard whose marker says that it has none.
@@ -36,6 +36,7 @@ package final class DaemonMarkers {
             guard key.starts(with: prefix.utf8) else { return }
             (shards[String(decoding: key, as: UTF8.self)], hasChanged) = (record.value.flatMap { .init($0) }, true)
         }
+        try reader.read(partition, from: next, end: end, progress: {}, body: add)
         next = end
         return hasChanged
     }
