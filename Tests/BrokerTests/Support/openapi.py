@@ -116,6 +116,11 @@ def main() -> None:
                 value = parameter.get("example", parameter["schema"].get("const"))
                 # Send each parameter on its own, with a valid and an invalid value.
                 queries += [{parameter["name"]: str(each)} for each in (value, "-") if each is not None]
+            # These succeed only with two parameters together, or with an id that exists.
+            if (method, path) == ("post", "/v1/segments"):
+                queries.append({"name": "Regulars", "where": "orders_total > 3"})
+            if (method, path) == ("delete", "/v1/segments"):
+                queries += [{"id": str(each["id"])} for each in json.loads(request("GET", path, None)[2])["segments"]]
             documented = 0
             for query in queries:
                 target = f"{url_path}?{urllib.parse.urlencode(query)}" if query else url_path
