@@ -1,6 +1,6 @@
-import Codec
 // Runs a query on this process's read-only replicas of all shards, and waits for the results. Each replica is
 // maintained by a follower, a thread that replays the daemon's journal topic.
+import Codec
 import Engine
 import Model
 import Synchronization
