@@ -152,6 +152,9 @@ static const rfmd_asset assets[] = {
     {"Page/terms.js", (const unsigned char[]){
 #embed "../../Serve/Cockpit/Page/terms.js"
     , 0}},
+    {"Page/templates.js", (const unsigned char[]){
+#embed "../../Serve/Cockpit/Page/templates.js"
+    , 0}},
     {"Page/tiers.js", (const unsigned char[]){
 #embed "../../Serve/Cockpit/Page/tiers.js"
     , 0}},

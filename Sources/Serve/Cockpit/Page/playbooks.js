@@ -1,47 +1,14 @@
 // Starts a playbook from a template, and pauses, resumes or ends it.
-import { names, may, number } from './api.js';
-import { h, t, bestName, num, ordered, pct, playbookName, rich } from './ui.js';
+import { may, number } from './api.js';
+import { h, t, bestName, num, pct, playbookName, rich, topTier } from './ui.js';
 import { inputField, InvalidField, openDialog, selectField } from './dialog.js';
 import { apply, editButton, mayManage, review } from './edits.js';
 import { caution } from './fit.js';
 import { inWords } from './meaning.js';
 import { figure } from './uplift.js';
+import { definitionOf, reminderEdits, REMINDER_TAG, startingEdits, templates } from './templates.js';
 
-/**
- * @typedef {import('./edits.js').Edits} Edits
- * @typedef {Object} Template The keys of a playbook, and these:
- * @property {string} [tagRule] The rule of the trigger's tag, for a shop that lacks that tag.
- * @property {string | false} [missing] What the configuration must have first.
- */
-
-/** @type {(edits: Edits) => Object<string, Template>} */
-function templates({ declared: { attributes, actions } }) {
-  const tagged = (tag, tagRule) => ({ trigger: { tag }, tagRule }),
-    ladder = names.ladders[0]?.name,
-    topTier = end => ({ trigger: { ladder, [end]: ordered(ladder)[0] }, missing: !ladder && 'preset: adaptive' }),
-    born = Object.keys(attributes).find(name => attributes[name] === 'date' && /born|birth|^dob$/.test(name)),
-    cart = ['cart', 'add_to_cart'].find(name => actions.includes(name)),
-    lapse = names.warnings.some(({ name }) => name === 'overdue')
-      ? { trigger: { warning: 'overdue' } }
-      : tagged('lapsed', 'orders_total >= 2 && recency >= 60');
-  return {
-    win_back: { ...lapse, again: '60d' },
-    second_order: { ...tagged('one_order_only', 'orders_total == 1 && recency >= 14'), again: '365d' },
-    downgrade_reminder: { ...topTier('from'), again: '90d' },
-    top_tier_welcome: { ...topTier('to'), again: '365d' },
-    abandoned_cart: {
-      ...tagged('abandoned_cart', `since("${cart}") >= 1h && since("${cart}") < 7d && !ordered_since("${cart}")`),
-      again: '7d',
-      missing: !cart && 'actions: [cart]',
-    },
-    birthday: {
-      ...tagged('birthday_soon', `anniversary(customer.${born}, 7d)`),
-      again: '300d',
-      on_order: 'continue',
-      missing: !born && 'attributes: { born: date }',
-    },
-  };
-}
+/** @typedef {import('./edits.js').Edits} Edits */
 
 /** @type {(reach: Object, isEstimate: boolean) => HTMLElement[]} Whom a playbook would have reached. */
 export function reachFigures(reach, isEstimate) {
@@ -73,7 +40,7 @@ const body = ({ reach }) => [h('p', {}, t('playbook.from.now')), reach.map(outlo
 
 /** @type {(edits: Edits, campaigns: {name: string}[], values: Object<string, string>) => Promise<boolean>} */
 function start(edits, campaigns, { template, to, holdout, code }) {
-  const { tagRule, missing, ...keys } = templates(edits)[template],
+  const { tagRule, missing, ...keys } = templates(edits, topTier())[template],
     { tag } = keys.trigger,
     share = number(holdout.replace(',', '.')),
     taken = [...campaigns, ...playbooksOf(edits)].map(({ name }) => name);
@@ -81,14 +48,14 @@ function start(edits, campaigns, { template, to, holdout, code }) {
   if (share === null || share >= 100) throw new InvalidField('holdout', t('oneoff.holdout.invalid'));
   let name = template;
   for (let n = 2; taken.includes(name); n += 1) name = `${template}_${n}`;
-  const definition = { name, ...keys, holdout: `${share}%`, ...(to && { to }), ...(code && { with: { code } }) },
-    changes = [{ kind: 'playbook', name, definition }];
-  const ownRule = edits.objects.find(each => each.kind === 'tag' && each.name === tag)?.definition.when;
-  if (tag && !ownRule) changes.push({ kind: 'tag', name: tag, definition: { name: tag, when: tagRule } });
+  const choices = { name, holdout: `${share}%`, ...(to && { to }), ...(code && { with: { code } }) },
+    changes = startingEdits(edits, topTier(), { tagRule, ...keys }, choices),
+    ownRule = tagRule && definitionOf(edits.objects, 'tag', tag)?.when;
   const overlaps = trigger => Object.entries(keys.trigger).every(([key, x]) => [trigger?.[key]].flat().includes(x)),
     twin = playbooksOf(edits).find(each => !each.paused && overlaps(each.definition?.trigger));
   const cautions = [
     twin && caution(t('playbook.twin', { name: playbookName(twin.name) })),
+    changes.some(({ kind }) => kind === 'ladder') && caution(t('playbook.grace')),
     ownRule && ownRule !== tagRule && caution(h('span', {}, rich('playbook.own.tag', { x: inWords(ownRule) }))),
   ];
   return review(
@@ -105,7 +72,7 @@ function start(edits, campaigns, { template, to, holdout, code }) {
 export const startButton = (edits, campaigns) =>
   mayManage() &&
   editButton(t('playbook.open'), 'primary', () => {
-    const all = templates(edits),
+    const all = templates(edits, topTier()),
       choice = selectField('template', t('playbook.template'), Object.keys(all).map(key => [key, playbookName(key)])),
       description = h('p', { 'aria-live': 'polite' }),
       destinations = edits.destinations.map(({ name, kind }) => [name, name + t('aside', { x: kind })]);
@@ -148,10 +115,14 @@ export function playbookControls(edits, name) {
     end = words =>
       review(removal(paused ? ['playbook', 'pause'] : ['playbook']), { ...words, body: () => t('playbook.end.text') }),
     mayChange = mayManage() && !isOneOff;
+  const repairs = definition?.trigger.tag === REMINDER_TAG && topTier() ? reminderEdits(edits.objects, topTier()) : [],
+    isStale = repairs.length > 0;
   const buttons = [
+    isStale && mayChange && button('playbook.update', words => review({ revision, changes: repairs }, words)),
     !paused && may('export') && button(isOneOff ? 'playbook.end' : 'playbook.pause', pause),
     paused && mayChange && button('playbook.resume', resume),
     source === 'edit' && mayChange && button('playbook.end', end),
   ];
-  return [paused && caution(t('playbook.paused')), h('div', { class: 'buttons' }, buttons)];
+  const notice = paused ? 'playbook.paused' : isStale && 'playbook.stale';
+  return [notice && caution(t(notice)), h('div', { class: 'buttons' }, buttons)];
 }

@@ -1,10 +1,11 @@
 // A manager's tools in the Rules view: Apply, labels, presets, removal, and the history with Undo.
 import { address, ask, href, keep, typed } from './api.js';
-import { h, t, card, clock, day, rungName, zh } from './ui.js';
+import { h, t, card, clock, day, rungName, topTier, zh } from './ui.js';
 import { inputField, openDialog, selectField } from './dialog.js';
 import { difference, objectName } from './difference.js';
 import { editButton, review } from './edits.js';
 import { caution } from './fit.js';
+import { withReminder } from './templates.js';
 
 /**
  * @typedef {import('./edits.js').Edits} Edits
@@ -33,7 +34,7 @@ export const applyButton = (edits, changed) =>
       revision = /^\d+$/.test(q.revision) ? Math.min(+q.revision, edits.revision) : edits.revision;
     // Once the user knows of the other change, their draft continues from it.
     const onConflict = () => keep({ ...q, revision: null });
-    const draft = { revision, file: edits.file, changes };
+    const draft = { revision, file: edits.file, changes: withReminder(edits, topTier(), changes) };
     if (await review(draft, { title: t('edit.review'), onConflict })) location.hash = href('rules');
   });
 

@@ -55,6 +55,8 @@ export const actionName = name => name && known('action', name);
 export const tagName = name => known('tag', name);
 // A playbook that the page has named after its template, such as win_back_2, goes by the template's words.
 export function playbookName(name) {
+  const sent = names.campaigns?.find(({ playbook }) => playbook === name);
+  if (sent) return sent.name;
   const [, template, n] = name.match(/^(\w+?)(?:_(\d+))?$/) ?? [],
     words = session.editing && catalog[`template.${template}`];
   return words ? [words, n].join(' ').trim() : name;
@@ -78,6 +80,7 @@ export const ordered = ladder =>
   rungsOf(ladder)
     .toSorted((a, b) => a.rank - b.rank)
     .map(r => r.name);
+export const topTier = () => names.ladders[0] && { name: names.ladders[0].name, top: ordered(names.ladders[0].name)[0] };
 // The label of the best rung of the first ladder, or undefined if there is no ladder.
 export const bestName = () => names.ladders[0] && rungName(names.ladders[0].name, ordered(names.ladders[0].name)[0]);
 
