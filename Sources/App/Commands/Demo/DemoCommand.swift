@@ -28,7 +28,7 @@ final class DemoCommand {
     private static let group = "rfmd-demo"
     /// The playbook (automated campaign) to which the simulated shoppers respond. The demo's other playbook has too few
     /// customers for a verdict.
-    private static let reminder = "cart_reminder"
+    private static let reminder = "abandoned_cart"
     private static let nextStep = "see your own customers with 'rfmd explore orders.csv'"
     /// The time limit for joining the group, in milliseconds. The embedded broker takes 3 s.
     private static let startMilliseconds: Int64 = 30_000
@@ -172,7 +172,6 @@ final class DemoCommand {
             attributes: { region: text, born: date, customer_type: text, marketing: consent, name: contact, email: contact }
             dimensions: [category, product, channel, coupon]
             actions: [view, cart, share, review]
-            contact: { quiet: "21:00-09:00" }
             campaigns: { feedback: true, margin: 40% }
             playbooks:
               - { name: \(DemoCommand.reminder), trigger: { tag: abandoned_cart }, holdout: 50%, again: 60d,
