@@ -13,10 +13,11 @@ struct CampaignShop {
 
     init(
         _ shop: TestShop, path: String = Database.inMemory, _ settings: CampaignSettings = CampaignSettings(),
-        senderStatus: String? = nil
+        senderStatus: String? = nil, now: Int64? = nil
     ) throws {
         recorder = try CampaignRecorder(path, settings) { Issue.record("\($0)") }
         var options = shop.cockpit.options
+        if let now { options.now = { now } }
         if let senderStatus { options.senderStatus = { .success(senderStatus) } }
         cockpit = Cockpit(shop.cockpit.shards, options, campaignRecorder: recorder)
     }

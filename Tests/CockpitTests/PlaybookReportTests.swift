@@ -51,6 +51,18 @@ import Testing
         #expect(counts.map { $0.string("name") } == ["win_back"] && counts.first?.number("triggered") == 5)
     }
 
+    /// It is noon, and the campaign was sent at 08:00.
+    @Test(arguments: [(7, nil, nil), (9, "09", nil), (13, "13", "13")] as [(Int, String?, String?)])
+    func theCampaignsSayWhenQuietHoursEnd(endHour: Int, postponed: String?, quiet: String?) throws {
+        var version = version(.once(TestShop.now - 4 * 3_600_000))
+        version.contact.quiet = .init(start: 21 * 60, end: endHour * 60)
+        let shop = try CampaignShop(NamedShop.make(version), now: TestShop.now)
+        func time(_ hour: String) -> String { "2026-02-25T\(hour):00:00.000Z" }
+        #expect(try shop.listed().map { $0["postponed_until"] as? String } == [postponed.map(time)])
+        let until = quiet.map { "\"\(time($0))\"" } ?? "null"
+        #expect(shop.send("GET /v1/campaigns").text.contains("\"quiet_until\":\(until)"))
+    }
+
     @Test func withoutPlaybooksNoResponseMentionsThem() throws {
         let shop = try NamedShop.make()
         #expect(try (shop.json("/v1/playbooks/reach")["playbooks"] as? [Any])?.count == 0)

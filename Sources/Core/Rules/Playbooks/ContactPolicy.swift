@@ -35,6 +35,15 @@ package struct ContactPolicy: Sendable, Equatable {
             return minutes(until: Int(sinceMidnight / 60_000)) < minutes(until: end)
         }
 
+        /// Returns when the quiet hours end, or nil if `timestamp` is outside them. It advances a minute at a time,
+        /// because the time zone's offset may change in between.
+        package func end(after timestamp: Int64, in zone: ZoneTable) -> Int64? {
+            guard contain(timestamp, in: zone) else { return nil }
+            var time = timestamp - timestamp % 60_000
+            repeat { time += 60_000 } while contain(time, in: zone)
+            return time
+        }
+
         private func minutes(until minute: Int) -> Int { (minute - start + Self.minutesPerDay) % Self.minutesPerDay }
     }
 

@@ -46,15 +46,24 @@ extension Cockpit {
         let name = request.parameters["name"] ?? ""
         let summaries = try campaignSummaries().filter { name.isEmpty || $0.campaign.name == name }
         let metadata = shards.query { _ in }
+        let defaults = campaignRecorder?.settings ?? CampaignSettings()
+        func endOfQuiet(_ time: Int64) -> Int64? { version.contact.quiet?.end(after: time, in: version.zone) }
         return json { json in
             metadata.write(to: json)
+            json.timestamp("quiet_until", endOfQuiet(options.now()))
+            json.object("defaults") {
+                json.measurement("window_days", PlaybookSource.days(defaults.window))
+                json.ratio("margin", defaults.margin)
+            }
             json.array("campaigns") {
                 for summary in summaries {
                     let result = JSONWriter()
                     CampaignResult(summary.campaign).write(to: result, exponent: version.money.exponent)
+                    let sentAt = version.playbooks.first { $0.name == summary.campaign.name }?.onceTime
                     json.object {
                         json.members(result.out.array.dropFirst().dropLast())
                         json.number("unmeasurable", Int64(summary.unmeasurable))
+                        if let end = sentAt.flatMap(endOfQuiet) { json.timestamp("postponed_until", end) }
                         writeSelection(of: summary, version.playbooks, to: json)
                     }
                 }

@@ -21,14 +21,7 @@ package struct ActionPolicy: Sendable, Equatable {
 
     package init() {}
 
-    /// Returns when the quiet hours end, or nil if `now` is outside them. It advances a minute at a time, because the
-    /// time zone's offset may change in between.
-    func endOfQuiet(at now: Int64) -> Int64? {
-        guard let quiet, quiet.contain(now, in: zone) else { return nil }
-        var end = now - now % 60_000
-        repeat { end += 60_000 } while quiet.contain(end, in: zone)
-        return end
-    }
+    func endOfQuiet(at now: Int64) -> Int64? { quiet?.end(after: now, in: zone) }
 }
 
 /// Decides whether an action that is not stale must wait at a given moment. It waits during quiet hours, and whenever
