@@ -174,9 +174,11 @@ import Testing
         #expect(try file.applying([edit(.pause, "back", nil)], after: edits).configuration.version == file.version)
     }
 
-    @Test func turningEditingOnNeedsARestartAndKeepsTheVersion() throws {
+    @Test func turningEditingOnNeedsARestartAndAddsOnlyDestinationsToTheVersion() throws {
         let off = try Self.load(["cockpit": "{}"])
-        #expect(off.editableRules == nil && off.version == file.version)
+        var expected = off.version
+        expected.playbooks[0].destinations = ["crm"]
+        #expect(off.editableRules == nil && file.version == expected)
         #expect(file.keysRequiringRestart(after: off) == ["cockpit.editing"])
     }
 }

@@ -62,23 +62,12 @@ extension Configuration {
         settings.cockpit.allowsEditing && written.kind != .postgres || !ChosenEvents(written, settings).routes.isEmpty
     }
 
-    /// Sets the parts of a destination that an edit can change. It reads no secret, so it cannot fail.
+    /// Sets the tags and labels of a destination, which are all that an edit can change about it.
     package func applyingRules(to destination: Destination) -> Destination {
-        guard let written = settings.destinations.first(where: { $0.name.value == destination.name }) else {
-            return destination
-        }
         var destination = destination
-        if written.kind == .postgres {
-            destination.ladders = ProfileField.names(ofLadders: version.ladders.map(\.name))
-            return destination
-        }
-        destination.tags = written.kind.isMarketing ? settings.tags.map(\.name.value) : []
-        destination.actions.routes = ChosenEvents(written, settings).routes
-        // A removed playbook or ladder keeps its entry, because its messages may still be queued.
-        for playbook in settings.playbooks where takesActions(written) {
-            destination.actions.consents[playbook.name.value] = playbook.consent?.value
-        }
-        for ladder in settings.ladders {
+        destination.tags = destination.kind.isMarketing ? settings.tags.map(\.name.value) : []
+        // A removed ladder keeps its entry, because its messages may still be queued.
+        for ladder in settings.ladders where destination.kind.isChat {
             let labels = ladder.rungs.map { ($0.name, $0.labels[destination.language.rawValue] ?? $0.name) }
             destination.rungLabels[ladder.name.value] = Dictionary(labels) { first, _ in first }
         }
@@ -135,6 +124,10 @@ extension Configuration {
         destination.policy.requiresConsent = version.contact.requiresConsent
         let getsActions = takesActions(written)
         if getsActions { (destination.actions.quiet, destination.actions.zone) = (version.contact.quiet, version.zone) }
+        destination.actions.routes = ChosenEvents(written, settings).routes
+        for playbook in settings.playbooks where getsActions {
+            destination.actions.consents[playbook.name.value] = playbook.consent?.value
+        }
         // A marketing system with `contact` gets the current consents with each contact.
         if written.kind.isMarketing ? written.contact == nil : written.kind.isChat || getsActions {
             destination.watchedConsents = rules.consentFields.map { rules.schema.attributes[$0].name }
@@ -151,6 +144,7 @@ extension Configuration {
         if written.kind == .postgres {
             destination.url = read(written.url) { PostgresConnection.problem(withURL: $0.revealed()) }
             destination.table = written.table ?? destination.table
+            destination.ladders = ProfileField.names(ofLadders: version.ladders.map(\.name))
             return destination
         }
         destination.url = read(written.url) { WebPool.problem(withURL: $0.revealed()) }

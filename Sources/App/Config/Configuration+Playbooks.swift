@@ -71,6 +71,14 @@ extension Configuration {
 }
 
 extension Settings {
+    var playbookSources: [PlaybookSource] {
+        playbooks.map { playbook in
+            var source = PlaybookSource(playbook)
+            if cockpit.allowsEditing { source.destinations = playbook.arms.map { $0.action.destination?.value } }
+            return source
+        }
+    }
+
     /// The destination of each arm that has one.
     var actionRoutes: [(playbook: String, arm: String, destination: String)] {
         playbooks.flatMap { playbook in

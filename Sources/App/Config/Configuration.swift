@@ -123,7 +123,7 @@ package struct Configuration: Sendable {
     private static func compile(_ settings: Settings, into version: inout Version, _ problems: Problems) -> Ruleset? {
         (version.ladders, version.tags) = (settings.ladders.map(LadderSource.init), settings.tags.map(TagSource.init))
         version.warnings = settings.warnings.map(WarningSource.init)
-        version.playbooks = settings.playbooks.map(PlaybookSource.init)
+        version.playbooks = settings.playbookSources
         do throws(RulesetProblem) {
             let rules = try version.ruleset()
             ConfigurationValidator(problems: problems).ladderNames(settings, rules)

@@ -77,8 +77,8 @@ package struct Destination: Sendable, Equatable {
 }
 
 extension Destination {
-    /// Whether a later refusal, or the pause after a restore, can stop a queued message.
-    package var readsContactLedger: Bool { kind.isMarketing || !watchedConsents.isEmpty || !actions.routes.isEmpty }
+    /// Whether a later refusal, or the pause after a restore, can stop a queued event. Either can stop any action.
+    package var readsContactLedger: Bool { kind.isMarketing || !watchedConsents.isEmpty }
 
     /// Returns the number of messages that count towards `queueLimit`. If a contact is looked up, refused messages do
     /// not count: many customers may lack that contact, and their messages must not block reading from Kafka.
@@ -93,9 +93,15 @@ extension Destination {
         kind.isMarketing && (!policy.mayContact(event.consents) || event.mayCloseFormerID && contact == nil)
     }
 
+    /// The sender's file decides only for an action that does not state its destination.
+    func receives(_ action: OutputEvent.Action) -> Bool {
+        action.stated.map { $0.destination == name } ?? actions.routes.contains(action.route)
+    }
+
     /// Applies the contact policy. An action follows its playbook's consent.
     func mayContact(_ consents: [String: Bool], for event: OutputEvent) -> Bool {
-        policy.mayContact(consents, named: event.action.flatMap { actions.consents[$0.route.playbook] })
+        if let stated = event.action?.stated { return policy.mayContact(consents, named: stated.consent) }
+        return policy.mayContact(consents, named: event.action.flatMap { actions.consents[$0.route.playbook] })
     }
 
     /// Makes an error message from a receiver or libcurl safe to store and log. Removes this destination's secrets,

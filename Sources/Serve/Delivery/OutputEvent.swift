@@ -17,6 +17,8 @@ package struct OutputEvent: Sendable {
     /// automated campaign) to contact a customer.
     struct Action: Sendable {
         var route: ActionPolicy.Route
+        /// The destination and consent under the rules that made the action. Only editable rules state them.
+        var stated: (destination: String?, consent: String?)?
         /// The id that an action and its withdrawal share.
         var trial: String
         /// The playbook's phase and the time at which the action expires, or nil for a withdrawal.
@@ -73,6 +75,7 @@ package struct OutputEvent: Sendable {
         if kind == .actionDue {
             guard let phase = data.string("phase"), let end = data.time("expires_at") else { return nil }
             action?.due = (phase, end)
+            action?.stated = data.member("route").map { ($0.string("to"), $0.string("consent")) }
         }
         if readsFields { addFields(of: data, path: []) }
     }

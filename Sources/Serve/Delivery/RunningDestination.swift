@@ -76,20 +76,18 @@ package final class RunningDestination: DestinationRunner {
     private static let drainTime: Int64 = 5_000
 
     /// Starts both threads. `report` is called from either of them. `erasures` returns the list of erased customers,
-    /// and is nil if erasure is not configured.
+    /// and is nil if erasure is not configured. Sending begins once `maySend` returns true.
     package init(
         _ destination: Destination, _ topics: DestinationTopics, _ queue: DeliveryQueue, _ ports: FeedPorts,
         erasures: (@Sendable () -> KnownErasures)? = nil, refusals: KnownRefusals? = nil,
+        maySend: @escaping @Sendable () -> Bool = { true },
         report: @escaping @Sendable (DeliveryEvent) -> Void
     ) {
         (self.destination, self.topics, self.queue, self.report) = (destination, topics, queue, report)
         (self.erasures, self.refusals) = (erasures, refusals)
         feedThread.start("feed") { [self] in feedThread.repeatUntilStopped(pause: 1_000) { read(ports) } }
         senderThread.start("sender") { [self] in
-            senderThread.repeatUntilStopped(pause: 1_000) {
-                // Queued messages are sent even while Kafka cannot be read.
-                if (try? ports.isOutdated()) != true { send() }
-            }
+            senderThread.repeatUntilStopped(pause: 1_000) { if maySend() { send() } }
         }
     }
 
@@ -131,7 +129,6 @@ package final class RunningDestination: DestinationRunner {
                 }
             }
         } catch {
-            if error is TopicFeed.Outdated { return }
             let queueProblem = (error as? DatabaseFailure).map { "the queue cannot be written: \($0.text)" }
             let text = queueProblem ?? "Kafka cannot be read: \(TransportFailure.text(of: error))"
             state.withLock { $0.readingProblem = text }

@@ -24,9 +24,6 @@ package struct DestinationTopics: Sendable, Equatable {
 
 /// Only one thread may use a feed. After an error, the feed must be replaced, and the new one resumes from the queue.
 final class TopicFeed {
-    /// An edit has changed the destination. Its successor reads the unstored records again.
-    struct Outdated: Error {}
-
     private let destination: Destination
     private let topics: DestinationTopics
     private let queue: DeliveryQueue
@@ -176,7 +173,6 @@ final class TopicFeed {
         for (partition, end) in try queue.offsets(in: "restored_offsets") where end <= ends[partition] ?? 0 {
             if next[partition] ?? end < end { backlog[partition.topic, default: [:]][partition] = end }
         }
-        if (try? ports.isOutdated()) == true { throw Outdated() }
         guard next != offsets else { return }
         // Close the old consumer before the new one connects.
         tail = nil
@@ -201,8 +197,6 @@ final class TopicFeed {
             })
         for (partition, offset) in reached { reached[partition] = min(offset, end(partition)) }
         if reached.isEmpty { return (0, true) }
-        // The records may come from a playbook that this destination does not know yet.
-        if try ports.isOutdated() { throw Outdated() }
         if hasLateRecord { try queue.trackLateRecord(now: clock.now()) }
         try queue.append(entries, skipped: skipped, offsets: reached, now: clock.now())
         return (entries.count, false)

@@ -9,8 +9,6 @@ package struct FeedPorts: Sendable {
     let source: @Sendable (Int) throws -> any RecordSource
     /// Returns the log start offset and the end offset of every partition of the given topics.
     package let ranges: @Sendable ([String]) throws -> Ranges
-    /// Whether the rules with which the feed was started have been edited.
-    package var isOutdated: @Sendable () throws -> Bool = { false }
 
     package init(
         source: @escaping @Sendable (Int) throws -> any RecordSource,

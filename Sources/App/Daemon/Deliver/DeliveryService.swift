@@ -43,9 +43,7 @@ package final class DeliveryService: Sendable {
     private let startupKeys: [String: [String]]
     /// Follows the topic of erased customer ids. It is set only if erasure is configured.
     private let watch: ErasureWatch?
-    private let refusalWatch: RefusalWatch
-    /// Nil if editing is off.
-    private let edits: EditFollower?
+    private let versions: VersionsWatch
     private let hasBackups: Bool
     private let slots = Mutex<[Slot]>([])
 
@@ -74,8 +72,7 @@ package final class DeliveryService: Sendable {
         startupKeys = DeliveryService.startupKeys(configuration)
         watch = configuration.erasure.map { ErasureWatch($0, folder: folder, logger) }
         hasBackups = configuration.settings.backup.folder != nil
-        refusalWatch = RefusalWatch(client, topic: configuration.outputs.versions, logger)
-        edits = configuration.settings.cockpit.allowsEditing ? EditFollower(configuration, client) : nil
+        versions = VersionsWatch(configuration, client, logger)
         apply(destinations)
         watch?.start(client, topic: configuration.outputs.erased)
     }
@@ -100,7 +97,7 @@ package final class DeliveryService: Sendable {
         }
         do throws(SettingsProblems) {
             let destinations = try configuration.destinations()
-            edits?.reload(configuration)
+            versions.reload(configuration)
             apply(destinations)
         } catch {
             throw TextFailure(text: error.problems.map(\.description).joined(separator: "\n"))
@@ -111,7 +108,7 @@ package final class DeliveryService: Sendable {
         var old = slots.withLock { $0 }
         var new: [Slot] = []
         for var configured in destinations {
-            if let edits { configured.destination = edits.edited(configured.destination) }
+            configured.destination = versions.edited(configured.destination)
             let name = configured.destination.name
             guard let index = old.firstIndex(where: { $0.name == name }) else {
                 new.append(Slot(configured: configured, log: DestinationLog(name, logger)))
@@ -149,7 +146,7 @@ package final class DeliveryService: Sendable {
         if watch?.setActiveDestinations(Set(queued.map(\.name))) == false { return }
         var next: [Slot] = []
         for var slot in current {
-            if let edited = edits?.edited(slot.configured.destination), edited != slot.configured.destination {
+            if case let edited = versions.edited(slot.configured.destination), edited != slot.configured.destination {
                 slot.configured.destination = edited
                 if slot.running != nil { slot.restart() }
             }
@@ -169,13 +166,13 @@ package final class DeliveryService: Sendable {
         var erasures: (@Sendable () -> KnownErasures)?
         if let watch { erasures = { watch.known } }
         do throws(DatabaseFailure) {
-            var ports = FeedPorts(client, destination: slot.name)
-            if let edits { ports.isOutdated = { try edits.isOutdated(destination) } }
+            let ports = FeedPorts(client, destination: slot.name)
             if destination.kind == .postgres, let topic = slot.configured.topics.events.first {
                 slot.running = RunningTable(
                     destination, topic: topic, ports,
-                    markers: { [client, versions = refusalWatch.partition.topic] in
-                        DaemonMarkers(try client.reader("markers"), topic: versions, group: client.group)
+                    markers: { [client, versions] in
+                        DaemonMarkers(
+                            try client.reader("markers"), topic: versions.partition.topic, group: client.group)
                     },
                     tombstoneRetention: { [client] in
                         Int64(try client.admin().configuration(of: topic)["delete.retention.ms"] ?? "") ?? 86_400_000
@@ -183,10 +180,11 @@ package final class DeliveryService: Sendable {
             } else {
                 let queue = try DeliveryQueue(path, overwritesDeleted: watch != nil)
                 let mayBePaused = try queue.wasRestored() || hasBackups
+                let readsLedger = destination.readsContactLedger || slot.configured.topics.actions != nil
                 slot.running = RunningDestination(
                     destination, slot.configured.topics, queue, ports, erasures: erasures,
-                    refusals: destination.readsContactLedger ? refusalWatch.start(isRequired: mayBePaused) : nil
-                ) { log.record($0) }
+                    refusals: readsLedger ? versions.start(isRequired: mayBePaused) : nil,
+                    maySend: { [versions] in versions.isCurrent(destination) }, report: log.record)
             }
             slot.openingProblem = nil
             logger.notice(
@@ -238,7 +236,7 @@ package final class DeliveryService: Sendable {
     /// the brokers.
     package func stop() {
         watch?.stop()
-        refusalWatch.stop()
+        versions.stop()
         let running = slots.withLock { $0 }.compactMap(\.running)
         for destination in running { destination.requestStop() }
         let (clock, deadline) = (TrustedClock(), TrustedClock.monotonic() + DeliveryService.stopTimeout)

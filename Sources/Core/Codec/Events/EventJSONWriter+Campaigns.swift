@@ -15,7 +15,7 @@ struct CampaignTemplate {
         /// The `holdout` and `weights` members, which give the shares of the control group and of the arms. They appear
         /// only in `trialEntered` events.
         var shares: JSONFragments.Piece
-        /// Each arm's `with` member, which holds its parameters.
+        /// Each arm's `with` member, which holds its parameters, and its `route` member if it has one.
         var parameters: [JSONFragments.Piece]
     }
 
@@ -40,6 +40,11 @@ extension CampaignTemplate.Playbook {
             case .once(let time): ("once", JSONFragments.json(CivilTime.text(time)))
             case .ladder(let name, _, _): ("ladder", JSONFragments.json(name))
             }
+        let routes = source.destinations.map { destination in
+            let members = [("to", destination), ("consent", source.consent)]
+            return ",\"route\":"
+                + object(members.map { key, name in (key, name.map { JSONFragments.json($0) } ?? "null") })
+        }
         let holdout = ByteBuffer()
         holdout.appendMillionths(Int64(source.holdout * 1_000_000 / Assignment.buckets))
         self.init(
@@ -47,9 +52,9 @@ extension CampaignTemplate.Playbook {
             shares: fragments.add(
                 ",\"holdout\":\(String(decoding: holdout.bytes, as: UTF8.self)),\"weights\":"
                     + object(source.arms.map { ($0.name, String($0.weight)) })),
-            parameters: source.arms.map { arm in
+            parameters: source.arms.enumerated().map { index, arm in
                 let members = arm.parameters.sorted { $0.key < $1.key }.map { ($0.key, JSONFragments.json($0.value)) }
-                return fragments.add(",\"with\":" + object(members))
+                return fragments.add(",\"with\":" + object(members) + (routes.isEmpty ? "" : routes[index]))
             })
     }
 }

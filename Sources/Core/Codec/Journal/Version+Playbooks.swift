@@ -12,8 +12,9 @@ extension Version {
         for flag in [contact.requiresConsent, contact.readsFeedback] { buffer.append(UInt8(flag ? 1 : 0)) }
         buffer.append(UInt32(playbooks.count))
         for playbook in playbooks { playbook.append(to: buffer) }
-        guard playbooks.contains(where: { $0.onOrder != nil }) else { return }
+        guard playbooks.contains(where: { $0.onOrder != nil || !$0.destinations.isEmpty }) else { return }
         for playbook in playbooks { buffer.appendOptional(playbook.onOrder?.rawValue) }
+        for destination in playbooks.flatMap(\.destinations) { buffer.appendOptional(destination) }
     }
 
     mutating func readPlaybooks(_ reader: inout ByteReader) throws(ByteReader.CorruptDataError) {
@@ -27,6 +28,10 @@ extension Version {
         if reader.remaining == 0 { return }
         for index in playbooks.indices {
             playbooks[index].onOrder = try reader.readStrings().first.flatMap(OrderReaction.init)
+        }
+        if reader.remaining == 0 { return }
+        for index in playbooks.indices {
+            for _ in playbooks[index].arms { playbooks[index].destinations.append(try reader.readStrings().first) }
         }
     }
 }

@@ -1,6 +1,6 @@
 // The configured definition of a playbook (docs/playbooks.md). A playbook is an automated campaign: after a trigger
 // fires, the customer enters it and is assigned to one of its arms (variants of the action) or to the holdout (control
-// group). This type has only what affects the engine's decisions, so it leaves out destinations and costs.
+// group). This type has only what affects the engine's decisions and events, so it leaves out costs.
 import Model
 
 package struct PlaybookSource: Sendable, Equatable {
@@ -52,6 +52,9 @@ package struct PlaybookSource: Sendable, Equatable {
     package var consent: String?
     /// If nil, an order ends the playbook unless a move to a better rung triggered it.
     package var onOrder: OrderReaction?
+    /// Each arm's destination, which its actions then carry. It is empty unless the rules can be edited, because the
+    /// sender otherwise finds the destinations in its own file.
+    package var destinations: [String?] = []
 
     /// The valid values of `wait` and `again`. The upper bound is how long rfmd remembers a customer's entries.
     package static let delays: ClosedRange<Int64> = 0...ContactHistory.Entry.lifetime

@@ -159,7 +159,7 @@ extension DeliveryQueue.Entry {
     /// Consent is not checked, because the daemon has already checked it.
     init?(_ event: OutputEvent, _ action: OutputEvent.Action, body: [UInt8], for destination: Destination) {
         let isDue = action.due != nil
-        if isDue && !destination.actions.routes.contains(action.route) { return nil }
+        if isDue && !destination.receives(action) { return nil }
         self.init(event, body: body, sendsEvent: isDue || destination.kind == .webhook && !action.isErased)
     }
 }

@@ -1,22 +1,28 @@
-// Follows the contact ledger in `rfm.versions` for the sender, from the start of the first destination that needs it.
+// Follows the contact ledger and the cockpit's edits in `rfm.versions`, once a destination of the sender needs them.
+import Config
 import Delivery
 import Feed
 import KafkaTransport
+import Synchronization
 import Telemetry
 import Worker
 
-final class RefusalWatch: Sendable {
+final class VersionsWatch: Sendable {
     private let known: KnownRefusals
+    private let configuration: Mutex<LiveConfiguration>
+    /// Nil until the first read has ended or failed.
+    private let published = Mutex<PublishedFits?>(nil)
     private let client: ClientOptions
     let partition: TopicPartition
     private let logger: Logger
     private let clock = TrustedClock()
     private let thread = FeedThread()
 
-    init(_ client: ClientOptions, topic: String, _ logger: Logger) {
+    init(_ file: Configuration, _ client: ClientOptions, _ logger: Logger) {
         (self.client, self.logger) = (client, logger)
         known = KnownRefusals(group: client.group)
-        partition = TopicPartition(topic: topic, partition: 0)
+        configuration = Mutex(LiveConfiguration(file))
+        partition = TopicPartition(topic: file.outputs.versions, partition: 0)
     }
 
     /// Starts the thread unless it is running, and returns the copy that it keeps up to date.
@@ -28,6 +34,21 @@ final class RefusalWatch: Sendable {
 
     func stop() { thread.requestStop() }
 
+    func reload(_ file: Configuration) { configuration.withLock { $0 = LiveConfiguration(file) } }
+
+    /// Returns the destination under the edits that have been read.
+    func edited(_ destination: Destination) -> Destination {
+        let live = configuration.withLock { $0 }
+        if live.editing == nil { return destination }
+        return live.edited(by: published.withLock { $0 }).configuration.applyingRules(to: destination)
+    }
+
+    /// Whether the destination has the edited tags and labels, as far as Kafka can be read. A webhook needs neither.
+    func isCurrent(_ destination: Destination) -> Bool {
+        if destination.kind == .webhook || configuration.withLock({ $0.editing == nil }) { return true }
+        return published.withLock { $0 != nil } && edited(destination) == destination
+    }
+
     private func run() {
         let reader = ReconnectingReader(connect)
         var next: Int64 = 0
@@ -36,6 +57,7 @@ final class RefusalWatch: Sendable {
                 next = try reader.use { reader throws(TransportFailure) in try load(from: next, reader) }
             } catch {
                 next = 0
+                published.withLock { $0 = $0 ?? PublishedFits(group: client.group) }
                 defer { clock.sleep(2_500) }
                 if case .denied = error {
                     known.markRead(at: clock.now(), isDenied: true)
@@ -63,11 +85,14 @@ final class RefusalWatch: Sendable {
     /// Loads the records from `next` on, or all of them if the topic was replaced. Returns the offset after them.
     private func load(from next: Int64, _ reader: any LogReader) throws(TransportFailure) -> Int64 {
         let (start, end) = (clock.now(), try reader.range(of: partition).end)
-        if end != next {
-            try reader.read(
-                partition, from: end < next ? 0 : next, end: end, progress: {},
-                body: { known.load(key: $0.key, value: $0.value) })
+        let first = end < next ? 0 : next
+        var fits = published.withLock { first == 0 ? nil : $0 } ?? PublishedFits(group: client.group)
+        func add(_ record: RawRecord) {
+            known.load(key: record.key, value: record.value)
+            fits.add(record)
         }
+        if first < end { try reader.read(partition, from: first, end: end, progress: {}, body: add) }
+        published.withLock { [fits] in $0 = fits }
         known.markRead(at: start)
         return end
     }
