@@ -31,7 +31,7 @@ private final class EditedShop: RuleEditor {
 
     let group = "rfmd"
     private let log = Mutex(PublishedFits(group: "rfmd"))
-    private let loaded: Mutex<LoadedFile>
+    private let loaded: Mutex<LiveConfiguration>
     /// Runs between the check of the next draft and its publication.
     let rival = Mutex<(@Sendable () throws -> Void)?>(nil)
     let daemon = Mutex(DaemonReport())
@@ -43,9 +43,9 @@ private final class EditedShop: RuleEditor {
         shards.start([try Self.shard.get()])
     }
 
-    private static func load(_ text: String) throws -> LoadedFile {
+    private static func load(_ text: String) throws -> LiveConfiguration {
         let configuration = try Configuration.load(text: Array(text.utf8), file: "f", isForKafka: false)
-        return try #require(LoadedFile(configuration, changedAt: TrustedClock.systemClocks().real))
+        return LiveConfiguration(configuration, changedAt: TrustedClock.systemClocks().real)
     }
 
     static func replay(_ text: String) throws -> StaticShard {

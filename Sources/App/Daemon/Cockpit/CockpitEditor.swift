@@ -11,26 +11,22 @@ import Telemetry
 import Worker
 
 final class CockpitEditor: RuleEditor {
-    let loaded: Mutex<LoadedFile>
+    let loaded: Mutex<LiveConfiguration>
     private let catalog: FitCatalog
     private let client: any Brokers
     private let topic: String
     private let logger: Logger
     private let isRetiring = Atomic(false)
 
-    init(_ file: LoadedFile, _ catalog: FitCatalog, _ client: any Brokers, _ logger: Logger) {
-        loaded = Mutex(file)
-        (self.catalog, self.client, topic, self.logger) = (catalog, client, file.configuration.outputs.versions, logger)
+    init(_ live: LiveConfiguration, _ catalog: FitCatalog, _ client: any Brokers, _ logger: Logger) {
+        loaded = Mutex(live)
+        (self.catalog, self.client, topic, self.logger) = (catalog, client, live.file.outputs.versions, logger)
     }
 
     var file: any RuleFile { loaded.withLock { $0 } }
     var published: PublishedFits? { catalog.current }
     var group: String { client.group }
-
-    var edited: Configuration? {
-        let file = loaded.withLock { $0 }
-        return published.map { file.edited(file.inForce($0).edits).configuration }
-    }
+    var edited: Configuration? { published.map(loaded.withLock { $0 }.edited(by:))?.configuration }
 
     func publish(_ revision: Revision, after fit: FitRecord?) throws(TransportFailure) -> Bool {
         let objects = revision.edits.map { "\($0.object.kind) \($0.object.name)" }.joined(separator: ", ")
@@ -64,42 +60,24 @@ final class CockpitEditor: RuleEditor {
     }
 }
 
-final class LoadedFile: RuleFile {
-    let configuration: Configuration
-    let changedAt: Int64
-    private let rules: EditableRules
-    /// The same few lists of edits are asked for every second.
-    private let cache = Mutex<[[Edit]: EditedConfiguration]>([:])
-
-    /// Returns nil if editing is off.
-    init?(_ configuration: Configuration, changedAt: Int64) {
-        guard let rules = configuration.editableRules else { return nil }
-        (self.configuration, self.changedAt, self.rules) = (configuration, changedAt, rules)
-    }
-
-    var maxMovedPercent: Int { configuration.settings.fit.maxMovedPercent }
+extension LiveConfiguration: RuleFile {
+    var maxMovedPercent: Int { file.settings.fit.maxMovedPercent }
     var presets: [String] { Configuration.presetNames }
     var destinations: [(name: String, kind: String)] {
-        configuration.settings.destinations.filter { $0.kind != .postgres }.map { ($0.name.value, $0.kind.rawValue) }
+        file.settings.destinations.filter { $0.kind != .postgres }.map { ($0.name.value, $0.kind.rawValue) }
     }
 
     func definitions(ofPreset name: String) -> Definitions? { Configuration.definitions(ofPreset: name) }
-    func base(of object: Edit.Object) -> Digest? { configuration.base(of: object) }
-    func inForce(_ published: PublishedFits) -> EditableRules.Outcome { rules.inForce(published) }
+    func base(of object: Edit.Object) -> Digest? { file.base(of: object) }
+    func inForce(_ published: PublishedFits) -> EditableRules.Outcome {
+        guard let editing else { preconditionFailure("the editor was given a file without editing") }
+        return editing.inForce(published)
+    }
     func applying(_ edits: [Edit]) -> any EditedRules { edited(edits) }
 
     func applying(_ draft: [Edit], after edits: [Edit]) throws(InvalidEdit) -> any EditedRules {
-        do { return try configuration.applying(draft, after: edits) } catch {
+        do { return try file.applying(draft, after: edits) } catch {
             throw InvalidEdit(field: error.field, reason: error.reason)
-        }
-    }
-
-    fileprivate func edited(_ edits: [Edit]) -> EditedConfiguration {
-        cache.withLock { cache in
-            let result = cache[edits] ?? configuration.applying(edits)
-            if cache.count > 32 { cache = [:] }
-            cache[edits] = result
-            return result
         }
     }
 }

@@ -57,7 +57,8 @@ package final class CockpitService {
         options.senderStatus = senderStatus
         let fits = FitCatalog()
         let client = ClientOptions(configuration, instance: "\(configuration.instance)-cockpit")
-        editor = LoadedFile(configuration, changedAt: options.startedAt).map { CockpitEditor($0, fits, client, logger) }
+        let live = LiveConfiguration(configuration, changedAt: options.startedAt)
+        editor = settings.allowsEditing ? CockpitEditor(live, fits, client, logger) : nil
         options.editor = editor
         fitWatcher = configuration.rules.needsFit || editor != nil ? .started(fits, client, configuration.outputs) : nil
         options.heldBackRefit = { fits.current?.heldBack?.movedRatio }
@@ -120,7 +121,8 @@ package final class CockpitService {
 
     func apply(_ configuration: Configuration, changedAt: Int64) {
         if editor == nil { stores.campaigns?.apply(configuration.campaigns) }
-        if let file = LoadedFile(configuration, changedAt: changedAt) { editor?.loaded.withLock { $0 = file } }
+        let live = LiveConfiguration(configuration, changedAt: changedAt)
+        if live.editing != nil { editor?.loaded.withLock { $0 = live } }
     }
 
     /// Keeps the copy of the daemon's state current, but records no history. Call it instead of `poll` while event time

@@ -1,4 +1,4 @@
-// Keeps a loaded configuration file together with its latest edited form.
+// Keeps a loaded configuration file together with its edited forms.
 import Codec
 import Config
 import Synchronization
@@ -16,17 +16,28 @@ final class LiveConfiguration: Sendable {
     let file: Configuration
     /// Nil if editing is off.
     let editing: EditableRules?
-    private let cache = Mutex<(edits: [Edit], result: EditedConfiguration)?>(nil)
+    let changedAt: Int64
+    /// The same few lists of edits are asked for every second.
+    private let cache = Mutex<[[Edit]: EditedConfiguration]>([:])
 
-    init(_ file: Configuration) { (self.file, editing) = (file, file.editableRules) }
+    init(_ file: Configuration, changedAt: Int64 = 0) {
+        (self.file, editing, self.changedAt) = (file, file.editableRules, changedAt)
+    }
+
+    func edited(_ edits: [Edit]) -> EditedConfiguration {
+        cache.withLock { cache in
+            let result = cache[edits] ?? file.applying(edits)
+            if cache.count > 32 { cache = [:] }
+            cache[edits] = result
+            return result
+        }
+    }
 
     func edited(by published: PublishedFits?) -> Edited {
         guard let published, let outcome = editing?.inForce(published) else {
             return Edited(configuration: file, compiled: file.compiled)
         }
-        let cached = cache.withLock { $0?.edits == outcome.edits ? $0?.result : nil }
-        let result = cached ?? file.applying(outcome.edits)
-        cache.withLock { $0 = (outcome.edits, result) }
+        let result = edited(outcome.edits)
         var problems = outcome.skipped.map { "revision \($0): \($1)" }
         for case (let object, .unusable(let problem)) in result.states {
             problems.append("\(object.kind) '\(object.name)': \(problem)")
