@@ -26,7 +26,9 @@ import Worker
                 let headers = record.headers.map {
                     RecordHeader(name: String(decoding: $0.name, as: UTF8.self), value: $0.value)
                 }
-                return .init(key: record.key, value: record.value, headers: headers, timestamp: record.timestamp)
+                var copy = CopiedRecord(key: record.key, value: record.value, headers: headers)
+                copy.timestamp = record.timestamp
+                return copy
             })
     }
 

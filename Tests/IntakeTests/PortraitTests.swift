@@ -7,6 +7,7 @@ import Intake
 import Model
 import Settings
 import Testing
+import Worker
 
 @testable import Commands
 @testable import Config

@@ -87,20 +87,10 @@ struct StateDeletion {
         }
         let producer = try DeadLetterReplay.makeProducer(client)
         defer { producer.close() }
-        while true {
-            let writer = MessageWriter(producer)
-            for partition in used {
-                try writer.add(
-                    topic: writer.topicIndex(partition.topic), partition: partition.partition, key: nil, value: nil,
-                    headers: writer.addHeaders(marker.headers))
-            }
-            switch try writer.commit(.none) {
-            case .committed: return printOut("superseded: the dead letters whose records will be read again\n")
-            case .refused:
-                throw .fatal("'\(outputs.deadLetters)' rejected the recount marker: raise its max.message.bytes")
-            case .retry: continue
-            }
+        if case .refused = try producer.commit(records: used.map { ($0, CopiedRecord(headers: marker.headers)) }) {
+            throw .fatal("'\(outputs.deadLetters)' rejected the recount marker: raise its max.message.bytes")
         }
+        printOut("superseded: the dead letters whose records will be read again\n")
     }
 
     /// The file from which an interrupted command resumes.

@@ -26,22 +26,7 @@ package struct DeadLetterID: Hashable, CustomStringConvertible {
     package var description: String { "\(partition):\(offset)" }
 }
 
-/// A copy of a Kafka record that owns its bytes.
-package struct CopiedRecord {
-    var key: [UInt8]?
-    var value: [UInt8]?
-    var headers: [RecordHeader] = []
-    var timestamp: Int64?
-}
-
 extension CopiedRecord {
-    package init(_ raw: RawRecord, headers: [RecordHeader]) {
-        timestamp = raw.timestamp
-        key = raw.key.map { [UInt8]($0) }
-        value = raw.value.map { [UInt8]($0) }
-        self.headers = headers
-    }
-
     /// Returns the value of the last header with this name, because rfmd appends its headers after those of the
     /// original record.
     func header(_ name: String, from start: Int = 0) -> String? {
@@ -126,8 +111,8 @@ final class DeadLetterQueue {
         let partitions = topics[outputs.deadLetters] ?? 0
         endOffsets = try topics.partitions(of: topic).map(reader.range).map(\.end)
         for partition in 0..<partitions {
-            try read(partition) { (offset, record) throws(TransportFailure) in
-                self.supersession.add(record, at: DeadLetterID(partition: partition, offset: offset))
+            try read(partition) { record throws(TransportFailure) in
+                self.supersession.add(record, at: DeadLetterID(partition: partition, offset: record.offset))
                 guard record.errorHeader("reason") == nil,
                     let replayed = record.header(DeadLetterQueue.replayedHeader).flatMap({ Int64($0) })
                 else { return }
@@ -169,8 +154,8 @@ final class DeadLetterQueue {
     func forEachDeadLetter(_ body: (StoredDeadLetter) throws(TransportFailure) -> Bool) throws(TransportFailure) {
         var shouldContinue = true
         for partition in endOffsets.indices.map(Int32.init) where shouldContinue {
-            try read(partition) { (offset, record) throws(TransportFailure) in
-                let id = DeadLetterID(partition: partition, offset: offset)
+            try read(partition) { record throws(TransportFailure) in
+                let id = DeadLetterID(partition: partition, offset: record.offset)
                 guard shouldContinue, let deadLetter = self.deadLetter(record, at: id) else { return }
                 shouldContinue = try body(deadLetter)
             }
@@ -188,14 +173,12 @@ final class DeadLetterQueue {
     /// Returns the record at the given offset, in any topic, or nil if it has been deleted.
     func record(of partition: TopicPartition, at offset: Int64) throws(TransportFailure) -> CopiedRecord? {
         var found: CopiedRecord?
-        try read(lookupReader, partition, from: offset, end: offset + 1) { (at, record) throws(TransportFailure) in
-            if at == offset { found = record }
-        }
+        try read(lookupReader, partition, from: offset, end: offset + 1) { if $0.offset == offset { found = $0 } }
         return found
     }
 
     private func read(
-        _ partition: Int32, _ body: (Int64, CopiedRecord) throws(TransportFailure) -> Void
+        _ partition: Int32, _ body: (CopiedRecord) throws(TransportFailure) -> Void
     ) throws(TransportFailure) {
         try read(
             reader, TopicPartition(topic: topic, partition: partition), from: 0, end: endOffsets[Int(partition)],
@@ -204,12 +187,12 @@ final class DeadLetterQueue {
 
     private func read(
         _ reader: PartitionReader, _ partition: TopicPartition, from: Int64, end: Int64,
-        _ body: (Int64, CopiedRecord) throws(TransportFailure) -> Void
+        _ body: (CopiedRecord) throws(TransportFailure) -> Void
     ) throws(TransportFailure) {
         try reader.scan(
             partition, from: from, end: end, onWait: onWait,
             body: { (raw: RawRecord) throws(TransportFailure) in
-                try body(raw.offset, CopiedRecord(raw, headers: reader.headers(of: raw)))
+                try body(CopiedRecord(raw, headers: reader.headers(of: raw)))
             })
     }
 }

@@ -181,30 +181,14 @@ final class DeadLetterReplay {
     private func commitWithRetries(
         _ deadLetters: [(deadLetter: StoredDeadLetter, record: CopiedRecord)], _ producer: TransactionalProducer
     ) throws(TransportFailure) -> Bool {
-        while true {
-            switch try commit(deadLetters, producer) {
-            case .committed: return true
-            case .refused: return false
-            case .retry: continue
-            }
-        }
-    }
-
-    private func commit(
-        _ deadLetters: [(deadLetter: StoredDeadLetter, record: CopiedRecord)], _ producer: TransactionalProducer
-    ) throws(TransportFailure) -> CommitOutcome {
-        let writer = MessageWriter(producer)
+        var records: [(TopicPartition, CopiedRecord)] = []
         for (deadLetter, record) in deadLetters {
-            let target = destination(of: deadLetter)
-            try writer.add(
-                topic: writer.topicIndex(target.topic), partition: target.partition, key: record.key,
-                value: record.value, headers: writer.addHeaders(record.headers), timestamp: record.timestamp)
-            let marker = RecordHeader(
-                name: DeadLetterQueue.replayedHeader, value: Array(String(deadLetter.id.offset).utf8))
-            try writer.add(
-                topic: writer.topicIndex(queue.topic), partition: deadLetter.id.partition, key: nil, value: nil,
-                headers: writer.addHeaders([marker]))
+            let id = deadLetter.id
+            let marker = RecordHeader(name: DeadLetterQueue.replayedHeader, value: Array(String(id.offset).utf8))
+            records.append((destination(of: deadLetter), record))
+            records.append(
+                (TopicPartition(topic: queue.topic, partition: id.partition), CopiedRecord(headers: [marker])))
         }
-        return try writer.commit(.none)
+        return if case .committed = try producer.commit(records: records) { true } else { false }
     }
 }

@@ -108,8 +108,7 @@ final class RecordCopier {
         do throws(TextFailure) {
             if !held.isEmpty { try writer.beginRecords(.intake) }
             for var record in held.values.sorted(by: { $0.offset < $1.offset }) {
-                let entry = record.withBytes { key, value in key.flatMap { IntakeStateRecord(key: $0, value: value) } }
-                if entry?.hasErasedOwner(erased, writtenAt: record.timestamp ?? .max) == true {
+                if record.intakeState?.hasErasedOwner(erased, writtenAt: record.timestamp ?? .max) == true {
                     record.value = OrderOwnerIndex.nobody
                 }
                 try writer.append(record)

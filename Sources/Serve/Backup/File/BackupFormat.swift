@@ -25,29 +25,12 @@ package enum BackupSection {
 /// A topic whose records a backup holds, by its key in `outputs.topics`.
 package enum BackupTopic: String, CaseIterable, Sendable { case versions, erased, intake, events, relay, requests }
 
-package struct BackupRecord: Equatable, Sendable, FieldCodable {
-    package var offset: Int64 = 0
-    package var timestamp: Int64?
-    package var key: [UInt8]?
-    package var value: [UInt8]?
-    package var headers: [RecordHeader] = []
+package typealias BackupRecord = CopiedRecord
 
-    static var blank: Self { Self(key: nil, value: nil) }
+extension CopiedRecord: FieldCodable {
+    static var blank: Self { Self() }
     mutating func code(_ coder: inout FieldCoder) {
         coder.code(&self, \.offset, \.timestamp, \.key, \.value, \.headers)
-    }
-
-    package init(key: [UInt8]?, value: [UInt8]?) { (self.key, self.value) = (key, value) }
-
-    package init(_ raw: RawRecord, headers: [RecordHeader] = []) {
-        self.init(key: raw.key.map(Array.init), value: raw.value.map(Array.init))
-        (offset, timestamp, self.headers) = (raw.offset, raw.timestamp, headers)
-    }
-
-    package func withBytes<T>(_ body: (_ key: UnsafeRawBufferPointer?, _ value: UnsafeRawBufferPointer?) -> T) -> T {
-        (key ?? []).withUnsafeBytes { keyBytes in
-            (value ?? []).withUnsafeBytes { body(key == nil ? nil : keyBytes, value == nil ? nil : $0) }
-        }
     }
 }
 

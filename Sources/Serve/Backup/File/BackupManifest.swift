@@ -1,5 +1,6 @@
-// Says what a backup holds and where reading resumes. It is the last frame of the file. Times are in ms.
 import Model
+// Says what a backup holds and where reading resumes. It is the last frame of the file. Times are in ms.
+import Worker
 
 package struct BackupManifest: Equatable, Sendable, FieldCodable {
     package var release = ""

@@ -69,13 +69,13 @@ package protocol RestorePorts {
 /// Writes any number of records, in transactions of a bounded size.
 package final class RecordWriter {
     private let sink: any TransactionSink
-    private var pending: [(topic: String, partition: Int32, record: BackupRecord)] = []
+    private var pending: [(target: TopicPartition, record: BackupRecord)] = []
     private var bytes = 0
 
     package init(_ sink: any TransactionSink) { self.sink = sink }
 
     package func add(_ record: BackupRecord, to topic: String, _ partition: Int32 = 0) throws {
-        pending.append((topic, partition, record))
+        pending.append((TopicPartition(topic: topic, partition: partition), record))
         bytes += 200 + (record.value?.count ?? 0)
         if bytes > 8 << 20 { try commit() }
     }
@@ -85,19 +85,10 @@ package final class RecordWriter {
     }
 
     package func commit() throws {
-        while !pending.isEmpty {
-            let writer = MessageWriter(sink)
-            for (topic, partition, record) in pending {
-                try writer.add(
-                    topic: writer.topicIndex(topic), partition: partition, key: record.key, value: record.value,
-                    headers: writer.addHeaders(record.headers), timestamp: record.timestamp)
-            }
-            switch try writer.commit(.none) {
-            case .committed: (pending, bytes) = ([], 0)
-            case .refused(let indexes):
-                throw TextFailure(text: "raise max.message.bytes of '\(pending[indexes.first ?? 0].topic)'")
-            case .retry: continue
-            }
+        if pending.isEmpty { return }
+        if case .refused(let indexes) = try sink.commit(records: pending) {
+            throw TextFailure(text: "raise max.message.bytes of '\(pending[indexes.first ?? 0].target.topic)'")
         }
+        (pending, bytes) = ([], 0)
     }
 }
