@@ -1,12 +1,12 @@
-// Loads the configuration file given on the command line. If none was given and the default file is missing, explains
-// what to do.
-import Backup
 import Config
 import Daemon
 import Glibc
 import Options
 import Settings
 import TextIO
+// Loads the configuration file given on the command line. If none was given and the default file is missing, explains
+// what to do.
+import Worker
 
 extension Invocation {
     /// The value of --config, or else the default path.

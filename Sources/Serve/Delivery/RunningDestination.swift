@@ -130,7 +130,7 @@ package final class RunningDestination: DestinationRunner {
             }
         } catch {
             let queueProblem = (error as? DatabaseFailure).map { "the queue cannot be written: \($0.text)" }
-            let text = queueProblem ?? "Kafka cannot be read: \(TransportFailure.text(of: error))"
+            let text = queueProblem ?? "Kafka cannot be read: \(failureText(error))"
             state.withLock { $0.readingProblem = text }
             if feedThread.shouldRun { report(.stalled(text)) }
         }

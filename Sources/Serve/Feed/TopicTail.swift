@@ -103,8 +103,3 @@ package final class TopicTail {
         }
     }
 }
-
-extension TransportFailure {
-    /// Describes an error of a feed that did not come from its store.
-    package static func text(of error: any Error) -> String { (error as? TransportFailure)?.text ?? "\(error)" }
-}

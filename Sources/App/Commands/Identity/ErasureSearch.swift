@@ -280,9 +280,9 @@ struct ErasureSearch {
 
     private func searchSegment(_ path: String, of topic: String) -> Place {
         var place = Place(kind: .segment, name: path)
-        do throws(SegmentFile.Failure) {
+        do throws(TextFailure) {
             try SegmentFile.read(path) { key, value in if matches(topic, key: key, value: value) { place.hits += 1 } }
-        } catch { place.failure = error.reason }
+        } catch { place.failure = error.text }
         return place
     }
 }

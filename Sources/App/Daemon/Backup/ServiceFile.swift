@@ -1,4 +1,3 @@
-// The files of the cockpit and the sender that belong in a backup, and how they are copied while those services run.
 import Backup
 import Cockpit
 import Config
@@ -8,6 +7,8 @@ import History
 import Model
 import Settings
 import SnapshotStore
+// The files of the cockpit and the sender that belong in a backup, and how they are copied while those services run.
+import Worker
 
 package struct ServiceFile {
     enum Kind: Equatable {

@@ -107,7 +107,7 @@ final class AlertPublisher: Sendable {
         } catch let failure as DatabaseFailure {
             let advice = "; move the file aside, and any alerts that still apply will be raised again"
             return "\(path): \(failure.text)\(failure.isCorrupt ? advice : "")"
-        } catch { return "\(topic): \((error as? TransportFailure)?.text ?? "\(error)")" }
+        } catch { return "\(topic): \(failureText(error))" }
     }
 
     private func fetchSource() throws(TransportFailure) -> String {

@@ -32,8 +32,7 @@ package final class ReceiverProcess {
             code = ExitCode.failure
             try serve(configuration, until: signals)
         } catch let problems as SettingsProblems { throw problems } catch {
-            let reason = (error as? TextFailure)?.text ?? (error as? TransportFailure)?.text ?? "\(error)"
-            logger.error(.fatalError, "rfmd cannot continue", [("reason", reason)])
+            logger.error(.fatalError, "rfmd cannot continue", [("reason", failureText(error))])
             return code
         }
         logger.flush()

@@ -4,10 +4,6 @@ import Glibc
 import Model
 
 package enum SegmentFile {
-    package struct Failure: Error, Equatable {
-        package var reason: String
-    }
-
     package typealias Visitor = (_ key: UnsafeRawBufferPointer?, _ value: UnsafeRawBufferPointer?) -> Void
 
     /// The size of a record batch's prefix, which holds its offset and its length. The byte positions below are
@@ -16,16 +12,16 @@ package enum SegmentFile {
     private static let (magicPosition, attributesPosition, recordsPosition) = (4, 10, 49)
 
     /// Calls `body` with each record. A file that the broker has deleted in the meantime counts as empty.
-    package static func read(_ path: String, _ body: Visitor) throws(Failure) {
+    package static func read(_ path: String, _ body: Visitor) throws(TextFailure) {
         guard let file = fopen(path, "re") else {
             if errno == ENOENT { return }
-            throw Failure(reason: String(cString: strerror(errno)))
+            throw TextFailure(text: String(cString: strerror(errno)))
         }
         defer { fclose(file) }
         try read(file: file, body)
     }
 
-    package static func read(file: UnsafeMutablePointer<FILE>, _ body: Visitor) throws(Failure) {
+    package static func read(file: UnsafeMutablePointer<FILE>, _ body: Visitor) throws(TextFailure) {
         let (batch, records) = (ByteBuffer(), ByteBuffer())
         // The last batch may be incomplete if the broker is still writing it, and a preallocated file ends with zeros.
         while fill(batch, count: prefixBytes, from: file) {
@@ -33,7 +29,7 @@ package enum SegmentFile {
             guard length > 0, fill(batch, count: length, from: file) else { break }
             try read(batch: batch.bytes, records, body)
         }
-        if ferror(file) != 0 { throw Failure(reason: "the file cannot be read") }
+        if ferror(file) != 0 { throw TextFailure(text: "the file cannot be read") }
     }
 
     /// Replaces the contents of `buffer` with the next `count` bytes, and returns false if the file has fewer. Reading
@@ -49,13 +45,13 @@ package enum SegmentFile {
         return true
     }
 
-    private static func read(batch: UnsafeRawBufferPointer, _ buffer: ByteBuffer, _ body: Visitor) throws(Failure) {
+    private static func read(batch: UnsafeRawBufferPointer, _ buffer: ByteBuffer, _ body: Visitor) throws(TextFailure) {
         guard batch.count >= recordsPosition, batch[magicPosition] == 2 else {
-            throw Failure(reason: "a batch is corrupt, or uses a format older than Kafka 0.11")
+            throw TextFailure(text: "a batch is corrupt, or uses a format older than Kafka 0.11")
         }
         let (codec, isTransactionMarker) = (batch[attributesPosition] & 7, batch[attributesPosition] & 0x20 != 0)
         if isTransactionMarker { return }
-        guard codec == 0 || codec == 3 else { throw Failure(reason: "a batch uses a codec other than LZ4") }
+        guard codec == 0 || codec == 3 else { throw TextFailure(text: "a batch uses a codec other than LZ4") }
         let stored = UnsafeRawBufferPointer(rebasing: batch[recordsPosition...])
         do throws(ByteReader.CorruptDataError) {
             // Compaction may leave a batch without records.
@@ -70,7 +66,7 @@ package enum SegmentFile {
                 let key = try field(&record)
                 body(key, try field(&record))
             }
-        } catch { throw Failure(reason: "a batch is corrupt") }
+        } catch { throw TextFailure(text: "a batch is corrupt") }
     }
 
     /// Reads a length-prefixed byte string. A negative length means null.

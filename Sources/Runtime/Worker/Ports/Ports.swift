@@ -47,6 +47,12 @@ package enum TransportFailure: Error, Equatable, Sendable {
     }
 }
 
+/// Returns the message of an error whose type is not known.
+package func failureText(_ error: any Error) -> String {
+    (error as? TextFailure)?.text ?? (error as? TransportFailure)?.text ?? (error as? SnapshotFailure)?.text
+        ?? "\(error)"
+}
+
 /// A view of one fetched record, valid until the record is released. `message` is the handle that
 /// `RecordSource.headers` uses. The struct is kept to 48 bytes, because thousands of them are buffered.
 public struct RawRecord {

@@ -231,11 +231,6 @@ func require(_ condition: Bool, _ problem: @autoclosure () -> String) throws {
     if !condition { throw TextFailure(text: problem()) }
 }
 
-package func failureText(_ error: any Error) -> String {
-    (error as? TextFailure)?.text ?? (error as? TransportFailure)?.text ?? (error as? SnapshotFailure)?.text
-        ?? "\(error)"
-}
-
 extension BackupManifest {
     package var timeText: String { CivilTime.text(time) }
 }

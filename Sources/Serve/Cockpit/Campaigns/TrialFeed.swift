@@ -39,7 +39,7 @@ package final class TrialFeed: Sendable {
             do { try consume() } catch let failure as DatabaseFailure {
                 recorder.report(failure)
             } catch {
-                if thread.shouldRun { recorder.reportProblem(TransportFailure.text(of: error)) }
+                if thread.shouldRun { recorder.reportProblem(failureText(error)) }
             }
             hasReachedEnd.store(false, ordering: .relaxed)
         }

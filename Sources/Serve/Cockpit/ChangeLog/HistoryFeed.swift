@@ -83,7 +83,7 @@ package final class HistoryFeed: Sendable {
             do { try consume() } catch {
                 guard thread.shouldRun else { return }
                 let storeProblem = (error as? DatabaseFailure).map { "the history cannot be written: \($0.text)" }
-                reportProblem(storeProblem ?? TransportFailure.text(of: error))
+                reportProblem(storeProblem ?? failureText(error))
             }
             state.withLock { $0.caughtUpAt = nil }
         }
