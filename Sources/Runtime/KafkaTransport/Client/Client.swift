@@ -37,6 +37,7 @@ final class Client {
 
     let pointer: OpaquePointer
     let callbacks: ClientCallbacks
+    private var topicHandles: [String: OpaquePointer] = [:]
     private var isDestroyed = false
     /// Whether librdkafka finished shutting down within `destroy`. It stays false if librdkafka hangs, for example
     /// because a message was never freed.
@@ -182,6 +183,16 @@ final class Client {
         return offsets
     }
 
+    /// Returns the handle of a topic, which is valid until the client is destroyed.
+    func topicHandle(_ name: String) throws(TransportFailure) -> OpaquePointer {
+        if let cached = topicHandles[name] { return cached }
+        guard let handle = rd_kafka_topic_new(pointer, name, nil) else {
+            throw TransportFailure(rd_kafka_last_error(), "topic \(name)")
+        }
+        topicHandles[name] = handle
+        return handle
+    }
+
     /// Destroys the client without leaving the group or waiting for in-flight requests.
     ///
     /// librdkafka 2.0.2 joins its threads here, and one of them may never exit (seen when an input topic is deleted
@@ -190,6 +201,8 @@ final class Client {
     func destroy() {
         if isDestroyed { return }
         isDestroyed = true
+        for handle in topicHandles.values { rd_kafka_topic_destroy(handle) }
+        topicHandles = [:]
         // Destroying a producer runs its callbacks on the background thread, possibly after their owner is gone.
         (callbacks.onDelivery, callbacks.onError) = (nil, nil)
         let destruction = Destruction(pointer, callbacks)

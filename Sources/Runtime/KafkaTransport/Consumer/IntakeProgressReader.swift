@@ -81,11 +81,7 @@ package final class IntakeProgressReader: Sendable {
 
     package func stop() {
         state.withLock { $0.isStopping = true }
-        let thread = thread.withLock { thread in
-            defer { thread = nil }
-            return thread
-        }
-        thread?.join()
+        thread.withLock { $0.take() }?.join()
     }
 
     /// Tails the state topic from its end, until the client fails or the reader is stopped.

@@ -6,7 +6,6 @@ import Worker
 
 package final class PlainProducer {
     private let client: Client
-    private var topics: [String: OpaquePointer] = [:]
     /// The first delivery failure.
     private var deliveryFailure: TransportFailure?
     /// The producer's `message.timeout.ms`.
@@ -27,18 +26,14 @@ package final class PlainProducer {
 
     deinit { close() }
 
-    package func close() {
-        for topic in topics.values { rd_kafka_topic_destroy(topic) }
-        topics = [:]
-        client.destroy()
-    }
+    package func close() { client.destroy() }
 
     /// Enqueues a copy of the message without waiting for its delivery. `flush` reports whether it was delivered.
     package func send(
         to partition: TopicPartition, key: [UInt8], value: UnsafeRawBufferPointer,
         header: (name: String, value: String)?, flag: String? = nil, timestamp: Int64?
     ) throws(TransportFailure) {
-        let topic = try topic(partition.topic)
+        let topic = try client.topicHandle(partition.topic)
         while true {
             if let deliveryFailure { throw deliveryFailure }
             let headers: OpaquePointer = rd_kafka_headers_new(1)
@@ -56,15 +51,6 @@ package final class PlainProducer {
             }
             rd_kafka_poll(client.pointer, 50)
         }
-    }
-
-    private func topic(_ name: String) throws(TransportFailure) -> OpaquePointer {
-        if let cached = topics[name] { return cached }
-        guard let topic = rd_kafka_topic_new(client.pointer, name, nil) else {
-            throw TransportFailure(rd_kafka_last_error(), "topic \(name)")
-        }
-        topics[name] = topic
-        return topic
     }
 
     /// Waits until all messages are delivered, and throws if any delivery failed.

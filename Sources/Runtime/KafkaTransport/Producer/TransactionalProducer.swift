@@ -13,8 +13,6 @@ package final class TransactionalProducer: TransactionSink {
     private var sizeLimits: ProducerSizeLimits
     private let adviceByErrorCode: [Int32: String]
     private var isCancelled: () -> Bool = { false }
-    /// The librdkafka handles of the topics that have been produced to.
-    private var topics: [String: OpaquePointer] = [:]
     private var transaction: OpenTransaction?
 
     /// The state of the open transaction.
@@ -103,19 +101,10 @@ package final class TransactionalProducer: TransactionSink {
 
     deinit { close() }
 
-    package func close() {
-        for topic in topics.values { rd_kafka_topic_destroy(topic) }
-        topics = [:]
-        client.destroy()
-    }
+    package func close() { client.destroy() }
 
     private func topic(_ name: String) throws(TransportFailure) -> OpaquePointer {
-        if let cached = topics[name] { return cached }
-        guard let topic = rd_kafka_topic_new(client.pointer, name, nil) else {
-            throw TransportFailure(rd_kafka_last_error(), "topic \(name)").asAbort
-        }
-        topics[name] = topic
-        return topic
+        do { return try client.topicHandle(name) } catch { throw error.asAbort }
     }
 
     package func initialize(cancelled: @escaping () -> Bool) throws(TransportFailure) {
