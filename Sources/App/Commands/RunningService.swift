@@ -44,9 +44,7 @@ struct RunningService {
     /// A path that the current process can use to open the configuration file, or nil if there is none.
     var configurationPath: String? {
         if reads(path) { return path }
-        guard let resolved = realpath("/proc/\(process)/cwd/\(path)", nil) else { return nil }
-        defer { free(resolved) }
-        return String(cString: resolved)
+        return resolvedPath("/proc/\(process)/cwd/\(path)")
     }
 }
 

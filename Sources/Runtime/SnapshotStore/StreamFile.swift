@@ -32,13 +32,18 @@ package enum StreamFile {
         while case let count = try source(buffer), count > 0 { try sink(.init(rebasing: buffer[..<count])) }
     }
 
+    /// Whether the path is a pipe or a device, so that what is written cannot be taken back.
+    package static func isStream(_ path: String) -> Bool {
+        var status = stat()
+        return path == "-" || (stat(path, &status) == 0 && status.st_mode & S_IFMT != S_IFREG)
+    }
+
     /// Writes a file that only its owner can read. It is named `PATH.NUMBER.tmp` until it is complete and on disk, so a
     /// failure leaves `path` unchanged. A pipe or a device is written in place.
     package static func write<Result>(
         _ path: String, _ body: (@escaping ByteSink) throws(TextFailure) -> Result
     ) throws(TextFailure) -> Result {
-        var status = stat()
-        let isStream = path == "-" || (stat(path, &status) == 0 && status.st_mode & S_IFMT != S_IFREG)
+        let isStream = isStream(path)
         // Renaming must replace the target of a symbolic link, and not the link.
         let resolved = realpath(path, nil)
         defer { free(resolved) }

@@ -52,7 +52,11 @@ enum BackupCommand {
             problems = folder.rotate(now: now)
         }
         let summary = BackupVerification.summary(saved.manifest)
-        if isStream(saved.path) { printError(summary) } else { printOut(summary + "Saved to \(saved.path)\n") }
+        if StreamFile.isStream(saved.path) {
+            printError(summary)
+        } else {
+            printOut(summary + "Saved to \(saved.path)\n")
+        }
         if !saved.manifest.omissions.isEmpty { problems.append("the backup is incomplete") }
         if !problems.isEmpty { throw invocation.failure(problems.joined(separator: "; ")) }
     }
@@ -68,19 +72,14 @@ enum BackupCommand {
         return (manifest.omissions.isEmpty && rename(partial, complete) == 0 ? complete : partial, manifest)
     }
 
-    private static func isStream(_ path: String) -> Bool {
-        var status = stat()
-        return path == "-" || (stat(path, &status) == 0 && status.st_mode & S_IFMT != S_IFREG)
-    }
-
     static func write(_ path: String, _ configuration: Configuration, isLenient: Bool) throws -> BackupManifest {
         var status = stat()
-        if !isStream(path), stat(path, &status) == 0, status.st_size > 0, !BackupReader.isBackup(path) {
+        if !StreamFile.isStream(path), stat(path, &status) == 0, status.st_size > 0, !BackupReader.isBackup(path) {
             throw TextFailure(text: "'\(path)' exists and is not a backup: choose another name")
         }
         let client = ClientOptions(configuration, instance: "backup")
         // What has gone into a pipe cannot be taken back.
-        var attempts = isStream(path) ? 1 : 5
+        var attempts = StreamFile.isStream(path) ? 1 : 5
         while true {
             var (isOvertaken, isEmpty) = (false, false)
             do {

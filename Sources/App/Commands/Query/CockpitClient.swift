@@ -25,7 +25,7 @@ struct CockpitClient {
             throw TextFailure(text: text.hasSuffix("\n") ? String(text.dropLast()) : text)
         }
 
-        /// The error for a fit or backtest whose response cannot be used.
+        /// The error for a fit, backtest or report whose response cannot be used.
         var analysisFailure: TextFailure {
             let otherVersion = "the cockpit is running a different version of rfmd: restart it"
             let message = text.split(separator: "\n").joined(separator: "\n")

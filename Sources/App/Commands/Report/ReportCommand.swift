@@ -32,8 +32,8 @@ struct ReportCommand {
             path == "-" ? nil : try AtomicFile(path, option: "--output", inputs: inputFiles + [invocation.configPath])
         }
         let (response, settings) = try inputFiles.isEmpty ? fromCockpit() : fromFiles()
-        if response.status == 400 { throw invocation.usageError(ReportCommand.problem(response)) }
-        guard response.status == 200 else { throw TextFailure(text: ReportCommand.problem(response)) }
+        if response.status == 400 { throw invocation.usageError(response.analysisFailure.text) }
+        guard response.status == 200 else { throw response.analysisFailure }
         let report = ReportFile(html: response.body)
         if isDelivering, let caveat = response.caveats.first {
             throw TextFailure(text: "\(caveat); the report was not mailed, so try again later")
@@ -104,12 +104,6 @@ struct ReportCommand {
         let response = try shop.cockpit(options).handle(request)
         guard case .whole(let body) = response.body else { preconditionFailure("the report is not streamed") }
         return (.init(status: Int(response.status), body: body, caveats: []), configuration.settings.cockpit.report)
-    }
-
-    private static func problem(_ response: CockpitClient.Response) -> String {
-        response.status == 404
-            ? "the cockpit is running a different version of rfmd: restart it"
-            : response.text.split(separator: "\n").joined(separator: "\n")
     }
 
     private func write(_ report: ReportFile, to file: AtomicFile, _ path: String) throws(TextFailure) {

@@ -1,14 +1,14 @@
-// Evaluates alerts once an hour on a dedicated thread, and publishes an event when one is raised or resolved. An alert
-// reports an unusual change in the shop's metrics. This runs in the cockpit (rfmd's web UI and query server). Each
-// event is stored in an outbox before it is produced, so it can be resent unchanged after a crash or an outage.
 import Cockpit
 import Codec
 import Config
+// Evaluates alerts once an hour on a dedicated thread, and publishes an event when one is raised or resolved. An alert
+// reports an unusual change in the shop's metrics. This runs in the cockpit (rfmd's web UI and query server). Each
+// event is stored in an outbox before it is produced, so it can be resent unchanged after a crash or an outage.
+import Feed
 import Glibc
 import History
 import KafkaTransport
 import Settings
-import Synchronization
 import Telemetry
 import Worker
 
@@ -19,7 +19,7 @@ final class AlertPublisher: Sendable {
     private let path: String
     private let hasLoadedFits: @Sendable () -> Bool
     private let logger: Logger
-    private let isStopping = Atomic(false)
+    private let thread = FeedThread()
 
     /// The delays in ms: `interval` between evaluations, `dataWait` while the data is incomplete, and `failureWait`
     /// after a failure.
@@ -44,21 +44,19 @@ final class AlertPublisher: Sendable {
         client = ClientOptions(configuration, instance: "\(configuration.instance)-alerts")
         topic = configuration.outputs.alerts
         path = "\(configuration.settings.cockpit.folder.value)/alerts.db"
-        SystemThread.detached("alerts") { [self] in run() }
+        thread.start("alerts") { [self] in run() }
     }
 
     /// Returns without joining the thread, which may be blocked on a broker. Any events left in the outbox are
     /// published after the next start.
-    func requestStop() { isStopping.store(true, ordering: .relaxed) }
-
-    private var shouldRun: Bool { !isStopping.load(ordering: .relaxed) }
+    func requestStop() { thread.requestStop() }
 
     private func run() {
         SystemThread.lowerPriority()
         var progress = Progress()
-        while shouldRun {
+        while thread.shouldRun {
             let problem = step(&progress)
-            if let problem, shouldRun {
+            if let problem, thread.shouldRun {
                 logger.log(
                     .warning, .alertsStalled, "alerts are not being published", [("reason", problem)],
                     id: "alerts \(problem)")
@@ -66,7 +64,7 @@ final class AlertPublisher: Sendable {
             let now = TrustedClock.monotonic()
             let wakeAt =
                 problem == nil ? max(progress.dueAt, now + AlertPublisher.dataWait) : now + AlertPublisher.failureWait
-            while shouldRun && TrustedClock.monotonic() < wakeAt { sleep(1) }
+            while thread.shouldRun && TrustedClock.monotonic() < wakeAt { sleep(1) }
         }
     }
 
@@ -86,7 +84,7 @@ final class AlertPublisher: Sendable {
                     historyProblem = "the history cannot be read: \(error.text)"
                 }
             }
-            if let readings, shouldRun {
+            if let readings, thread.shouldRun {
                 let decision = AlertDecision(
                     open: try store.openAlerts(), readings, source: source, now: TrustedClock.systemClocks().real)
                 if !decision.records.isEmpty { try store.save(open: decision.open, appending: decision.records) }
@@ -125,7 +123,7 @@ final class AlertPublisher: Sendable {
 
     /// Publishes one record at a time, so that a crash can duplicate only the last record.
     private func publish(_ store: AlertStore) throws {
-        while shouldRun, let record = try store.oldestUnconfirmed() {
+        while thread.shouldRun, let record = try store.oldestUnconfirmed() {
             let header = ("content-type", "application/cloudevents+json; charset=UTF-8")
             try client.write([(Array(record.key.utf8), record.value)], to: topic, header: header)
             try store.confirmOldest()

@@ -20,13 +20,9 @@ package final class KnownRefusals: Sendable {
 
     /// Adds one record of `rfm.versions`.
     package func load(key: UnsafeRawBufferPointer?, value: UnsafeRawBufferPointer?) {
-        guard let key = key.map({ Array($0) }), let value = value.map({ Array($0) }) else { return }
-        ledger.withLock { ledger in
-            key.withUnsafeBytes { key in value.withUnsafeBytes { ledger.load(key: key, value: $0) } }
-        }
-        pause.withLock { pause in
-            key.withUnsafeBytes { key in value.withUnsafeBytes { pause.add(key: key, value: $0) } }
-        }
+        let record = CopiedRecord(key: key.map(Array.init), value: value.map(Array.init))
+        ledger.withLock { ledger in record.withBytes { ledger.load(key: $0, value: $1) } }
+        pause.withLock { pause in record.withBytes { pause.add(key: $0, value: $1) } }
     }
 
     /// Records that everything committed before `time` has been loaded, or that the topic may not be read.
