@@ -42,10 +42,8 @@ package final class LiveTopics {
     }
 
     /// Returns one reader per partition. `limit` is divided evenly among the partitions. Each reader returns the first
-    /// records of its partition, or the last ones if `last` is set.
-    package func records(of topic: String, limit: Int = .max, last: Bool = false) throws(TextFailure)
-        -> [PartitionRecords]
-    {
+    /// records of its partition.
+    package func records(of topic: String, limit: Int = .max) throws(TextFailure) -> [PartitionRecords] {
         guard let count = counts[topic] else {
             let others = counts.keys.filter { !$0.hasPrefix("__") }.sorted()
             let hint = Spelling.nearest(topic, among: others).map { "; did you mean '\($0)'?" } ?? ""
@@ -57,7 +55,7 @@ package final class LiveTopics {
         let perPartition = max(1, limit / Int(max(1, count)))
         return zip(counts.partitions(of: topic), try ranges(of: topic)).map { partition, range in
             let all = range.first..<max(range.first, range.end)
-            return PartitionRecords(self, partition, last ? all.suffix(perPartition) : all.prefix(perPartition))
+            return PartitionRecords(self, partition, all.prefix(perPartition))
         }
     }
 
