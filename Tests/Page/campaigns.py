@@ -100,8 +100,9 @@ def examples() -> list[Answer]:
     undelivered = arm(group("action", 800, 600, 118), small, 0.14, delivered=0, verdict="broken")
     mailed = arm(group("action", 900, 900, 135), before, delivered=900, opened=410, clicked=77, unsubscribed=4)
     earlier = {"first_entry_at": instant(NOW - 200 * DAY), "last_entry_at": instant(NOW - 121 * DAY)}
+    overdue = {"trigger": {"warning": "overdue"}, "where": ""}
     return [
-        campaign("welcome", "playbook", none, [arm(group("action", 0), none, verdict="too_early")]),
+        campaign("welcome", "playbook", none, [arm(group("action", 0), none, verdict="too_early")], selection=overdue),
         campaign(
             "win_back",
             "playbook",
@@ -123,7 +124,8 @@ def examples() -> list[Answer]:
 def listed(state: str) -> Answer:
     """Answers GET /v1/campaigns."""
     created = [each for each, _ in reversed(CREATED.values())]
-    return {"campaigns": [] if state in ("bare", "empty", "files") else created + examples()}
+    campaigns = [] if state in ("bare", "empty", "files") else created + examples()
+    return {"campaigns": campaigns, "quiet_until": None, "defaults": {"window_days": 30, "margin": MARGIN}}
 
 
 def reach() -> Answer:

@@ -2,13 +2,16 @@
 
 import csv
 import re
+import time
 import urllib.parse
 
+from campaigns import arm, campaign, examples, group, listed
 from customers import NOW, instant
 from playwright.sync_api import Download
 from rules import DAY
 from running import destination
 from see_risks import alter, expect_text
+from see_segments import QUIET, open_segment
 from shop import Answer
 from visit import Place, Visit, expect
 
@@ -69,7 +72,7 @@ def own_campaigns_say_what_pays(place: Place) -> None:
         expect_text(visit, card("newsletter"), "not an effect", "Change in conversion", "+5 points", "410")
         expect(not re.search("ROI|profit|Uplift", visit.text(card("newsletter"))), "a comparison claims an effect")
         visit.page.wait_for_selector(".reach dl")
-        expect_text(visit, card("welcome"), "No customer has entered", "1,290", "52%")
+        expect_text(visit, card("welcome"), "No customer has entered", "Running", "1,290", "about 36.5% of the")
         for summary in visit.page.locator(f"{card('win_back')} summary").all():
             summary.click()
         expect_text(visit, card("win_back"), "Skipped (1,559)", "They ordered while waiting\t1,204", "Earlier phase")
@@ -142,6 +145,8 @@ def own_campaigns_from_a_selection(place: Place) -> None:
         form.get_by_label("Holdout").fill("５０％")
         page.keyboard.press("Enter")
         page.wait_for_selector("dialog .problem:has-text('already has this name')")
+        form.get_by_text("Costs and measuring").click()
+        expect(form.get_by_label("Margin").get_attribute("placeholder") == "40", "the default margin is not shown")
         sound(visit, "campaigns-form")
         for label, text in {"Name": MARKUP, "Margin": "12.5", "per recipient": "0,005", "per order": "¥1,000"}.items():
             form.get_by_label(label).fill(text)
@@ -169,6 +174,57 @@ def own_campaigns_from_a_selection(place: Place) -> None:
         own.wait_for(state="detached")
         expect("campaigns" in page.url, "a number key left the form")
         visit.quiet(isRefused=True)
+
+
+def own_campaigns_sent_to_a_segment(place: Place) -> None:
+    """The card appears at once, stays first, and follows the sending without a reload."""
+    now = time.time()
+
+    def hours(count: float) -> str:
+        return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(now + count * 3600))
+
+    trigger = {"once": hours(0)}
+    destinations = [{"name": "crm", "kind": "webhook"}]
+    edits: Answer = {"settled": True, "destinations": destinations, "objects": [], "history": []}
+    answer = listed("") | {"quiet_until": hours(2)}
+
+    def advance(status: str, entered: int, delivered: int | None, **more: object) -> None:
+        holdout = group("holdout", entered // 4)
+        action = arm(group("action", entered), holdout, delivered=delivered)
+        sent = campaign("Sale", "playbook", holdout, [action], playbook="sale", selection={"trigger": trigger}, **more)
+        answer["campaigns"] = [*examples(), sent]
+        page.wait_for_selector(f".launch + {card('Sale')} .status.{status}")
+        expect("No customer has entered" not in visit.text(".campaign"), "it denies the sending")
+
+    with Visit(place) as visit:
+        page = visit.page
+        page.route("**/v1/campaigns", lambda route: route.fulfill(json=answer))
+        page.route("**/v1/edits", lambda route: route.fulfill(json=edits))
+        page.route("**/v1/campaigns?*to=crm*", lambda route: route.fulfill(json={}))
+        open_segment(visit, QUIET, editing=True, can_manage=True)
+        visit.open("campaigns", ".launch")
+        page.click("#send-campaign")
+        page.get_by_label("Campaign name").fill("Sale")
+        page.click("dialog .primary")
+        expect_text(visit, "dialog .problem", "Choose a segment")
+        page.get_by_label("Segment").select_option(label="Quiet ones")
+        sound(visit, "campaigns-send")
+        page.click("dialog .primary")
+        edits["objects"] = [{"kind": "playbook", "name": "sale", "definition": {"trigger": trigger}}]
+        with page.expect_request("**/v1/campaigns?*to=crm*") as request:
+            page.click("text=Send after quiet hours")
+        wanted = {"name": "Sale", "where": QUIET["where"], "to": "crm", "holdout": "0.2"}
+        expect(parameters(request.value.url) == wanted, f"the form sent {request.value.url}")
+        expect_text(visit, ".launch + .campaign:has(.waiting)", "Quiet hours last until")
+        answer["quiet_until"] = None
+        advance("sending", 0, None)
+        advance("sent", 40, 40)
+        expect_text(visit, ".campaign", "Download recipients")
+        advance("sending", 20, 20, postponed_until=hours(-0.5))
+        advance("unconfirmed", 40, 31, postponed_until=hours(-2))
+        expect_text(visit, ".campaign", "31 of 40")
+        sound(visit, "campaigns-unconfirmed")
+        visit.quiet()
 
 
 def own_campaigns_for_a_viewer(place: Place) -> None:

@@ -14,6 +14,9 @@ static const rfmd_asset assets[] = {
     {"Page/backtest.js", (const unsigned char[]){
 #embed "../../Serve/Cockpit/Page/backtest.js"
     , 0}},
+    {"Page/campaign-status.js", (const unsigned char[]){
+#embed "../../Serve/Cockpit/Page/campaign-status.js"
+    , 0}},
     {"Page/campaigns.css", (const unsigned char[]){
 #embed "../../Serve/Cockpit/Page/campaigns.css"
     , 0}},

@@ -9,7 +9,7 @@ import { daysName } from './periods.js';
 function triggered({ warning, tag, ladder, from, to }) {
   if (warning) return t('audience.warning', { x: warningName(warning) });
   if (tag) return t('audience.tag', { x: tagName(tag) });
-  const rungs = list => list.map(name => rungName(ladder, name)).join(' / ') || t('any');
+  const rungs = list => [list ?? []].flat().map(name => rungName(ladder, name)).join(' / ') || t('any');
   return t('audience.move', { ladder: ladderName(ladder), from: rungs(from), to: rungs(to) });
 }
 
@@ -23,7 +23,7 @@ export function audience({ kind, selection }) {
     trigger && !trigger.once && triggered(trigger),
     list && t(reason || due ? 'audience.list.part' : 'audience.list'),
     names.warnings.some(({ name }) => name === reason) && warningName(reason),
-    where && inWords(where, Boolean(trigger)),
+    where && inWords(String(where), Boolean(trigger)),
     moved && move(selection),
     ordered && t('step.ordered') + t('colon') + orderedIn(selection),
     first && t('cohorts.first') + t('colon') + daysName(first),

@@ -2,7 +2,8 @@
 import { names, ask, href, isFiles, Refusal } from './api.js';
 import { h, t, about, icon, card, table, num, pct, money, day, clock, playbookName } from './ui.js';
 import { audience } from './audience.js';
-import { campaignTools, mayEditCampaigns } from './one-off.js';
+import { cardsOf, isChanging, statusNotes } from './campaign-status.js';
+import { campaignTools, mayEditCampaigns, sendButton } from './one-off.js';
 import { loadEdits, mayManage } from './edits.js';
 import { playbookControls, playbooksOf, reachFigures, startButton } from './playbooks.js';
 import { armFigures, armName, fold, groupsTable, tierBreakdown, verdictOf, verdictTag } from './uplift.js';
@@ -19,17 +20,6 @@ function examplePlaybook() {
 
 /** @type {(...sentences: *) => string} Joins the sentences that are given. */
 const paragraph = (...sentences) => sentences.filter(Boolean).join(' ');
-
-/** @type {(campaigns: Campaign[]) => Campaign[][]} Each campaign's phases, with the current one first. */
-function phasesByCampaign(campaigns) {
-  const groups = new Map();
-  for (const campaign of campaigns) {
-    const key = `${campaign.kind} ${campaign.name}`;
-    groups.set(key, [...(groups.get(key) ?? []), campaign]);
-  }
-  // A phase without entries is listed only if it is the configured one.
-  return [...groups.values()].map(phases => phases.toSorted((a, b) => !b.entered - !a.entered));
-}
 
 /** @type {(current: Campaign[]) => HTMLElement} */
 function headline(current) {
@@ -58,7 +48,7 @@ function headline(current) {
   );
 }
 
-/** @type {(campaign: Campaign, isCurrent: boolean) => HTMLElement} What the verdict means, and what to do. */
+/** @type {(campaign: Campaign, isCurrent: boolean) => ?HTMLElement} What the verdict means, and what to do. */
 function explanation(campaign, isCurrent) {
   const { problem, entered, measured, customers_needed: needed } = campaign,
     verdict = verdictOf(campaign),
@@ -67,7 +57,8 @@ function explanation(campaign, isCurrent) {
   if (problem) return warning(t(`problem.${problem}`));
   if (campaign.comparison === 'before_after') return warning(t('difference.warning'));
   if (verdict !== 'too_early') return h('p', {}, t(`explanation.${verdict}`));
-  if (!measured) return h('p', {}, t(entered ? 'explanation.unmeasured' : 'explanation.empty'));
+  if (!entered) return campaign.selection?.trigger?.once ? null : h('p', {}, t('explanation.empty'));
+  if (!measured) return h('p', {}, t('explanation.unmeasured'));
   const words = paragraph(
     t('explanation.too_early'),
     needed && t(isCurrent || needed <= entered - measured ? 'campaign.needs' : 'explanation.closed', { n: needed }),
@@ -103,7 +94,7 @@ function assumptions(campaign) {
     campaign.verdict === 'too_early' && lift !== null && t('explanation.lift', { x: pct(lift) }),
   );
   if (!campaign.measured || !words) return null;
-  return h('p', {}, h('b', {}, h('bdi', {}, name)), t('aside', { x: entryDates(campaign) }), t('colon'), words);
+  return h('p', {}, h('b', {}, h('bdi', {}, playbookName(name))), t('aside', { x: entryDates(campaign) }), t('colon'), words);
 }
 
 /** @type {(skipped: Object<string, number>, title: string, owner: string) => ?HTMLElement} */
@@ -152,10 +143,16 @@ function reach(name, version) {
   return node;
 }
 
-/** @type {(phases: Campaign[], version: string, edits: ?Object) => HTMLElement} */
-function campaignCard([current, ...earlier], version, edits) {
-  const { name, kind } = current,
-    isSentOnce = Boolean(current.selection?.trigger?.once);
+/** @type {(content: import('./campaign-status.js').Card, answer: Object) => HTMLElement} */
+function campaignCard(content, { rules_version: version, quiet_until: quietUntil, edits }) {
+  const { id, phases: [current, ...earlier], selection, status } = content,
+    { name = id, kind = 'playbook', entered, measured } = current ?? {},
+    isInUse = status === 'running' || playbooksOf(edits).some(each => each.name === id),
+    isSentOnce = Boolean(selection?.trigger?.once);
+  const tags = [
+    status && h('span', { class: `tag status ${status}` }, t(`campaign.status.${status}`)),
+    entered > 0 && (verdictTag(verdictOf(current)) ?? h('span', { class: 'tag' }, t('difference.tag'))),
+  ];
   const phase = campaign => {
     const title = t('campaign.phase', { days: entryDates(campaign) }),
       content = results(campaign, `${name}, ${title}`, false);
@@ -165,29 +162,28 @@ function campaignCard([current, ...earlier], version, edits) {
     {
       kind: 'campaign',
       title: h('bdi', {}, playbookName(name)),
-      note: [t(`kind.${isSentOnce ? 'one_off' : kind}`), entryDates(current)].filter(Boolean).join(' · '),
-      more: verdictTag(verdictOf(current)) ?? h('span', { class: 'tag' }, t('difference.tag')),
+      note: [t(`kind.${isSentOnce ? 'one_off' : kind}`), current && entryDates(current)].filter(Boolean).join(' · '),
+      more: h('span', { class: 'tags' }, tags),
     },
-    audience(current),
-    results(current, name, true),
-    kind === 'playbook' && !current.measured && !isSentOnce && reach(name, version),
+    audience({ kind, selection }),
+    statusNotes(content, quietUntil),
+    current && results(current, name, true),
+    status === 'running' && !measured && reach(name, version),
     earlier.map(phase),
-    playbookControls(edits, name),
-    campaignTools(current.entered ? current : (earlier[0] ?? current)),
+    playbookControls(edits, id, current && campaignTools(entered ? current : (earlier[0] ?? current), isInUse)),
   );
 }
 
-/** @type {(example: ?string, button: *) => HTMLElement} */
-const howToStart = (example, button) =>
+/** @type {(example: ?string, buttons: *) => HTMLElement} */
+const howToStart = (example, buttons) =>
   h(
     'section',
     { class: 'notice' },
     h('span', { class: 'notice-icon' }, icon('campaigns', 22)),
     h('h1', {}, t('start.title')),
     h('p', {}, t('start.why')),
-    button,
-    h('p', {}, t(isFiles() ? 'start.files' : 'start.one_off')),
-    mayEditCampaigns() && h('a', { class: 'primary', href: href('customers') }, t('start.choose')),
+    buttons || h('p', {}, t(isFiles() ? 'start.files' : 'start.one_off')),
+    !buttons && mayEditCampaigns() && h('a', { class: 'primary', href: href('customers') }, t('start.choose')),
     example && [h('p', {}, t('start.playbook')), h('pre', { tabindex: 0 }, example)],
   );
 
@@ -220,25 +216,23 @@ export function playbooksCard({ playbooks = [], playbooks_ahead: ahead = [] }) {
 
 export default {
   every: 60000,
-  load: async () => ({ edits: await loadEdits(), ...(await ask('campaigns')) }),
+  async load() {
+    const [edits, answer] = [await loadEdits(), await ask('campaigns')],
+      cards = cardsOf(answer, edits);
+    return { ...answer, edits, cards, isChanging: cards.some(isChanging) };
+  },
   figures: () => true,
-  render({ campaigns, rules_version: version, edits }) {
-    const button = startButton(edits, campaigns),
-      // A playbook without entries is no campaign while it is paused or still starting.
-      idle = playbooksOf(edits).filter(
-        ({ name, definition }) => !definition?.trigger.once && !campaigns.some(each => each.name === name),
-      );
-    if (!campaigns.length && !idle.length) return howToStart(mayManage() ? null : examplePlaybook(), button);
-    const pays = ([current]) => current.verdict === 'pays',
-      all = phasesByCampaign(campaigns).toSorted((a, b) => pays(b) - pays(a));
+  render(answer) {
+    const { campaigns, cards, edits } = answer,
+      buttons = mayManage() && h('div', { class: 'buttons launch' }, sendButton(), startButton(edits, campaigns));
+    if (!cards.length) return howToStart(buttons ? null : examplePlaybook(), buttons);
     return h(
       'div',
       { class: 'stack' },
-      headline(all.map(([current]) => current)),
-      button && h('div', {}, button),
-      idle.map(({ name }) => card({ kind: 'campaign', title: playbookName(name) }, playbookControls(edits, name))),
-      all.map(phases => campaignCard(phases, version, edits)),
-      about(t('campaign.method'), all.flat().map(assumptions)),
+      headline(cards.flatMap(({ phases }) => phases.slice(0, 1))),
+      buttons,
+      cards.map(each => campaignCard(each, answer)),
+      about(t('campaign.method'), campaigns.map(assumptions)),
     );
   },
 };

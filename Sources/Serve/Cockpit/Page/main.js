@@ -341,6 +341,7 @@ const again = ms => {
     ms,
   );
 };
+const isChanging = answer => answer?.isChanging || answer?.reconstruction?.running;
 const order = answer => answer?.rows?.map(r => r.customer_id).join('\n') ?? '';
 
 function show(next) {
@@ -400,7 +401,7 @@ async function draw({ quiet = false, back = null } = {}) {
       waiting = next;
       tell();
     } else show(next);
-    again(answer?.reconstruction?.running ? 2000 : isEmpty ? 5000 : 10000);
+    again(isChanging(answer) ? 2000 : isEmpty ? 5000 : 10000);
   } catch (error) {
     if (mine !== turn) return;
     if (!(error instanceof Refusal)) throw error;
@@ -440,7 +441,7 @@ async function whoMayEnter(error) {
 // Views that show somebody's day are asked for anew; the others only find out whether the daemon still answers.
 async function beat() {
   const isDue = shown.view.every && Date.now() - shown.at >= shown.view.every - 500;
-  if (isDue || shown.answer.reconstruction?.running) {
+  if (isDue || isChanging(shown.answer)) {
     draw({ quiet: true });
     return;
   }

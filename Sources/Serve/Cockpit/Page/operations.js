@@ -1,6 +1,6 @@
 // Is it well, and if not, what do I do?
 import { ask, isDemo, isFiles } from './api.js';
-import { h, t, icon, card, copier, table, num, pct, clock, day, dayNumber, moment } from './ui.js';
+import { h, t, icon, card, copier, table, num, pct, clock, day, dayNumber, moment, ownName } from './ui.js';
 import { minutes } from './charts.js';
 import { fileReport } from './source.js';
 
@@ -182,7 +182,7 @@ function destination(d) {
     h(
       'p',
       { class: 'tags' },
-      h('b', {}, d.name),
+      h('b', {}, ownName(d.name)),
       h('span', { class: 'tag' }, d.kind),
       h('span', { class: d.state === 'ok' ? 'tag' : 'tag warned' }, t(`delivery.${d.state}`)),
     ),

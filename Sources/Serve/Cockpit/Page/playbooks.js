@@ -1,10 +1,11 @@
 // Starts a playbook from a template, and pauses, resumes or ends it.
-import { may, number } from './api.js';
+import { may } from './api.js';
 import { h, t, bestName, num, pct, playbookName, rich, topTier } from './ui.js';
 import { inputField, InvalidField, openDialog, selectField } from './dialog.js';
 import { apply, editButton, mayManage, review } from './edits.js';
 import { caution } from './fit.js';
 import { inWords } from './meaning.js';
+import { destinationField, holdoutField, holdoutOf } from './one-off.js';
 import { figure } from './uplift.js';
 import { definitionOf, reminderEdits, REMINDER_TAG, startingEdits, templates } from './templates.js';
 
@@ -12,18 +13,19 @@ import { definitionOf, reminderEdits, REMINDER_TAG, startingEdits, templates } f
 
 /** @type {(reach: Object, isEstimate: boolean) => HTMLElement[]} Whom a playbook would have reached. */
 export function reachFigures(reach, isEstimate) {
-  const { detectable_lift: lift, detectable_lift_at_half: atHalf } = reach,
+  const { conversion, detectable_lift: lift, detectable_lift_at_half: atHalf } = reach,
+    needed = rise => rise !== null && conversion * (1 + rise) < 1 && pct(conversion * (1 + rise), 1),
     count = key => figure(t(`reach.${key}`), h('b', {}, num(reach[key])));
   const sentences = [
-    reach.conversion !== null && t('reach.conversion', { x: pct(reach.conversion, 1) }),
-    lift !== null && t('reach.lift', { x: pct(lift) }),
-    atHalf !== null && reach.holdout !== 0.5 && t('reach.half', { x: pct(atHalf) }),
-    lift === null && atHalf === null && t('reach.no.lift'),
+    conversion !== null && t('reach.conversion', { x: pct(conversion, 1) }),
+    needed(lift) && t('reach.lift', { x: needed(lift) }),
+    needed(atHalf) && needed(atHalf) !== needed(lift) && t('reach.half', { x: needed(atHalf) }),
+    !needed(lift) && !needed(atHalf) && t('reach.no.lift'),
     isEstimate && t('reach.estimate'),
   ];
   return [
     h('h3', {}, t('reach.title')),
-    h('dl', { class: 'results' }, ['triggered', 'entered', 'customers', 'held_out', 'actions'].map(count)),
+    h('dl', { class: 'results' }, ['customers', 'held_out', 'actions'].map(count)),
     h('p', { class: 'footnote' }, sentences.filter(Boolean).join(' ')),
   ];
 }
@@ -42,13 +44,11 @@ const body = ({ reach }) => [h('p', {}, t('playbook.from.now')), reach.map(outlo
 function start(edits, campaigns, { template, to, holdout, code }) {
   const { tagRule, missing, ...keys } = templates(edits, topTier())[template],
     { tag } = keys.trigger,
-    share = number(holdout.replace(',', '.')),
     taken = [...campaigns, ...playbooksOf(edits)].map(({ name }) => name);
   if (missing) throw new InvalidField('template', t('playbook.missing', { x: missing }));
-  if (share === null || share >= 100) throw new InvalidField('holdout', t('oneoff.holdout.invalid'));
   let name = template;
   for (let n = 2; taken.includes(name); n += 1) name = `${template}_${n}`;
-  const choices = { name, holdout: `${share}%`, ...(to && { to }), ...(code && { with: { code } }) },
+  const choices = { name, holdout: `${holdoutOf(holdout)}%`, ...(to && { to }), ...(code && { with: { code } }) },
     changes = startingEdits(edits, topTier(), { tagRule, ...keys }, choices),
     ownRule = tagRule && definitionOf(edits.objects, 'tag', tag)?.when;
   const overlaps = trigger => Object.entries(keys.trigger).every(([key, x]) => [trigger?.[key]].flat().includes(x)),
@@ -68,14 +68,12 @@ function start(edits, campaigns, { template, to, holdout, code }) {
   );
 }
 
-/** @type {(edits: ?Edits, campaigns: {name: string}[]) => (HTMLElement | false)} */
+/** @type {(edits: ?Edits, campaigns: {name: string}[]) => HTMLElement} */
 export const startButton = (edits, campaigns) =>
-  mayManage() &&
   editButton(t('playbook.open'), 'primary', () => {
     const all = templates(edits, topTier()),
       choice = selectField('template', t('playbook.template'), Object.keys(all).map(key => [key, playbookName(key)])),
-      description = h('p', { 'aria-live': 'polite' }),
-      destinations = edits.destinations.map(({ name, kind }) => [name, name + t('aside', { x: kind })]);
+      description = h('p', { 'aria-live': 'polite' });
     choice.onchange = () => {
       const key = choice.querySelector('select').value,
         { missing } = all[key];
@@ -85,21 +83,21 @@ export const startButton = (edits, campaigns) =>
     const fields = [
       choice,
       description,
-      selectField('to', t('setting.to'), [...destinations, ['', t('playbook.topic')]]),
-      inputField('holdout', t('oneoff.holdout'), { value: 20, required: true, inputmode: 'decimal' }, '%'),
-      h('p', { class: 'small' }, t('playbook.holdout')),
+      destinationField(edits, ['', t('playbook.topic')]),
+      holdoutField(),
       inputField('code', t('playbook.code'), { maxlength: 100 }),
     ];
-    openDialog({ title: t('playbook.title'), action: t('edit.next'), fields }, values => start(edits, campaigns, values));
+    const words = { title: t('playbook.title'), text: t('playbook.text'), action: t('edit.next') };
+    openDialog({ ...words, fields }, values => start(edits, campaigns, values));
   });
 
 /** @type {(edits: ?Edits) => Object[]} The running and the paused playbooks. */
 export const playbooksOf = edits => edits?.objects.filter(({ kind }) => kind === 'playbook') ?? [];
 
-/** @type {(edits: ?Edits, name: string) => ?Array} Whether a playbook is paused, and what this user may do with it. */
-export function playbookControls(edits, name) {
+/** @type {(edits: ?Edits, name: string, tools: ?Array) => *} What this user may do with a playbook, followed by `tools`. */
+export function playbookControls(edits, name, tools) {
   const playbook = playbooksOf(edits).find(each => each.name === name);
-  if (!playbook) return null;
+  if (!playbook) return tools && h('div', { class: 'buttons' }, tools);
   const { paused, source, definition } = playbook,
     isOneOff = Boolean(definition?.trigger.once),
     { revision } = edits,
@@ -124,5 +122,5 @@ export function playbookControls(edits, name) {
     source === 'edit' && mayChange && button('playbook.end', end),
   ];
   const notice = paused ? 'playbook.paused' : isStale && 'playbook.stale';
-  return [notice && caution(t(notice)), h('div', { class: 'buttons' }, buttons)];
+  return [notice && caution(t(notice)), h('div', { class: 'buttons' }, buttons, tools)];
 }

@@ -1,5 +1,5 @@
 // Elements, words, numbers and times. Styles are set through the style object: the content security policy refuses style attributes.
-import { names, href, isFiles, session } from './api.js';
+import { names, href, isDemo, isFiles, session } from './api.js';
 
 const SVG = 'http://www.w3.org/2000/svg';
 function build(node, props, kids) {
@@ -51,6 +51,8 @@ export const ladderName = name => known('ladder', name);
 export const warningName = name => known('warning', name);
 // The name of an attribute or of a dimension.
 export const fieldName = name => name && known('field', name);
+// The names that a shop has chosen are shown as they are. Those of the demo are translated.
+export const ownName = name => (isDemo() && catalog[`demo.${name}`]) || name;
 export const actionName = name => name && known('action', name);
 export const tagName = name => known('tag', name);
 // A playbook that the page has named after its template, such as win_back_2, goes by the template's words.

@@ -1,6 +1,6 @@
 // The figures of one campaign: its groups, each arm's uplift with its interval, and the breakdown by tier.
 import { names } from './api.js';
-import { h, t, icon, table, num, pct, money, fineMoney, rung, ordered } from './ui.js';
+import { h, t, icon, table, num, pct, money, fineMoney, rung, ordered, ownName } from './ui.js';
 import { scrolling } from './charts.js';
 
 /**
@@ -42,7 +42,7 @@ export const verdictTag = verdict =>
   verdict && h('span', { class: `tag verdict ${verdict}` }, icon(VERDICT_ICONS[verdict], 12), t(`verdict.${verdict}`));
 
 /** @type {(name: string) => string} The names that rfmd gives are translated, and those of the user are not. */
-export const armName = name => (name === 'holdout' || name === 'action' ? t(`group.${name}`) : name);
+export const armName = name => (name === 'holdout' || name === 'action' ? t(`group.${name}`) : ownName(name));
 
 /** @type {(title: string, owner: string, ...content: *) => HTMLElement} `owner` tells equal titles apart. */
 export const fold = (title, owner, ...content) =>
