@@ -1,16 +1,37 @@
-"""A manager saves a segment and turns it into a tag. Both must outlast every later kill, recount and restore."""
+"""A manager saves a segment, turns it into a tag, and sends one-off campaigns.
 
+No later kill, recount or restore may lose any of them, or send a campaign again."""
+
+import collections
 import json
 import urllib.parse
 from collections.abc import Iterator
 
+from audit import Audit
 from installation import Installation
-from ledger import Ledger
+from ledger import Ledger, Person
 from processes import request
+from scenes import bucket
+from shop import Shop
 from state_checks import customers
 
 POUNDS = 1_500
 NAME, TAG, RULE = "大客户 & friends", "key_account", f"spend_total >= {POUNDS}"
+# The least spend for each campaign. The last reaches some for the first time, so that the cap cannot hide a repeat.
+CAMPAIGNS = {"sale_1": 2_500, "sale_2": 2_000, "sale_3": 1_250}
+HOLDOUT = 0.25
+
+
+def spenders(ledger: Ledger, pounds: int) -> list[Person]:
+    return [each for each in ledger.buyers() if sum(order.kept for order in each.sales()) >= pounds * 100]
+
+
+def post(site: Installation, path: str, body: dict, **parameters: object) -> None:
+    path += "?" + urllib.parse.urlencode(parameters, quote_via=urllib.parse.quote)
+    headers = {"Authorization": f"Bearer {(site.folder / 'li.token').read_text().strip()}"}
+    status, text = request(site.ports["cockpit"], path, json.dumps(body).encode(), headers)
+    if status not in (200, 204):
+        site.report.add("edits", [f"{path} answered {status}: {text}"])
 
 
 def edit(site: Installation) -> None:
@@ -20,14 +41,49 @@ def edit(site: Installation) -> None:
         site.services[name].stop()
         site.services[name].start()
     site.settle()
-    token = site.run("rfmd cockpit token create li --role manager --config shop.yaml").strip()
-    draft = {"revision": 0, "confirm": True, "changes": [
-        {"kind": "tag", "name": TAG, "definition": {"name": TAG, "when": RULE}}]}
-    segment = urllib.parse.urlencode({"name": NAME, "where": RULE}, quote_via=urllib.parse.quote)
-    for path, body in (f"/v1/segments?{segment}", "{}"), ("/v1/edits", json.dumps(draft)):
-        status, text = request(site.ports["cockpit"], path, body.encode(), {"Authorization": f"Bearer {token}"})
-        if status not in (200, 204):
-            site.report.add("edits", [f"{path} answered {status}: {text}"])
+    site.run("rfmd cockpit token create li --role manager --config shop.yaml > li.token")
+    post(site, "/v1/segments", {}, name=NAME, where=RULE)
+    post(site, "/v1/edits", {"revision": 0, "confirm": True, "changes": [
+        {"kind": "tag", "name": TAG, "definition": {"name": TAG, "when": RULE}}]})
+
+
+def note_campaigns(ledger: Ledger, cap: int) -> dict[str, list[Person]]:
+    """Enters the mails that the campaigns owe, and returns the selected people by what becomes of them."""
+    entries: dict[Person, int] = collections.Counter()
+    outcomes: dict[str, list[Person]] = {"refused": [], "capped": [], "held out": [], "mailed": []}
+    for name, pounds in CAMPAIGNS.items():
+        for person in spenders(ledger, pounds):
+            entries[person] += 1
+            if not ledger.may_contact(person):
+                outcomes["refused"].append(person)
+            elif entries[person] > cap:
+                outcomes["capped"].append(person)
+            elif bucket("holdout", name, person.id) < HOLDOUT * 10_000:
+                outcomes["held out"].append(person)
+            elif entries[person] == cap and ("win_back", person.email) in ledger.possible_mails:
+                ledger.possible_mails.add((name, person.email))
+            else:
+                outcomes["mailed"].append(person)
+                ledger.mails.add((name, person.email))
+    return outcomes
+
+
+def send_campaigns(site: Installation, shop: Shop, audit: Audit) -> None:
+    site.report.begin("Send one-off campaigns")
+    for name, pounds in CAMPAIGNS.items():
+        post(site, "/v1/campaigns", {}, name=name, where=f"spend_total >= {pounds}", holdout=HOLDOUT, to="klaviyo")
+    outcomes = note_campaigns(shop.ledger, site.settings["contact"]["at_most"]["times"])
+    site.report.note(", ".join(f"{len(people)} {outcome}" for outcome, people in outcomes.items()))
+    site.report.add("campaigns", [f"nobody is {outcome}" for outcome, people in outcomes.items() if not people])
+    audit()
+
+    # A campaign that fired again would find guests under new ids, and a customer who qualified too late.
+    for person in outcomes["mailed"][-20:] + outcomes["held out"][-20:]:
+        if not person.registered:
+            shop.register(person)
+    latecomer = shop.register(shop.guest())
+    while latecomer not in spenders(shop.ledger, max(CAMPAIGNS.values())):
+        shop.buy(latecomer)
 
 
 def edits(site: Installation, ledger: Ledger) -> Iterator[str]:
@@ -35,9 +91,9 @@ def edits(site: Installation, ledger: Ledger) -> Iterator[str]:
     if segments != [(NAME, RULE)]:
         yield f"the segments are {segments}"
     history = [(each["revision"], each["author"]) for each in json.loads(site.cockpit("/v1/edits"))["history"]]
-    if history != [(1, "token:li")]:
+    if history != [(number, "token:li") for number in range(1 + len(CAMPAIGNS), 0, -1)]:
         yield f"the revisions are {history}"
-    wanted = {each.id for each in ledger.buyers() if sum(order.kept for order in each.sales()) >= POUNDS * 100}
+    wanted = {each.id for each in spenders(ledger, POUNDS)}
     found = {name for name, row in customers(site).items() if TAG in row["tags"]}
     if not wanted:
         yield "nobody has earned the tag"

@@ -18,8 +18,8 @@ XXH3.argtypes, XXH3.restype = [ctypes.c_char_p, ctypes.c_size_t], ctypes.c_uint6
 LENGTH = 4
 
 
-def bucket(purpose: str, salt: str, number: int) -> int:
-    text = f"{purpose}\0{salt}\0{number}".encode()
+def bucket(purpose: str, salt: str, customer: int | str) -> int:
+    text = f"{purpose}\0{salt}\0{customer}".encode()
     return XXH3(text, len(text)) * 10_000 >> 64
 
 

@@ -115,6 +115,7 @@ def tell(site: Installation, options: argparse.Namespace) -> None:
     go_live(site, shop, audit, size)
     edit_checks.edit(site)
     audit.checks.append(edit_checks.edits)
+    edit_checks.send_campaigns(site, shop, audit)
     if options.long:
         storm(site, shop)
     else:
