@@ -22,10 +22,9 @@ struct FollowerSetup {
         let clock = TrustedClock()
         let storage = try FileSnapshotStorage(
             following: configuration.settings.snapshots.folder.value, diagnosticsFolder: reportFolder)
-        // Always track how far the intake has read its sources, because an intake may be added to the daemon later. The
-        // intake is the stage that maps source records and repartitions them by customer.
-        let intake = IntakeInput(
-            topic: topics.events, progressReader: IntakeProgressReader(client, topic: topics.intake))
+        // The daemon may later get an intake, the stage that maps source records and repartitions them by customer.
+        let progress = IntakeProgressReader(client, topic: topics.intake, isDormant: configuration.sources.isEmpty)
+        let intake = IntakeInput(topic: topics.events, progressReader: progress)
         let threads = min(Int32(max(1, sysconf(Int32(_SC_NPROCESSORS_ONLN)))), count)
         return (0..<threads).map { [client, observe] number in
             var options = FollowerOptions(

@@ -59,6 +59,7 @@ final class EndOffsetProber: Sendable {
     }
 
     func watch(_ partitions: [TopicPartition]) {
+        if partitions.contains(where: isIntakeOutput) { intake?.progressReader.wake() }
         state.withLock {
             $0.partitions = partitions
             $0.unresponsive = []

@@ -21,6 +21,7 @@ package final class IntakeProgressReader: Sendable {
         var latest: (readUntil: Int64, receivedAt: Int64)?
         /// When the last state record of any kind was received, in monotonic ms.
         var receivedAt: Int64?
+        var isAwake = false
         var isStopping = false
     }
 
@@ -32,12 +33,14 @@ package final class IntakeProgressReader: Sendable {
     /// The longest expected gap between two state records while the intake is busy, in ms.
     private static let activityTimeoutMilliseconds: Int64 = 10_000
 
-    /// `topic` is the intake's state topic, `OutputTopics.intake`.
-    package init(_ options: ClientOptions, topic: String) {
+    /// `topic` is the intake's state topic, `OutputTopics.intake`. A dormant reader leaves it alone until `wake()`,
+    /// because a user without an intake has no ACL for it, and the brokers log each denial.
+    package init(_ options: ClientOptions, topic: String, isDormant: Bool = false) {
+        if !isDormant { wake() }
         thread.withLock {
             $0 = SystemThread("intake-time") { [self] in
                 while !state.withLock(\.isStopping) {
-                    tail(options, TopicPartition(topic: topic, partition: 0))
+                    if state.withLock(\.isAwake) { tail(options, TopicPartition(topic: topic, partition: 0)) }
                     if !state.withLock(\.isStopping) { usleep(IntakeProgressReader.retryMilliseconds * 1_000) }
                 }
             }
@@ -78,6 +81,8 @@ package final class IntakeProgressReader: Sendable {
         }
         return result
     }
+
+    func wake() { state.withLock { $0.isAwake = true } }
 
     package func stop() {
         state.withLock { $0.isStopping = true }
