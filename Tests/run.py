@@ -38,6 +38,7 @@ CALCULATING_LANES = 2 if IS_LONG else 3
 SLOW = {
     "IntakePipeline", "IdentityCommands", "DeliverFaults", "IdentityKills", "BrokerOutages", "OrderImport", "ContactLedgerRecovery",
     "WallClockTime", "TransactionFailures", "StartupErrors", "RandomKills", "Tutorial", "Repairs",
+    "RecountCommand", "RestoreCommand", "RulesChanges",
     "DaemonTests", "CockpitTests", "OracleTests", "DemoTests", "EngineTests", "SimulatorTests",
 }
 # These run one at a time, after all others: they list everything on the broker, measure speed, or need the whole machine.
@@ -193,9 +194,11 @@ def run_all(bundle: str, folder: pathlib.Path, queue: list[Share]) -> list[Lane]
             calculating = start(CALCULATING_LANES, [share for share in queue if share.gives_way])
             if not os.environ.get("KAFKA_HOME"):
                 return list(calculating)
+            # The shop has a broker and five processes of its own, which would starve the suites that need a broker.
+            shop = ShopLane(bundle, folder, Share("shop", "")).finish()
             stack.enter_context(shared_broker(folder))
             together = start(BROKER_LANES, [share for share in queue if not share.gives_way and share.name not in ALONE])
-            return [*together, *calculating, *(run(share) for share in queue if share.name in ALONE)]
+            return [shop, *together, *calculating, *(run(share) for share in queue if share.name in ALONE)]
         except BaseException:
             ABORTED.set()
             raise
@@ -212,9 +215,6 @@ def main() -> int:
     os.environ.setdefault("KAFKA_JVM_PERFORMANCE_OPTS", JAVA)
     os.environ.setdefault("KAFKA_OPTS", NO_C2)
     lanes = run_all(bundle, folder, shares(bundle))
-    # The shop has a broker and five processes of its own, which would starve the other lanes.
-    if os.environ.get("KAFKA_HOME"):
-        lanes.append(ShopLane(bundle, folder, Share("shop", "")).finish())
     results = [result for lane in lanes for result in lane.results()]
     table(results)
     failed = [lane for lane in lanes if lane.process.returncode or not lane.results()]
