@@ -34,7 +34,7 @@ struct VersionsTopic {
     /// Publishes a fit, and returns once the brokers have stored it.
     func publish(_ fit: Fit, heldBackShare: UInt16? = nil) throws(TextFailure) {
         let record = FitRecord(fit, publishedAt: TrustedClock.systemClocks().real, heldBackShare: heldBackShare)
-        try write([(Array(record.key(group: client.group).utf8), record.encoded)])
+        try write([record.keyed(group: client.group)])
     }
 
     /// Copies each survivor's contact history to their aliases. After a recount, an alias may be a customer again.

@@ -112,3 +112,8 @@ package struct WorkerPorts: Sendable {
         self.fits = fits
     }
 }
+
+extension Digest {
+    /// Returns 128 bits from the system's secure generator, which the core must not use.
+    package static func random() -> Digest { Digest(high: .random(in: 0 ... .max), low: .random(in: 0 ... .max)) }
+}

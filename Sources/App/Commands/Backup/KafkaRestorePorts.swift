@@ -49,7 +49,7 @@ final class KafkaRestorePorts: RestoreCluster, RestorePorts {
         try partitionReader.offset(in: partition, at: time)
     }
 
-    func randomID() -> Digest { Digest(high: .random(in: 0 ... .max), low: .random(in: 0 ... .max)) }
+    func randomID() -> Digest { .random() }
     func sink(_ name: String) throws -> any TransactionSink {
         try DeadLetterReplay.makeProducer(deletion.client, name: name)
     }

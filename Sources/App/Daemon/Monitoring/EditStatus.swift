@@ -18,10 +18,9 @@ struct EditStatus {
             return
         }
         for revision in edits.revisions where revision.number > logged {
-            let objects = revision.edits.map { "\($0.object.kind) \($0.object.name)" }.joined(separator: ", ")
             logger.log(
                 .notice, .revisionRead, "the rules have a new revision",
-                [("revision", String(revision.number)), ("author", revision.author), ("objects", objects)],
+                [("revision", String(revision.number)), ("author", revision.author), ("objects", revision.objectList)],
                 id: "revision \(revision.number)")
         }
         for problem in problems where previous?.problems.contains(problem) != true {

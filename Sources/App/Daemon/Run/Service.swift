@@ -111,7 +111,7 @@ package final class Service: Sendable {
                     },
                     reader: { () throws(TransportFailure) in try client.reader("\(number)-reader") },
                     executors: ThreadExecutorFactory(), storage: storage, housekeeper: trimmer, clock: clock,
-                    randomID: Service.randomID, observer: log, fits: fits))
+                    randomID: Digest.random, observer: log, fits: fits))
         }
     }
 
@@ -195,11 +195,6 @@ package final class Service: Sendable {
     var editStatus: EditStatus? {
         let isEnabled = configured.withLock { $0.editing != nil }
         return fits.current.map { EditStatus(edits: $0.edits, isEnabled: isEnabled, problems: edited.problems) }
-    }
-
-    private static let randomID: @Sendable () -> Digest = {
-        var generator = SystemRandomNumberGenerator()
-        return Digest(high: generator.next(), low: generator.next())
     }
 
     package func start() {

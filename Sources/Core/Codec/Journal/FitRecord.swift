@@ -28,6 +28,8 @@ package struct FitRecord: Sendable, Equatable {
         FitRecord.keyPrefix(group: group) + (heldBackShare == nil ? fit.id : "held-back")
     }
 
+    package func keyed(group: String) -> (key: [UInt8], value: [UInt8]) { (Array(key(group: group).utf8), encoded) }
+
     package var encoded: [UInt8] {
         let buffer = ByteBuffer(capacity: 1_024)
         buffer.append(FitRecord.format)

@@ -51,6 +51,8 @@ package struct Revision: Sendable, Equatable {
         (self.comment, self.undoes, self.edits) = (comment, undoes, edits)
     }
 
+    package var objectList: String { edits.map { "\($0.object.kind) \($0.object.name)" }.joined(separator: ", ") }
+
     /// The largest size of `encoded` that readers accept.
     package static let maxBytes = 256 << 10
     private static let format: UInt8 = 1

@@ -52,8 +52,7 @@ extension FitCatalog {
     /// Either way, the catalog then holds the winner. After a failure the revision may still win: call this again with
     /// the same nonce, which takes effect at most once. `write` returns once the brokers have stored the record.
     package func publish(
-        _ revision: Revision, group: String, topic: String, _ reader: any LogReader,
-        id: Digest = Digest(high: .random(in: 0 ... .max), low: .random(in: 0 ... .max)),
+        _ revision: Revision, group: String, topic: String, _ reader: any LogReader, id: Digest = .random(),
         progress: () throws(TransportFailure) -> Void = {},
         write: ((key: [UInt8], value: [UInt8])) throws(TransportFailure) -> Void
     ) throws(TransportFailure) -> Bool {

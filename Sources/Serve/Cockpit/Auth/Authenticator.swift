@@ -38,11 +38,7 @@ package final class Authenticator: Sendable {
         self.hostNames = Set(["localhost", "127.0.0.1", "[::1]"] + hostNames.map { $0.lowercased() })
     }
 
-    static func randomToken() -> String {
-        var source = SystemRandomNumberGenerator()
-        return Digest(high: source.next(), low: source.next()).description
-            + Digest(high: source.next(), low: source.next()).description
-    }
+    static func randomToken() -> String { "\(Digest.random())\(Digest.random())" }
 
     /// Creates a sign-in link and returns its path and query. The link is valid for 15 minutes.
     package func newLink(role: Role = .editor) -> String {

@@ -20,14 +20,13 @@ struct EditState {
     }
 
     func revision(_ edits: [Edit], by author: String, _ now: Int64) -> Revision {
-        let nonce = Digest(high: .random(in: 0 ... .max), low: .random(in: 0 ... .max))
-        return Revision(number: published.edits.head + 1, nonce: nonce, author: author, time: now, edits: edits)
+        Revision(number: published.edits.head + 1, nonce: .random(), author: author, time: now, edits: edits)
     }
 
     /// Returns what the daemons would read if these were published.
     func adding(_ revision: Revision, after fit: FitRecord?) -> PublishedFits {
         var result = published
-        let fits = fit.map { [(key: Array($0.key(group: editor.group).utf8), value: $0.encoded)] } ?? []
+        let fits = fit.map { [$0.keyed(group: editor.group)] } ?? []
         for (key, value) in fits + [published.edits.record(of: revision, id: revision.nonce)] {
             key.withUnsafeBytes { key in
                 value.withUnsafeBytes {

@@ -39,7 +39,7 @@ struct WorkloadFit {
         do throws(TransportFailure) {
             let settings = [("message.timestamp.type", "LogAppendTime"), ("cleanup.policy", "compact")]
             try client.admin().create([TopicSpecification(name: topic, partitions: 1, configuration: settings)])
-            try client.write([(Array(record.key(group: group).utf8), record.encoded)], to: topic)
+            try client.write([record.keyed(group: group)], to: topic)
         } catch { throw TextFailure(text: "publishing the fit: \(error.text)") }
     }
 }

@@ -81,11 +81,9 @@ final class FitPublisher {
 
     private func write(_ fit: Fit, _ remark: String, group: String = World.group, heldBackShare: UInt16? = nil) {
         let (now, arena) = (world.scheduler.now, world.cluster.arena)
-        let record = FitRecord(fit, publishedAt: now, heldBackShare: heldBackShare)
+        let record = FitRecord(fit, publishedAt: now, heldBackShare: heldBackShare).keyed(group: group)
         world.trace.record(now, "the fit \(fit.id) is published and \(remark)")
         world.cluster.log(TopicPartition(topic: World.outputs.versions, partition: 0)).append(
-            LogEntry(
-                timestamp: now, key: arena.store(Array(record.key(group: group).utf8)),
-                value: arena.store(record.encoded)))
+            LogEntry(timestamp: now, key: arena.store(record.key), value: arena.store(record.value)))
     }
 }
