@@ -100,7 +100,8 @@ import Testing
     @Test func aSweepWritesEverybodyInStepsAndSurvivesASnapshot() throws {
         engine.trackProfiles(false)
         for number in 0...Limits.deadlinesPerSlice { buy("c\(number)") }
-        #expect(takeKeys() == [] && engine.beginProfileSweep())
+        #expect(takeKeys() == [])
+        engine.install(engine.rules, limits: engine.limits)
         let copy = try engine.restored(rules: engine.rules, oldRules: engine.rules, limit: 1 << 16)
         copy.trackProfiles(true)
         for count in [Limits.deadlinesPerSlice, 1, 0] {

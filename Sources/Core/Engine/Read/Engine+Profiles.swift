@@ -28,18 +28,6 @@ extension Engine {
     /// Starts or stops the tracking. While it is on, the caller must call `takeProfiles` after every batch.
     package func trackProfiles(_ isOn: Bool) { profileMarks = isOn ? profileMarks ?? ProfileMarks() : nil }
 
-    /// Makes a state that was built outside a batch publish all of its profiles, by a sweep under the same rules.
-    /// Due timers fire silently. Returns false, and does nothing, if a catch-up will publish the profiles.
-    package func beginProfileSweep() -> Bool {
-        if isCatchingUp { return false }
-        while !isSettled {
-            finishSlice(advancingTo: nil)
-            takeEffects(nil)
-        }
-        install(rules, limits: limits)
-        return true
-    }
-
     /// Makes sure that a profile is pending, if there is a customer.
     package func markAnyProfile() { if pendingProfiles == 0 && table.count > 0 { profileMarks?.insert(0) } }
 

@@ -95,11 +95,10 @@ extension ShardRecovery {
             engine.recallEveryone()
         }
         _ = engine.rememberEveryone()
-        let previous = configured.version.writesProfiles && engine.beginProfileSweep() ? configured.digest : nil
         do {
             let first = try context.storage.publishFirstBatch(
                 engine, of: genesis, after: source.genesis, shard: empty.index, offsets: offsets,
-                version: (configured.digest, previous, empty.inputs.map(\.partition.topic)), pause: context.pause)
+                version: (configured.digest, nil, empty.inputs.map(\.partition.topic)), pause: context.pause)
             return (source, first.record, first.snapshot)
         } catch {
             if let failure = error as? TransportFailure { throw .failure(.transport(failure)) }

@@ -123,7 +123,6 @@ package final class ShardBuilder {
         let topics = old.version.mappings.map(\.topic)
         for topic in topics where offsets[topic] == nil { throw TextFailure(text: "'\(topic)' has no start offset") }
         let genesis = Genesis(id: id, group: group, createdAt: time, emitFrom: engine.emitFrom, startOffsets: [:])
-        let previous = old.version.writesProfiles && engine.beginProfileSweep() ? old.record.version : previous
         let (record, identity) = try storage.publishFirstBatch(
             engine, of: genesis, after: old.record.genesis, shard: index, offsets: offsets,
             version: (old.record.version, previous, topics), pause: pause)
