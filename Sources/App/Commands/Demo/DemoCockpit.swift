@@ -20,9 +20,9 @@ struct DemoCockpit {
     private let ladders: [String]
     /// How long to wait for the history before showing the link anyway.
     private static let maxWaitMilliseconds: Int64 = 30_000
-    /// The interval between simulated visits. The visits keep the shop's event time current, and the page shows that
-    /// time to the minute.
-    private static let visitIntervalMilliseconds: Int64 = 60_000
+    /// The interval between simulated visits. The visits keep the shop's event time current. A campaign waits for the
+    /// next one, and the sender holds back actions whose time lags by a minute.
+    private static let visitIntervalMilliseconds: Int64 = 5_000
 
     /// Starts a cockpit for `daemon`, which keeps running. `configuration` is the daemon's configuration, and must list
     /// `receiver` as a destination.
