@@ -26,7 +26,8 @@ function oneOffStatus(campaign, sentAt, isActive, isQuiet) {
   const postponed = campaign?.postponed_until,
     enteredBy = postponed ? Date.parse(postponed) + SPREAD_MS : sentAt,
     recipients = total(campaign, 'entered'),
-    hasEntered = postponed ? Date.now() > enteredBy : recipients > 0 || Object.values(campaign?.skipped ?? {}).some(Boolean);
+    hasSkips = Object.values(campaign?.skipped ?? {}).some(Boolean),
+    hasEntered = postponed ? Date.now() > enteredBy : recipients > 0 || hasSkips;
   if (hasEntered && total(campaign, 'delivered') >= recipients) return recipients ? 'sent' : 'unsent';
   if (isActive && Date.now() < enteredBy + DELIVERY_MS) return isQuiet ? 'waiting' : 'sending';
   return recipients ? 'unconfirmed' : 'unsent';
@@ -49,9 +50,10 @@ export function cardsOf({ campaigns, quiet_until: quietUntil }, edits) {
       selection = current?.selection ?? (definition && { trigger: definition.trigger, where: definition.when }),
       once = selection?.trigger.once,
       adds = ({ kind, name, before }) => kind === 'playbook' && name === id && !before,
-      startedAt = Date.parse(once ?? edits?.history.find(({ changes }) => changes.some(adds))?.time) || 0,
+      startedAt = Date.parse(edits?.history.find(({ changes }) => changes.some(adds))?.time ?? once) || 0,
       usual = paused ? 'paused' : current?.selection ? 'running' : definition ? 'starting' : 'ended',
-      status = once && !paused ? oneOffStatus(current, startedAt, !edits || Boolean(definition), Boolean(quietUntil)) : usual;
+      isActive = !edits || Boolean(definition),
+      status = once && !paused ? oneOffStatus(current, startedAt, isActive, Boolean(quietUntil)) : usual;
     return { id, phases, selection, startedAt, status };
   });
   // Entries and verdicts do not move a card. What began within a day is first, and the playbooks in use follow.

@@ -1,6 +1,6 @@
 // The figures of one campaign: its groups, each arm's uplift with its interval, and the breakdown by tier.
 import { names } from './api.js';
-import { h, t, icon, table, num, pct, money, fineMoney, rung, ordered, ownName } from './ui.js';
+import { h, t, icon, table, num, pct, money, fineMoney, rung, ordered, ownName, playbookName } from './ui.js';
 import { scrolling } from './charts.js';
 
 /**
@@ -94,7 +94,7 @@ export function groupsTable({ name, comparison, baseline, arms }) {
     { head: t('group.revenue'), num: true, cell: group => orDash(group.revenue_per_customer, fineMoney) },
     ...['opened', 'clicked', 'unsubscribed'].filter(key => arms.some(arm => arm[key])).map(count),
   ];
-  const caption = t('group.caption', { name });
+  const caption = t('group.caption', { name: playbookName(name) });
   return scrolling(caption, table(columns, [baseline, ...arms].filter(Boolean), { caption, kind: 'plain' }));
 }
 
