@@ -1,81 +1,152 @@
 // Tests that a running daemon and sender follow the published edits, across a reload, a kill and an unusable edit.
 import Codec
+import Config
 import Foundation
 import Model
 import TestSupport
 import Testing
 import Worker
 
+/// A daemon with editing on, and the configuration of its sender.
+private struct EditedShop {
+    let fixture: DeliveryFixture
+    let daemon: DaemonProcess
+    let port: Int
+    private var revision = 0
+    private var time = TrustedClock.systemClocks().real
+
+    init(_ kinds: [String: String], _ configure: (DeliveryFixture) throws -> Void) throws {
+        let topics = try DaemonFixture(
+            "edits", partitions: 1,
+            ladders: ["card", "engagement", "learner", "rfm_group", "subscription", "value_group"])
+        (topics.hasTags, topics.hasPlaybooks) = (true, true)
+        let (port, folder) = (try TestCluster.freePorts(1)[0], topics.folder.url.path)
+        (fixture, self.port) = (try DeliveryFixture(topics, kinds), port)
+        fixture.baseYAML = topics.yaml {
+            $0.clock = "event, max_future: 1d"
+            $0.extraYAML = """
+                http: { listen: '127.0.0.1:\(port)' }
+                cockpit: { editing: true, listen: '127.0.0.1:0', folder: \(folder)/cockpit, socket: \(folder)/socket }
+                """
+        }
+        try configure(fixture)
+        daemon = try DaemonProcess(fixture.yaml).awaitReady()
+    }
+
+    mutating func publish(_ kind: Edit.Kind, _ name: String, _ change: Edit.Change) throws {
+        revision += 1
+        let file = try Configuration.load(text: Array(fixture.yaml.utf8), file: "test", isForKafka: false)
+        let (nonce, object) = (Digest(high: 0, low: UInt64(revision)), Edit.Object(kind: kind, name: name))
+        let edit = Edit(object: object, change: change, base: file.base(of: object))
+        let (key, value) = EditLog(group: fixture.topics.group).record(
+            of: Revision(number: revision, nonce: nonce, author: "li", time: 1, edits: [edit]), id: nonce)
+        try fixture.topics.producer().send([NewRecord(key: key, value: value)], to: fixture.topics.outputs.versions)
+        try daemon.awaitLog("revision=\(revision) author=li")
+    }
+
+    /// An action follows its trigger by up to an hour, so a click moves the clock on.
+    mutating func buy(_ customer: String) throws {
+        let producer = try fixture.topics.producer()
+        for type in ["purchase", "click"] {
+            let event = """
+                {"type":"\(type)","customer_id":"\(customer)","event_id":"1","amount":"900","occurred_at":"\(CivilTime.text(time))"}
+                """
+            try producer.send([NewRecord(customer, event)], to: fixture.topics.inputs[0])
+            time += 7_200_000
+        }
+        try fixture.topics.awaitDrained(daemon)
+    }
+}
+
 extension BrokerTests {
     @Suite struct EditFollowing {
-        @Test func theFirstActionOfANewPlaybookIsDelivered() throws {
-            let topics = try DaemonFixture(
-                "edits", partitions: 1,
-                ladders: ["card", "engagement", "learner", "rfm_group", "subscription", "value_group"])
-            (topics.hasTags, topics.hasPlaybooks) = (true, true)
-            let fixture = try DeliveryFixture(topics, ["hook": "webhook"])
-            let port = try TestCluster.freePorts(1)[0]
-            fixture.baseYAML = topics.yaml {
-                $0.clock = "event, max_future: 1d"
-                $0.extraYAML = "http: { listen: '127.0.0.1:\(port)' }\ncockpit: { editing: true }"
+        @Test func labelsLaddersAndTagsReachARunningSender() throws {
+            let database = try TestPostgres()
+            var shop = try EditedShop(["chat": "slack", "crm": "customerio"]) { fixture in
+                let profiles = "outputs: { profiles: true, topics: { profiles: \(fixture.topics.name).profiles,"
+                fixture.baseYAML.replace("outputs: { topics: {", with: profiles)
+                try fixture.add("chat", "events: [tier]")
+                try fixture.add("crm", "events: [warnings]")
+                fixture.destinations.append("{ name: bi, kind: postgres, url: '\(database.url("admin"))' }")
             }
-            try fixture.add("hook", "events: [warnings]")
-            let daemon = try DaemonProcess(fixture.yaml).awaitReady()
-            let (sender, producer) = (try fixture.start(), try topics.producer())
-
-            func publish(_ number: Int, _ edit: Edit) throws {
-                let nonce = Digest(high: 0, low: UInt64(number))
-                let revision = Revision(number: number, nonce: nonce, author: "li", time: 1, edits: [edit])
-                let (key, value) = EditLog(group: topics.group).record(of: revision, id: nonce)
-                try producer.send([NewRecord(key: key, value: value)], to: topics.outputs.versions)
-                try daemon.awaitLog("revision=\(number) author=li")
-            }
-            func publish(_ number: Int, _ kind: Edit.Kind, _ name: String, _ keys: String) throws {
-                try publish(
-                    number, Edit(object: .init(kind: kind, name: name), change: .set("{ name: \(name), \(keys) }")))
-            }
-            // An action follows its trigger by up to an hour, so a click moves the clock on.
-            var time = TrustedClock.systemClocks().real
-            func buy(_ customer: String) throws {
-                for type in ["purchase", "click"] {
-                    let event = """
-                        {"type":"\(type)","customer_id":"\(customer)","event_id":"1","amount":"900","occurred_at":"\(CivilTime.text(time))"}
-                        """
-                    try producer.send([NewRecord(customer, event)], to: topics.inputs[0])
-                    time += 7_200_000
+            let (fixture, sender) = (shop.fixture, try shop.fixture.start())
+            let cockpit = try DaemonProcess(fixture.yaml, subcommand: "cockpit").awaitReady()
+            func awaitRow(_ row: String) throws {
+                try wait(for: row, context: sender.log) {
+                    (try? database.run("SELECT tier, card, tags FROM rfm_profiles")) == row
                 }
-                try topics.awaitDrained(daemon)
+            }
+            try shop.publish(.ladder, "tier", .set("rungs: [{ name: all, label: { en: Patrons } }]"))
+            try shop.buy("ann")
+            try fixture.awaitSettled("chat", read: 1)
+            #expect(try fixture.receivers.taken("chat").first?.text.contains("Patrons") == true)
+
+            try shop.publish(.ladder, "card", .set("rungs: [{ name: gold }]"))
+            try shop.publish(.tag, "big", .set("when: spend_total >= 500"))
+            try awaitRow("all|gold|{big}")
+            try shop.publish(.ladder, "card", .remove)
+            try awaitRow("all||{big}")
+
+            // A sender that starts with a queued profile must read the edits first.
+            try sender.stop()
+            try fixture.run("sync", "crm")
+            let restarted = try fixture.start()
+            try fixture.awaitSettled("crm", read: 1)
+            #expect(try fixture.receivers.taken("crm").flatMap(\.profiles).map(\.tags) == [["big": true]])
+            withExtendedLifetime((shop, cockpit, restarted)) {}
+        }
+
+        @Test func anActionGoesWhereTheRulesThatMadeItSay() throws {
+            var shop = try EditedShop(["hook": "webhook", "other": "webhook"]) { fixture in
+                for name in ["hook", "other"] { try fixture.add(name, "events: [warnings]") }
+            }
+            let (fixture, topics, daemon, port) = (shop.fixture, shop.fixture.topics, shop.daemon, shop.port)
+            let sender = try fixture.start()
+            func customers(read count: Int) throws -> [[String]] {
+                try ["hook", "other"].map { name in
+                    try fixture.awaitSettled(name, read: count)
+                    return try fixture.receivers.events(name).map(\.customer)
+                }
             }
 
-            try publish(1, .tag, "big", "when: spend_total >= 500")
-            try publish(2, .playbook, "thanks", "trigger: { tag: big }, holdout: 0%, to: hook")
-            try publish(3, .tag, "broken", "when: spnd > 1")
-            try buy("ann")
-            #expect(try fixture.awaitSettled("hook", read: 1)["done"] == 1)
+            try shop.publish(.tag, "big", .set("when: spend_total >= 500"))
+            try shop.publish(.playbook, "thanks", .set("{ trigger: { tag: big }, holdout: 0%, to: hook }"))
+            try shop.publish(.tag, "broken", .set("when: spnd > 1"))
+            try shop.buy("ann")
+            #expect(try customers(read: 1) == [["ann"], []])
             try daemon.awaitLog("code=edit_unusable")
             let metrics = try WebResponse.fetch("http://127.0.0.1:\(port)/metrics").body
             #expect(metrics.contains("\nrfmd_edits_unusable 1\n") && metrics.contains("playbook=\"thanks\""))
 
             try sender.kill9()
             #expect(try daemon.reload(fixture.yaml + "tags: [{ name: small, when: spend_total < 5 }]\n") == nil)
-            try buy("bo")
+            try shop.buy("bo")
+            try shop.publish(.playbook, "thanks", .set("{ trigger: { tag: big }, holdout: 0%, to: other }"))
+            try shop.buy("cy")
             let restarted = try fixture.start()
-            try fixture.awaitSettled("hook", read: 2)
-            #expect(try fixture.receivers.events("hook").map(\.customer) == ["ann", "bo"])
+            #expect(try customers(read: 3) == [["ann", "bo"], ["cy"]])
             #expect(!restarted.log.contains("WARN"), "\(restarted.log)")
 
-            // The playbook moves into the file, and nobody reloads the sender.
+            // The playbook moves into the daemon's file, but not into the sender's.
             let moved =
                 fixture.yaml + """
                     tags: [{ name: big, when: spend_total >= 500 }]
                     playbooks: [{ name: thanks, trigger: { tag: big }, holdout: 0%, to: hook }]
                     """
-            try moved.write(toFile: restarted.configuration, atomically: true, encoding: .utf8)
             #expect(try daemon.reload(moved) == nil)
-            let object = Edit.Object(kind: .playbook, name: "thanks")
-            try publish(4, Edit(object: object, change: .revert, base: Digest(of: Array(moved.utf8))))
-            try buy("cy")
-            #expect(try fixture.awaitSettled("hook", read: 3)["done"] == 3)
+            try shop.publish(.playbook, "thanks", .revert)
+            try shop.buy("di")
+            #expect(try customers(read: 4) == [["ann", "bo", "di"], ["cy"]])
+
+            // Each withdrawal follows its action, and an action that was not sent yet is dropped.
+            try restarted.stop()
+            try shop.buy("ed")
+            #expect(try daemon.reload(fixture.yaml) == nil)
+            try shop.buy("flo")
+            let last = try fixture.start()
+            #expect(
+                try customers(read: 10).map { $0.sorted() } == [["ann", "ann", "bo", "bo", "di", "di"], ["cy", "cy"]])
+            try last.stop()
 
             try daemon.stop()
             // Without editing, the presets' ladders have no topics to name.

@@ -30,14 +30,15 @@ extension SenderSimulation {
 
     /// Queues the action for a trial. The event id is the trial number.
     fileprivate func due(
-        _ trial: Int, of customer: String? = nil, arm: String = "coupon", expiresIn: Int64 = 72 * hour
+        _ trial: Int, of customer: String? = nil, arm: String = "coupon", expiresIn: Int64 = 72 * hour,
+        route: String? = nil
     ) throws {
         try read(
             trial, "due", trial: trial, customer ?? "c\(trial)", arm,
             """
             "phase":"0a1b2c3d","with":{"code":"BACK10"},"favourite":"tea",\
             "expires_at":"\(CivilTime.text(now + expiresIn))","consents":{"post":false}
-            """)
+            """ + (route.map { #","route":{\#($0)}"# } ?? ""))
     }
 
     /// Queues the withdrawal for a trial. The event id is the trial number plus 1000.
@@ -69,6 +70,20 @@ extension SenderSimulation {
 }
 
 @Suite struct ActionDeliveryTests {
+    @Test func aStatedRouteOverridesTheFile() throws {
+        let simulation = try SenderSimulation.forActions()
+        try simulation.watchRefusals(of: "mail", "sms").note("c1", "sms", at: 1)
+        simulation.destination.actions.consents = ["win_back": "mail"]
+        try simulation.restart()
+        let here = #""to":"\#(simulation.destination.name)""#
+        try simulation.due(1, route: here + #","consent":"sms""#)
+        try simulation.due(2, route: #""to":"elsewhere","consent":null"#)
+        try simulation.due(3, route: #""to":null,"consent":null"#)
+        try simulation.due(4, arm: "new", route: here + #","consent":null"#)
+        try simulation.runReadingRefusals(seconds: 40)
+        #expect(try simulation.sent == [4] && simulation.states() == ["done": 1, "skipped": 3])
+    }
+
     @Test func onlyTheRoutedArmIsSentAndCounted() throws {
         let simulation = try SenderSimulation.forActions()
         for trial in [1, 2, 2] { try simulation.due(trial) }
