@@ -29,7 +29,7 @@ class Installation:
     def __init__(self, folder: pathlib.Path, binary: pathlib.Path, report: Report) -> None:
         self.folder, self.report = folder, report
         self.ports = free_ports([
-            "broker", "controller", "new-broker", "new-controller", "second", "webhooks", *SERVICES.values()])
+            "broker", "controller", "sasl", "new-broker", "new-controller", "second", "webhooks", *SERVICES.values()])
         self.database = f"postgresql://admin@/postgres?host={folder}/database&port=5432"
         self.page = Page({
             "localhost:9092": self.address("broker"), "Europe/London": ZONE_NAME,
@@ -62,17 +62,17 @@ class Installation:
         self.start("database", f"{shlex.quote(str(ROOT))}/Tests/postgres.sh {self.folder}/database")
         self.start_receivers_and_broker()
 
-    def start_receivers_and_broker(self) -> None:
+    def start_receivers_and_broker(self, overrides: str = "") -> None:
         self.start("receivers", f"python3 {shlex.quote(str(ROOT))}/Tests/Receivers/receivers.py . "
                    "erp=webhook klaviyo=klaviyo")
-        self.start_broker("broker", "controller")
+        self.start_broker("broker", "controller", overrides)
         self.set_erp()
         self.ports |= json.loads((self.folder / "ports").read_text())
         self.wait("the broker", self.kafka.is_up)
 
-    def start_broker(self, name: str, controller: str) -> None:
+    def start_broker(self, name: str, controller: str, overrides: str = "") -> None:
         properties = broker.PROPERTIES.format(name=name, broker=self.ports[name], controller=self.ports[controller])
-        (self.folder / f"{name}.properties").write_text(properties)
+        (self.folder / f"{name}.properties").write_text(properties + overrides)
         self.run(f"kafka-storage.sh format -t {broker.CLUSTER_IDS[name]} -c {name}.properties")
         self.start(name, f"kafka-server-start.sh {name}.properties")
 

@@ -1,9 +1,10 @@
-"""A shop with editing turned on: a broker, two daemons, the cockpit, the sender and a mock receiver."""
+"""A shop with editing turned on: a broker with ACLs, two daemons, the cockpit, the sender and a mock receiver."""
 
 import datetime
 import json
 import re
 
+import acls
 import confluent_kafka as kafka
 import yaml
 from confluent_kafka import admin
@@ -32,14 +33,18 @@ warnings: [{ name: overdue, when: "since_order > 20d" }]
 
 class ManagedShop(Installation):
     def open(self) -> None:
-        self.start_receivers_and_broker()
+        (self.folder / "log.properties").write_text(acls.LOG_PROPERTIES)
+        self.environment["KAFKA_OPTS"] = "-XX:TieredStopAtLevel=1 -Dlog4j2.configurationFile=log.properties"
+        self.start_receivers_and_broker(acls.BROKER_PROPERTIES.format_map(self.ports))
         client = {"bootstrap.servers": self.address("broker"), "log_level": 0}
         administrator = admin.AdminClient(client)
         administrator.create_topics([admin.NewTopic("orders", PARTITIONS, 1)])["orders"].result()
         self.producer = kafka.Producer(client | {"partitioner": "murmur2"})
-        self.order(BUYERS, days_ago=5)
         for name in DAEMONS:
             self.write_configuration(name)
+        acls.grant(administrator, self.run("rfmd validate --acls --config daemon.yaml"))
+        self.order(BUYERS, days_ago=5)
+        for name in DAEMONS:
             self.start(name, f"rfmd run --config {name}.yaml")
         self.wait("a shard on each daemon", lambda: self.metric("rfmd_shards") == [1, 1])
         (self.folder / "shop.yaml").symlink_to("daemon.yaml")
@@ -51,9 +56,9 @@ class ManagedShop(Installation):
     def write_configuration(self, daemon: str) -> None:
         destination = {
             "name": "erp", "kind": "webhook", "url": f"http://{self.address('erp')}/hook/hush-token",
-            "secrets": [ERP_SECRET], "events": ["tier"], "start": "earliest"}
+            "secrets": [ERP_SECRET], "events": ["tier", "tags"], "start": "earliest"}
         settings = yaml.safe_load(CONFIGURATION) | {
-            "kafka": {"bootstrap": self.address("broker")}, "instance": daemon,
+            "kafka": {"bootstrap": self.address("sasl"), "properties": acls.CLIENT_PROPERTIES}, "instance": daemon,
             "http": {"listen": self.address(daemon)}, "destinations": [destination],
             "cockpit": {"editing": True, "listen": self.address("cockpit"), "socket": "socket", "folder": "cockpit"},
             "deliver": {"listen": self.address("sender"), "folder": "queues"}}
@@ -68,6 +73,16 @@ class ManagedShop(Installation):
                 "attributes": {"marketing": customer not in REFUSERS, "email": f"{customer}@example.com"}}
             self.producer.produce("orders", json.dumps(event), customer)
         self.producer.flush()
+
+    def check_acls(self) -> None:
+        """The broker has denied rfmd nothing. One request for a foreign topic shows that it would have said so."""
+        def denials() -> set[tuple[str, str]]:
+            return acls.denials((self.folder / "broker.out").read_text())
+
+        client = admin.AdminClient(acls.CLIENT_PROPERTIES | {"bootstrap.servers": self.address("sasl"), "log_level": 0})
+        assert client.list_topics("payroll").topics["payroll"].error
+        self.wait("a denial", denials)
+        assert denials() == {("DESCRIBE", "Topic:LITERAL:payroll")}, denials()
 
     def link(self, role: str) -> str:
         return re.search(r"http://\S+", self.run(f"rfmd cockpit link --role {role} --config shop.yaml"))[0]

@@ -10,7 +10,7 @@ import yaml
 from managed_shop import BUYERS, REFUSERS, ManagedShop
 from manager import Manager
 from playwright.sync_api import Browser, expect, sync_playwright
-from processes import TIMEOUT
+from processes import TIMEOUT, request
 from report import Report
 from visit import Place
 
@@ -98,6 +98,18 @@ def try_preset(shop: ManagedShop, user: Manager) -> None:
     user.go("rules")
     undo(shop, user)
     shop.agreed_rules()
+
+
+def add_first_tag(shop: ManagedShop) -> None:
+    token = shop.run("rfmd cockpit token create li --role manager --config shop.yaml").strip()
+    draft = {"revision": json.loads(shop.cockpit("/v1/edits"))["revision"], "changes": [
+        {"kind": "tag", "name": "whale", "definition": {"when": "spend_total >= 5000"}}]}
+    headers = {"Authorization": f"Bearer {token}"}
+    status, text = request(shop.ports["cockpit"], "/v1/edits", json.dumps(draft).encode(), headers)
+    assert status == 200, text
+    shop.agreed_rules()
+    shop.order({"moby": 5000}, days_ago=1)
+    shop.wait("the tag's event", lambda: [each["customer_id"] for each in shop.delivered("rfm.tag.")] == ["moby"])
 
 
 def recipients(shop: ManagedShop, playbook: str) -> list[str]:
@@ -201,6 +213,7 @@ def work(shop: ManagedShop, browser: Browser, pictures: pathlib.Path | None) -> 
         rename_tier(shop, english)
         preview_templates(chinese)
         try_preset(shop, english)
+        add_first_tag(shop)
         shop.report.begin("Start a win-back")
         win_back(shop, [english, chinese])
         pause_and_resume(shop, english, enter("editor"), enter("viewer"))
@@ -208,6 +221,7 @@ def work(shop: ManagedShop, browser: Browser, pictures: pathlib.Path | None) -> 
             user.quiet(isRefused=True)
     for playbook, wanted in campaigns:
         assert recipients(shop, playbook) == wanted, "a later edit or restart sent a campaign again"
+    shop.check_acls()
     assert not shop.report.disagreements
     assert not [line for line in shop.received("erp") if line["violation"]]
 
