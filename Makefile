@@ -99,8 +99,10 @@ BROWSER := .build/browser
 page: browser
 	$(BROWSER)/bin/python Tests/Page/views.py $(if $(URL),--url '$(URL)') $(if $(PICTURES),--pictures '$(PICTURES)') $(ONLY)
 
-# Tests the page that the real binary serves for a generated shop. If BINARY is given, it runs that file instead of building.
+# Tests the playbook templates, and the page that the real binary serves for a generated shop. If BINARY is given, it runs that file instead of building.
 page-explored: browser $(if $(filter file,$(origin BINARY)),dev)
+	@$(call packages,nodejs)
+	node Tests/Page/templates.mjs $(if $(filter file,$(origin BINARY)),.build/debug/rfmd,$(BINARY))
 	$(BROWSER)/bin/python Tests/Page/explored.py $(if $(filter file,$(origin BINARY)),.build/debug/rfmd,$(BINARY)) $(PICTURES)
 
 # Tests a manager's jobs in a browser, with a broker and two daemons. If BINARY is given, it runs that file instead of building.

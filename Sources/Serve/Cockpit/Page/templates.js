@@ -11,8 +11,7 @@
 
 export const REMINDER_TAG = 'losing_top_tier';
 const VALUE = String.raw`(?:orders|spend|average|recency|idle|since_order|activity|[a-z]+_score)\w*(?:\(\w+\))?`,
-  THRESHOLD = String.raw`[\d.]+[a-z]*|(?:percentile|mean)\(${VALUE}[\d\s,.]*\)`,
-  COMPARISON = new RegExp(String.raw`(?:^|[&|])[\s(]*${VALUE}\s*([<>])=?\s*(?:${THRESHOLD})(?=[\s)]*(?:$|[&|]))`, 'g');
+  COMPARED = new RegExp(String.raw`(?:^|[&|])[\s(]*${VALUE}(?=\s*([<>])(?![\s=(]*(?:-|since)))`, 'g');
 
 /** @type {(objects: Edit[], kind: string, name?: string) => (Object | undefined)} */
 export const definitionOf = (objects, kind, name) =>
@@ -24,7 +23,7 @@ const edit = (kind, definition) => ({ kind, name: definition.name, definition })
 /** @type {(rule: string, margin?: string) => string} Any but a plain comparison stays strict, and so reminds early. */
 const withMargin = (rule, margin) =>
   margin > 1 && !/!\s*\(/.test(rule)
-    ? rule.replace(COMPARISON, (text, sign) => `${text} ${sign === '<' ? '*' : '/'} ${margin}`)
+    ? rule.replace(COMPARED, (text, sign) => `${text} ${sign === '>' ? '*' : '/'} ${margin}`)
     : rule;
 
 /**
@@ -58,15 +57,21 @@ export function withReminder({ objects }, tiers, changes) {
 /** @type {(edits: Edits, tiers: ?Tiers) => Object<string, Template>} */
 export function templates({ objects, declared: { attributes, actions } }, tiers) {
   const tagged = (tag, tagRule) => ({ trigger: { tag }, tagRule }),
-    missing = !tiers && 'preset: adaptive',
+    isOurs = (tag, rule) => (definitionOf(objects, 'tag', tag)?.when ?? rule) === rule;
+  const silent = (tag, orders, days) => {
+    const rule = `orders_total ${orders} && recency >= ${days}`;
+    // A refund can give the tag long after that day, to a customer who did order again.
+    return { ...tagged(tag, rule), ...(isOurs(tag, rule) && { when: `recency < ${days + 7}` }) };
+  };
+  const missing = !tiers && 'preset: adaptive',
     born = Object.keys(attributes).find(name => attributes[name] === 'date' && /born|birth|^dob$/.test(name)),
     cart = ['cart', 'add_to_cart'].find(name => actions.includes(name)),
     lapse = definitionOf(objects, 'warning', 'overdue')
       ? { trigger: { warning: 'overdue' } }
-      : tagged('lapsed', 'orders_total >= 2 && recency >= 60');
+      : silent('lapsed', '>= 2', 60);
   return {
     win_back: { ...lapse, again: '60d' },
-    second_order: { ...tagged('one_order_only', 'orders_total == 1 && recency >= 14'), again: '365d' },
+    second_order: { ...silent('one_order_only', '== 1', 14), again: '365d' },
     downgrade_reminder: { trigger: { tag: REMINDER_TAG }, again: '90d', missing },
     top_tier_welcome: { trigger: { ladder: tiers?.name, to: tiers?.top }, again: '365d', missing },
     abandoned_cart: {
