@@ -58,6 +58,9 @@ package final class Cockpit: Sendable {
         package var segments: SegmentStore?
         /// Called with the user's name, and the segment before and after the change.
         package var onSegmentChange: @Sendable (String?, SavedSegment?, SavedSegment?) -> Void = { _, _, _ in }
+        package var onCampaignChange: @Sendable (_ user: String?, _ method: String, _ name: String) -> Void = {
+            _, _, _ in
+        }
         /// Called with the reason why a streamed export broke off.
         package var onAbortedExport: @Sendable (String) -> Void = { _ in }
 

@@ -124,6 +124,7 @@ package enum LogCode: String, Sendable, CaseIterable {
     case campaignEventsLost = "campaign_events_lost"
     case alertsEvaluated = "alerts_evaluated"
     case alertsStalled = "alerts_stalled"
+    case campaignChanged = "campaign_changed"
     case segmentChanged = "segment_changed"
     case customersExported = "customers_exported"
     case tokenChanged = "token_changed"

@@ -68,6 +68,10 @@ package final class CockpitService {
             let versions = [("before", old), ("after", new)].map { ($0, $1.map { "\($0.name): \($0.rule)" } ?? "") }
             logger.notice(.segmentChanged, "segment changed", [("person", user ?? "by link or socket")] + versions)
         }
+        options.onCampaignChange = { [logger] user, method, name in
+            let fields = [("person", user ?? "by link or socket"), ("method", method), ("campaign", name)]
+            logger.notice(.campaignChanged, "campaign changed", fields)
+        }
         options.onExport = { [logger] user, query, rows in
             logger.notice(
                 .customersExported, "customer list exported",

@@ -22,7 +22,11 @@ extension Cockpit {
             try route.validate(request)
             let id = route.pathID(in: request.path) ?? request.parameters["id"] ?? ""
             let call = RouteCall(cockpit: self, request: request, transport: transport, principal: principal, id: id)
-            return try route.handler(call)
+            let response = try route.handler(call)
+            if route.method != .get && request.path.hasPrefix("/v1/campaigns") {
+                options.onCampaignChange(principal.name, request.method, request.parameters["name"] ?? id)
+            }
+            return response
         } catch {
             let isForTerminal = request.path.hasSuffix(".txt") || ["text", "binary"].contains(request.parameters["as"])
             return isForTerminal ? error.textResponse(input: request.parameters) : error.response
