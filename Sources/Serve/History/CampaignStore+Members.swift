@@ -156,27 +156,21 @@ extension CampaignStore {
 
     // MARK: Exports
 
-    /// Calls `body` for each member of one arm (variant). The campaign must have no phases.
+    /// SQLite sorts every number before every blob, and erased members have negative numbers.
+    private static let armMembers =
+        "members WHERE campaign = (SELECT min(id) FROM campaigns WHERE name = ?) AND customer > 0 AND arm = ?"
+
+    /// Calls `body` for each member of one arm (variant) of a one-off campaign, excluding erased members.
     package func forEachCustomer(of name: String, arm: String, _ body: ([UInt8]) -> Void) throws(DatabaseFailure) {
-        try read { database throws(DatabaseFailure) in
-            guard let id = try database.id(of: name, phase: "") else { return }
-            // SQLite sorts every number before every blob, and erased members have negative numbers.
-            try database.run(
-                "SELECT customer FROM members WHERE campaign = ? AND customer > 0 AND arm = ? ORDER BY customer",
-                .number(id), .text(arm)
-            ) { body($0.bytes(0)) }
+        try run("SELECT customer FROM \(Self.armMembers) ORDER BY customer", .text(name), .text(arm)) {
+            body($0.bytes(0))
         }
     }
 
-    /// Returns the number of members in one arm, excluding erased members. The campaign must have no phases.
     package func memberCount(of name: String, arm: String) throws(DatabaseFailure) -> Int {
-        var count: Int64?
-        try read { database throws(DatabaseFailure) in
-            guard let id = try database.id(of: name, phase: "") else { return }
-            count = try database.number(
-                "SELECT count(*) FROM members WHERE campaign = ? AND customer > 0 AND arm = ?", .number(id), .text(arm))
-        }
-        return Int(count ?? 0)
+        var count = 0
+        try run("SELECT count(*) FROM \(Self.armMembers)", .text(name), .text(arm)) { count = Int($0.number(0)) }
+        return count
     }
 }
 

@@ -34,11 +34,7 @@ extension SettingsLoader {
 
     private static func playbook(_ section: inout Section, _ name: Located<String>) -> PlaybookSettings {
         var playbook = PlaybookSettings(name: name, trigger: trigger(&section))
-        if case .once? = playbook.trigger {
-            if !name.value.isCampaignName { section.problems.add(at: name, "expected \(String.campaignNameRule)") }
-        } else {
-            checkName(name, section.problems)
-        }
+        checkName(name, section.problems)
         playbook.wait = section.duration("wait", in: delayRange)
         playbook.when = section.nonEmpty("when")
         playbook.again = section.duration("again", in: delayRange)

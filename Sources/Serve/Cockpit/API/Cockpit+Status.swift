@@ -39,6 +39,12 @@ extension Cockpit {
                     json.string("phase", playbook.phase)
                 }
             }
+            if options.editor != nil {
+                json.objects("campaigns", sentCampaigns) { sent in
+                    json.string("name", sent.name)
+                    json.string("playbook", sent.playbook)
+                }
+            }
             json.objects("features", Feature.standard) { feature in
                 let descriptor = feature.descriptor
                 json.string("name", descriptor.name)

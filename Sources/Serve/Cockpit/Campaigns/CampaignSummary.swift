@@ -13,6 +13,7 @@ struct CampaignSummary: Sendable {
     var unmeasurable = 0
     /// See `CampaignRecord.selection`.
     var selection: [String: String] = [:]
+    var sent: SentCampaign?
 
     /// Summarises every stored campaign.
     static func all(in store: CampaignStore, defaultMargin: Double) throws(DatabaseFailure) -> [CampaignSummary] {

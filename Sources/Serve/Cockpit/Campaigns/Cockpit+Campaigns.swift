@@ -36,6 +36,11 @@ extension Cockpit {
                 summaries.append(summary)
             }
         } catch { throw .campaignStore(error) }
+        for sent in sentCampaigns {
+            for index in summaries.indices where summaries[index].campaign.name == sent.playbook {
+                (summaries[index].sent, summaries[index].campaign.name) = (sent, sent.name)
+            }
+        }
         return summaries.sorted {
             ($1.campaign.lastEntryAt ?? .max, $0.campaign.name) < ($0.campaign.lastEntryAt ?? .max, $1.campaign.name)
         }
@@ -44,7 +49,9 @@ extension Cockpit {
     func listCampaigns(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
         let version = try AllShards(shards).activeRules().version
         let name = request.parameters["name"] ?? ""
-        let summaries = try campaignSummaries().filter { name.isEmpty || $0.campaign.name == name }
+        let summaries = try campaignSummaries().filter {
+            name.isEmpty || [$0.campaign.name, $0.sent?.playbook].contains(name)
+        }
         let metadata = shards.query { _ in }
         let defaults = campaignRecorder?.settings ?? CampaignSettings()
         func endOfQuiet(_ time: Int64) -> Int64? { version.contact.quiet?.end(after: time, in: version.zone) }
@@ -59,7 +66,8 @@ extension Cockpit {
                 for summary in summaries {
                     let result = JSONWriter()
                     CampaignResult(summary.campaign).write(to: result, exponent: version.money.exponent)
-                    let sentAt = version.playbooks.first { $0.name == summary.campaign.name }?.onceTime
+                    let sentAt = version.playbooks.first { $0.name == summary.sent?.playbook ?? summary.campaign.name }?
+                        .onceTime
                     json.object {
                         json.members(result.out.array.dropFirst().dropLast())
                         json.number("unmeasurable", Int64(summary.unmeasurable))
@@ -73,6 +81,13 @@ extension Cockpit {
 
     /// Writes whom a campaign selects. Of a playbook, only the configured phase is known.
     private func writeSelection(of summary: CampaignSummary, _ playbooks: [PlaybookSource], to json: JSONWriter) {
+        if let sent = summary.sent {
+            json.string("playbook", sent.playbook)
+            return json.object("selection") {
+                json.object("trigger") { json.string("once", sent.time) }
+                json.string("where", sent.rule)
+            }
+        }
         let playbook = playbooks.first { $0.name == summary.campaign.name && $0.phase == summary.campaign.phase }
         if playbook == nil && summary.selection.isEmpty { return json.string("selection", nil) }
         json.object("selection") {
@@ -92,11 +107,14 @@ extension Cockpit {
         let sending = try OneOffSending(request, principal, self, rules.version)
         let holdout = try parameters.holdout()
         let changes = try parameters.changes(currencyExponent: rules.rules.currencyExponent)
-        if try kind(ofCampaign: name, recorder, rules.version) != nil { throw .campaignNameTaken(name) }
+        let identifier = sending == nil ? name : SentCampaign.playbook(for: name)
+        for each in [name, identifier] {
+            if try kind(ofCampaign: each, recorder, rules.version) != nil { throw .campaignNameTaken(name) }
+        }
         let draw = OneOffDraw(
-            name: name, holdout: holdout, criteria: try CustomerQuery(request: request, principal),
+            name: identifier, holdout: holdout, criteria: try CustomerQuery(request: request, principal),
             candidates: try sending == nil ? campaignCandidates(request, principal) : candidates(nil),
-            display: try displayFit())
+            display: try displayFit(), consent: sending?.consent)
         let drawn = try draw.run(shards)
         let heldOut = drawn.members.count { $0.arm == Assignment.holdoutName }
         if heldOut == drawn.members.count {
@@ -108,7 +126,7 @@ extension Cockpit {
         var revision: Int?
         if let sending {
             let playbook = sending.playbook(
-                draw, at: drawn.time ?? options.now(), window: changes.window ?? recorder.settings.window)
+                draw, label: name, at: drawn.time ?? options.now(), window: changes.window ?? recorder.settings.window)
             do { revision = try applyEdits([playbook], comment: "", by: principal) } catch {
                 throw error.status == 409 ? .campaignNameTaken(name) : error
             }
@@ -158,15 +176,20 @@ extension Cockpit {
         guard let columns = RecipientStream.Columns(rawValue: wanted) else {
             throw .invalidParameter("columns", wanted, "expected all or mail")
         }
+        let sent = sentCampaign(name)
+        let (name, consent) = (
+            sent?.playbook ?? name, sent.flatMap { options.editor?.file.consent(for: $0.destination) }
+        )
         let count: Int?
         do throws(DatabaseFailure) {
             try recorder.applyMerges(shards, now: options.now())
-            let isOneOff = try recorder.store.kind(of: name) == .oneOff
+            let isOneOff = try recorder.store.kind(of: name) == .oneOff || sent != nil
             count = isOneOff ? try recorder.store.memberCount(of: name, arm: PlaybookSource.Arm.defaultName) : nil
         } catch { throw .campaignStore(error) }
         guard let count else { throw Problem(404, "there is no one-off campaign named '\(name)'") }
         try shards.query { _ in }.requireCurrentConsents()
-        let recipients = try RecipientStream(name, recorder.store, shards, try displayFit(), format, columns)
+        let recipients = try RecipientStream(
+            name, recorder.store, shards, try displayFit(), format, columns, consent: consent)
         reportExport(request, principal, rows: count)
         return HTTPResponse(
             200, stream(recipients.nextPart), type: format.contentType, headers: Cockpit.headers(format, "recipients"))
@@ -224,7 +247,9 @@ extension Cockpit {
     func deleteCampaign(_ name: String) throws(Problem) -> HTTPResponse {
         let recorder = try requireCampaignRecorder()
         let hasDeleted: Bool
-        do throws(DatabaseFailure) { hasDeleted = try recorder.store.delete(name) } catch {
+        do throws(DatabaseFailure) {
+            hasDeleted = try recorder.store.delete(sentCampaign(name)?.playbook ?? name)
+        } catch {
             throw .campaignStore(error)
         }
         guard hasDeleted else { throw .unknownCampaign(name) }
@@ -240,7 +265,7 @@ extension Cockpit {
     private func kind(ofCampaign name: String, _ recorder: CampaignRecorder, _ version: Version) throws(Problem)
         -> CampaignRecord.Kind?
     {
-        if version.playbooks.contains(where: { $0.name == name }) { return .playbook }
+        if version.playbooks.contains(where: { $0.name == name }) || sentCampaign(name) != nil { return .playbook }
         do throws(DatabaseFailure) { return try recorder.store.kind(of: name) } catch { throw .campaignStore(error) }
     }
 

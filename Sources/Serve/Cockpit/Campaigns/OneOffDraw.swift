@@ -20,6 +20,7 @@ struct OneOffDraw {
     let criteria: CustomerQuery
     let candidates: Candidates
     let display: DisplayFit
+    var consent: String?
 
     func run(_ shards: FollowedShards) throws(Problem) -> Outcome {
         let (parts, metadata) = try shards.map(draw)
@@ -30,14 +31,14 @@ struct OneOffDraw {
 
     private func draw(_ shard: ShardView) throws(Problem) -> Outcome {
         let selection = try Selection(criteria, shard, display)
-        let (reader, consent) = (selection.reader, CustomerReader(shard.engine))
+        let (reader, mayContact) = (selection.reader, CustomerReader(shard.engine).consentCheck(named: consent))
         // Members enter 1 ms after the shard's current time, so that an order placed at the current time counts as a
         // pre-campaign order.
         let enteredAt = (shard.asOf ?? 0) + 1
         var drawn = Outcome()
         let neverCancelled = { false }
         try selection.forEach(of: candidates, neverCancelled) { ordinal, _ in
-            guard consent.mayContact(ordinal) else {
+            guard mayContact(ordinal) else {
                 drawn.leftOut += 1
                 return
             }
@@ -51,6 +52,14 @@ struct OneOffDraw {
             drawn.members.append(member)
         }
         return drawn
+    }
+}
+
+extension CustomerReader {
+    /// Returns `mayContact` for a playbook that names this consent.
+    func consentCheck(named name: String?) -> (_ ordinal: Int) -> Bool {
+        let fields = query.rules.contact.consentFields(named: name, in: query.rules.schema) ?? query.rules.consentFields
+        return { self.query.rules.contact.mayContact(respecting: fields, answer: self.portrait(of: $0).flag) }
     }
 }
 

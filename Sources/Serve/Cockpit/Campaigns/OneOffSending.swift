@@ -7,6 +7,7 @@ import Worker
 
 struct OneOffSending {
     private let parameters: [String: String]
+    let consent: String?
 
     /// Returns nil unless `to` is a destination. Together with `moved`, it usually names rungs instead.
     init?(_ request: HTTPRequest, _ principal: Principal, _ cockpit: Cockpit, _ version: Version) throws(Problem) {
@@ -33,10 +34,10 @@ struct OneOffSending {
         if query.readsFit && rules.needsFit && fit == nil || query.readsModel && rules.needsModel && fit?.model == nil {
             throw Problem(422, "the rule needs a fit that the daemons lack", "run 'rfmd fit' first", parameter: "where")
         }
-        self.parameters = parameters
+        (self.parameters, consent) = (parameters, state.file.consent(for: destination))
     }
 
-    func playbook(_ draw: OneOffDraw, at time: Int64, window: Int64) -> EditDraft.Change {
+    func playbook(_ draw: OneOffDraw, label: String, at time: Int64, window: Int64) -> EditDraft.Change {
         let json = JSONWriter()
         func copy(_ key: String, digits: Int) {
             guard let value = parameters[key].flatMap(Double.init) else { return }
@@ -46,6 +47,7 @@ struct OneOffSending {
             json.object("trigger") { json.timestamp("once", time) }
             if let rule = parameters["where"] { json.string("when", rule) }
             json.string("to", parameters["to"])
+            json.object("with") { json.string("label", label) }
             json.decimal("holdout", Int128(draw.holdout), digits: 4)
             for key in ["cost", "cost_per_order"] { copy(key, digits: 6) }
             json.object("measure") {

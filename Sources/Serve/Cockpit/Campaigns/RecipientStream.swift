@@ -12,6 +12,8 @@ final class RecipientStream: @unchecked Sendable {
     enum Columns: String { case all, mail }
 
     private let columns: Columns
+    /// The consent under which the campaign was sent. It is checked in addition to those of every export.
+    private let consentName: String?
     private let shards: FollowedShards
     private let display: DisplayFit
     private let format: RowFormat
@@ -25,9 +27,10 @@ final class RecipientStream: @unchecked Sendable {
 
     init(
         _ name: String, _ store: CampaignStore, _ shards: FollowedShards, _ display: DisplayFit, _ format: RowFormat,
-        _ columns: Columns = .all
+        _ columns: Columns = .all, consent: String? = nil
     ) throws(Problem) {
         (self.shards, self.display, self.format, self.columns) = (shards, display, format, columns)
+        consentName = consent
         do throws(DatabaseFailure) {
             sent = try Database(temporary: "sent (id PRIMARY KEY) WITHOUT ROWID")
             try store.forEachCustomer(of: name, arm: PlaybookSource.Arm.defaultName) { [ids] in ids.append($0) }
@@ -59,7 +62,8 @@ final class RecipientStream: @unchecked Sendable {
         let (reader, consent) = (ScoredReader(shard, display), CustomerReader(shard.engine))
         let writer = RowWriter(format, reader, showsContacts: true)
         let out = ByteBuffer(capacity: 1_024)
-        let rows = ids.compactMap(reader.decisions.ordinal(ofAnyID:)).filter(consent.mayContact).map { ordinal -> Row in
+        let ordinals = ids.compactMap(reader.decisions.ordinal(ofAnyID:)).filter(consent.mayContact)
+        let rows = ordinals.filter(consent.consentCheck(named: consentName)).map { ordinal -> Row in
             out.removeAll()
             if columns == .mail { writer.appendForMail(ordinal, to: out) } else { writer.append(ordinal, to: out) }
             return (reader.decisions.id(of: ordinal), reader.decisions.formerIDs(of: ordinal), out.array)
