@@ -105,7 +105,9 @@ extension BrokerTests {
             var random = RandomSource(seed: 7)
             // The text is random so that it compresses poorly.
             func noise(_ count: Int) -> String {
-                String(decoding: (0..<count).map { _ in UInt8(random.int(97...122)) }, as: UTF8.self)
+                // Each word is eight of the 32 characters from "8" to "W", none of which needs an escape.
+                let words = (0..<count / 8).map { _ in random.next() & 0x1F1F_1F1F_1F1F_1F1F + 0x3838_3838_3838_3838 }
+                return words.withUnsafeBytes { String(decoding: $0, as: UTF8.self) }
             }
             let producer = try fixture.producer()
             var broken: [[UInt8]] = []

@@ -2,8 +2,16 @@
 import math
 from dataclasses import dataclass, field
 from fractions import Fraction
+from functools import lru_cache
 
 from events import EXPONENTS, minor
+
+
+@lru_cache(maxsize=256)
+def click_rate(clicks: tuple[int, ...], half_life: int) -> float:
+    """Returns the rate at the newest click. The search for a deadline asks for it at many instants."""
+    newest = max(clicks)
+    return math.fsum(2.0 ** -((newest - click) / half_life) for click in clicks) / half_life
 
 
 class Order:
@@ -196,5 +204,5 @@ class Facts:
             return None
         short, long = self.config.half_lives
         newest = max(self.customer.clicks)
-        rates = [math.fsum(2.0 ** -((newest - click) / h) for click in self.customer.clicks) / h for h in (short, long)]
+        rates = [click_rate(tuple(self.customer.clicks), h) for h in (short, long)]
         return rates[0] / rates[1] * 2.0 ** -((self.t - newest) * (1 / short - 1 / long))

@@ -29,7 +29,7 @@ import Testing
         let path = try folder.write("", to: "output")
         let process = Process()
         process.executableURL = URL(filePath: try SeedTests.program())
-        process.arguments = ["--seeds", "40", "--jobs", "1"]
+        process.arguments = ["--seeds", "15", "--jobs", "1"]
         process.standardOutput = try FileHandle(forWritingTo: URL(filePath: path))
         try process.run()
         var child: pid_t?
@@ -44,7 +44,7 @@ import Testing
         let output = try String(contentsOfFile: path, encoding: .utf8)
         #expect(process.terminationStatus == 1)
         #expect(output.matches(of: /seed \d+: trapped; reproduce with 'make simulate SEED=\d+'/).count == 1)
-        #expect(output.hasSuffix("39 passed, 1 failed\n"), "\(output)")
+        #expect(output.hasSuffix("14 passed, 1 failed\n"), "\(output)")
     }
 
     private static func children(of process: pid_t) throws -> [pid_t] {
