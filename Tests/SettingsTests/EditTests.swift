@@ -148,6 +148,15 @@ import Testing
         #expect(edited.definitions.last?.json.contains("/bin") == false)
     }
 
+    @Test func aSentCampaignStaysOutOfTheFile() throws {
+        let sale = edit(.playbook, "sale", "trigger: { once: 2026-11-27T09:00:00Z }")
+        #expect(try file.applying([sale], after: []).configuration.settings.yaml(replacing: file.settings).isEmpty)
+        let own = try Self.load(["playbooks": "[{ name: own, trigger: { once: 2026-11-27T09:00:00Z } }]"])
+        let edited = try own.applying([sale, edit(.playbook, "new", "trigger: { tag: big }")], after: []).configuration
+        let pasted = try Self.load(pasting: edited.settings.yaml(replacing: own.settings))
+        #expect(pasted.applying([sale]).configuration.version.playbooks.map(\.name) == ["own", "new", "sale"])
+    }
+
     @Test func aDestinationCanWaitForTheFirstTag() throws {
         let waiting = try Self.load([
             "preset": "four-tier", "tags": "[]",

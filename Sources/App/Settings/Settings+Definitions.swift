@@ -84,6 +84,12 @@ extension Settings {
         return consent
     }
 
+    /// The names of the campaigns that the cockpit has sent. In a file, nothing would retire them.
+    package func oneOffs(addedTo file: Settings) -> Set<String> {
+        let all = playbooks.filter { if case .once? = $0.trigger { true } else { false } }
+        return Set(all.map(\.name.value)).subtracting(file.names(in: .playbooks))
+    }
+
     /// Returns the top-level keys to replace in `file` so that it has these edited rules.
     package func yaml(replacing file: Settings) -> [String] {
         // A file cannot remove a preset's object. It must then do without presets, and spell out the rest.
@@ -99,7 +105,8 @@ extension Settings {
         }
         for section in RuleSection.allCases {
             func items(_ settings: Settings, withPresets: Bool) -> [String] {
-                settings.names(in: section).compactMap { settings.definitions[section]?[$0] }
+                settings.names(in: section).filter { section != .playbooks || !oneOffs(addedTo: file).contains($0) }
+                    .compactMap { settings.definitions[section]?[$0] }
                     .filter { withPresets || $0.preset == nil }.flatMap(\.node.yamlItem)
             }
             let edited = items(self, withPresets: dropsPresets)
