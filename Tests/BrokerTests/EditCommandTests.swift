@@ -8,7 +8,7 @@ import Worker
 
 extension BrokerTests {
     @Suite struct EditCommands {
-        @Test func anEditIsFittedListedAndRestored() throws {
+        @Test func anEditIsFittedListedRestoredAndDiscarded() throws {
             let fixture = try DaemonFixture(
                 "edited", partitions: 1,
                 ladders: ["card", "engagement", "learner", "rfm_group", "subscription", "value_group"])
@@ -43,6 +43,21 @@ extension BrokerTests {
             try fixture.cluster.delete(fixture.outputs.versions)
             try rfmd("restore", path + ".backup", "--yes", "--accept-loss")
             #expect(try rfmd("edits") == printed)
+
+            // Without editing, the presets' ladders have no topics to name.
+            let off = fixture.addedLadders.reduce(yaml.replacing("editing: true", with: "editing: false")) {
+                $0.replacing("\($1): \(fixture.name).\($1), ", with: "")
+            }
+            try off.write(toFile: path, atomically: true, encoding: .utf8)
+            for command in [["validate", "--connect"], ["restore", path + ".backup", "--yes", "--accept-loss"]] {
+                let result = try Command.run(try Repository.binary(), command + ["--config", path])
+                #expect(result.status != 0 && result.errorText.contains("cockpit.editing: true"), "\(result.errorText)")
+            }
+            let refused = try DaemonProcess(off)
+            #expect(try refused.waitForExit() != 0 && refused.log.contains("rfmd edits --discard"))
+            #expect(try rfmd("edits") == printed)
+            try rfmd("edits", "--discard", "--yes")
+            try DaemonProcess(off).awaitReady().stop()
         }
     }
 }

@@ -100,7 +100,7 @@ extension BrokerTests {
             var shop = try EditedShop(["hook": "webhook", "other": "webhook"]) { fixture in
                 for name in ["hook", "other"] { try fixture.add(name, "events: [warnings]") }
             }
-            let (fixture, topics, daemon, port) = (shop.fixture, shop.fixture.topics, shop.daemon, shop.port)
+            let (fixture, daemon, port) = (shop.fixture, shop.daemon, shop.port)
             let sender = try fixture.start()
             func customers(read count: Int) throws -> [[String]] {
                 try ["hook", "other"].map { name in
@@ -149,11 +149,6 @@ extension BrokerTests {
             try last.stop()
 
             try daemon.stop()
-            // Without editing, the presets' ladders have no topics to name.
-            let unedited = topics.addedLadders.reduce(fixture.yaml.replacing("editing: true", with: "editing: false")) {
-                $0.replacing("\($1): \(topics.name).\($1), ", with: "")
-            }
-            try DaemonProcess(unedited).awaitLog("code=edits_ignored")
         }
     }
 }

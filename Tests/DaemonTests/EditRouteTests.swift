@@ -269,7 +269,7 @@ private func tag(_ name: String, _ rule: String = "orders_total > 1") -> String 
         fit.statistics["percentile(spend_total, 71)"] = .init(coefficient: 1, scale: 0)
         #expect(
             shop.publish(
-                try shop.cockpit.editState().revision([], by: "fit", fit.asOf),
+                try shop.cockpit.editState().published.edits.next([], by: "fit", at: fit.asOf),
                 after: FitRecord(fit, publishedAt: fit.asOf)))
         try shop.post(tag("b", "spend_total > percentile(spend_total, 72)"))
         let record = try #require(shop.published?.records.first)

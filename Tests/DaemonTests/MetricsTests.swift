@@ -60,7 +60,7 @@ import Testing
                 playbooks: playbooks, mergesCustomers: routesCustomers, erasesCustomers: routesCustomers,
                 backups: BackupFolder(settings)),
             fits: fits, areActionsPaused: playbooks.isEmpty ? nil : false,
-            edits: EditStatus(edits: EditLog(group: "shop"), isEnabled: true, problems: []),
+            edits: EditStatus(edits: EditLog(group: "shop"), inForce: 0, problems: []),
             now: 1_796_083_200_000,
             monotonicNow: 1_000_000)
         return metrics.text

@@ -11,9 +11,16 @@ enum EditsCommand {
     static func run(_ invocation: Invocation) throws {
         var file = try invocation.configuration()
         let published = try VersionsTopic.read(file)
-        let list = list(published, file)
         // The edits can still be moved into the file after editing has been turned off.
         file.settings.cockpit.allowsEditing = true
+        let list = list(published, file)
+        if invocation.flags.contains("discard") {
+            if published.edits.revisions.latestEdits.isEmpty { return printOut("There are no edits.\n") }
+            printError(list.map { $0 + "\n" }.joined())
+            try invocation.confirm("Only the file's rules will apply, and its paused playbooks will run. Discard?")
+            try VersionsTopic(file)?.discard(published.edits, of: file)
+            return printOut("Discarded the edits and pauses. They stay in the cockpit's history.\n")
+        }
         let edited = file.edited(by: published).configuration
         let yaml = edited.settings.yaml(replacing: file.settings)
         var comments =
@@ -33,17 +40,18 @@ enum EditsCommand {
     /// Describes each object's latest edit in one line. Returns no lines if there are no edits.
     static func list(_ published: PublishedFits, _ file: Configuration) -> [String] {
         let revisions = published.edits.revisions
-        guard let outcome = file.editableRules?.inForce(published) else {
-            return revisions.latestEdits.isEmpty
-                ? [] : ["The cockpit's edits, including pauses, are ignored: 'cockpit.editing' is off."]
-        }
-        let states = file.applying(outcome.edits).states
+        guard let outcome = file.editableRules?.inForce(published) else { return [] }
+        let edited = file.applying(outcome.edits)
+        let oneOffs = edited.configuration.settings.oneOffs(addedTo: file.settings)
         var lines = outcome.edits.compactMap { edit -> String? in
             guard let revision = revisions.last(where: { $0.edits.contains(edit) }) else { return nil }
             let state =
-                switch states[edit.object] {
+                switch edited.states[edit.object] {
                 case .overridden?: "overridden by the file"
                 case .unusable(let problem)?: "left out: \(problem)"
+                case _ where edit.object.kind == .pause: "in force; to keep it without editing, delete the playbook"
+                case _ where edit.object.kind == .playbook && oneOffs.contains(edit.object.name):
+                    "in force; a one-off campaign ends by itself, and stays out of the file"
                 default: edit.change == .remove ? "removed" : "in force"
                 }
             return

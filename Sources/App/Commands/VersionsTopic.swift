@@ -37,6 +37,18 @@ struct VersionsTopic {
         try write([record.keyed(group: client.group)])
     }
 
+    /// Reverts all edits and pauses.
+    func discard(_ log: EditLog, of file: Configuration) throws(TextFailure) {
+        let edits = log.revisions.latestEdits.map(\.object).map {
+            Edit(object: $0, change: .revert, base: file.base(of: $0))
+        }
+        let revision = log.next(edits, by: "rfmd edits", at: TrustedClock.systemClocks().real)
+        try write([log.record(of: revision, id: revision.nonce)])
+        if try !read().edits.revisions.contains(revision) {
+            throw TextFailure(text: "the edits have changed: try again")
+        }
+    }
+
     /// Copies each survivor's contact history to their aliases. After a recount, an alias may be a customer again.
     /// If the rules keep contacts, also pauses actions if the state that is about to be deleted may know more than the ledger.
     func prepareRecount(_ configuration: Configuration, aliases list: [AliasTable.Alias]) throws(TextFailure) {

@@ -67,10 +67,12 @@ extension Configuration {
 
     package var editableLadders: [String] { settings.editableLadders }
 
-    /// The `base` for a new edit. Like the members below, this is for the file's configuration, not an edited one.
-    package func base(of object: Edit.Object) -> Digest? {
-        object.kind.section.flatMap { settings.definitions[$0]?[object.name]?.digest }
+    package subscript(object: Edit.Object) -> Definition? {
+        object.kind.section.flatMap { settings.definitions[$0]?[object.name] }
     }
+
+    /// The `base` for a new edit. Like the members below, this is for the file's configuration, not an edited one.
+    package func base(of object: Edit.Object) -> Digest? { self[object]?.digest }
 
     /// Nil if editing is off. Each value has its own cache, so a service keeps one per loaded file.
     package var editableRules: EditableRules? {

@@ -444,7 +444,7 @@ package enum OptionTable {
         CommandSpec(
             "edits", "print the rules that were edited in the cockpit, as YAML", group: .operations,
             details: "To move the edits into the configuration file, replace its keys with the printed ones.",
-            options: [config]),
+            options: [config, Option("discard", help: "end all edits and pauses, to turn editing off"), yes]),
         backup, restore, recount, resume, erase, merge,
         CommandSpec(
             "bench", "run benchmarks on this machine", group: .operations,

@@ -103,6 +103,9 @@ struct DaemonStatus {
             let age = DaemonStatus.formatDuration(nowSeconds - time)
             rows.append(["backup", time > 0 ? "\(age) old" : "none yet: 'systemctl start rfmd-backup' makes one"])
         }
+        if scraped["edits_in_force"] ?? 0 > 0 {
+            rows.append(["rules", "the file's, with \(counted("edits_in_force", "edit")); see 'rfmd edits'"])
+        }
         if scraped["fit_missing"] != nil { rows += fitRows }
         if scraped["actions_paused"] == 1 { rows.append(["actions", "paused: \(ActionPause.remedy)"]) }
         if let runsHere = scraped["intake_here"] {

@@ -10,6 +10,7 @@ import Options
 import Rules
 import Settings
 import TextIO
+import Worker
 
 struct ValidateCommand {
     private let path: String
@@ -94,15 +95,19 @@ struct ValidateCommand {
         // --acls must work before the ACLs are granted.
         guard isRequired || !invocation.flags.contains("acls") && StartCheck.isInstalled(configuration, at: path)
         else { return allowsEditing ? "\nAdd --connect to list the cockpit's edits.\n" : "" }
+        func refuse(_ reason: String) -> String? {
+            printError("\(path): rfmd would refuse to start: \(reason)\n")
+            return nil
+        }
         switch StartCheck.run(configuration) {
         case .passed:
             do {
-                let lines = EditsCommand.list(try VersionsTopic.read(configuration), configuration)
+                let published = try VersionsTopic.read(configuration)
+                if !allowsEditing, let reason = published.edits.problemWithoutEditing { return refuse(reason) }
+                let lines = EditsCommand.list(published, configuration)
                 return lines.isEmpty ? "" : "\n\(lines.joined(separator: "\n"))\n"
             } catch { return allowsEditing ? "\nThe cockpit's edits cannot be read: \(error.text)\n" : "" }
-        case .refused(let reason):
-            printError("\(path): rfmd would refuse to start: \(reason)\n")
-            return nil
+        case .refused(let reason): return refuse(reason)
         case .unavailable(let reason):
             printError("\(path): \(isRequired ? "" : "warning: ")the topics were not checked: \(reason)\n")
             return isRequired ? nil : ""

@@ -29,9 +29,10 @@ final class CockpitEditor: RuleEditor {
     var edited: Configuration? { published.map(loaded.withLock { $0 }.edited(by:))?.configuration }
 
     func publish(_ revision: Revision, after fit: FitRecord?) throws(TransportFailure) -> Bool {
-        let objects = revision.edits.map { "\($0.object.kind) \($0.object.name)" }.joined(separator: ", ")
-        let fields = [("revision", String(revision.number)), ("person", revision.author), ("objects", objects)]
-        let fits = fit.map { [(key: Array($0.key(group: group).utf8), value: $0.encoded)] } ?? []
+        let fields = [
+            ("revision", String(revision.number)), ("person", revision.author), ("objects", revision.objectList),
+        ]
+        let fits = fit.map { [$0.keyed(group: group)] } ?? []
         // Reading waits for open transactions, such as that of a daemon that was killed.
         let deadline = TrustedClock.monotonic() + 90_000
         func progress() throws(TransportFailure) {

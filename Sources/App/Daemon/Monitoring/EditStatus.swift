@@ -5,18 +5,12 @@ import Worker
 
 struct EditStatus {
     var edits: EditLog
-    var isEnabled: Bool
+    var inForce: Int
     var problems: [String]
 
     /// Logs what has changed since `previous`. At start-up, only the last revision is logged.
     func log(after previous: EditStatus?, to logger: Logger) {
         let logged = previous?.edits.head ?? max(0, edits.head - 1)
-        guard isEnabled else {
-            if edits.head > logged {
-                logger.warning(.editsIgnored, "edits are ignored, because cockpit.editing is off")
-            }
-            return
-        }
         for revision in edits.revisions where revision.number > logged {
             logger.log(
                 .notice, .revisionRead, "the rules have a new revision",
@@ -29,8 +23,8 @@ struct EditStatus {
     }
 
     func add(to metrics: inout MetricsText) {
-        guard isEnabled else { return }
         metrics.add("rfmd_edits_revision", .gauge, "The last revision that was read.", Double(edits.head))
+        metrics.add("rfmd_edits_in_force", .gauge, "Edits and pauses that apply to the rules.", Double(inForce))
         metrics.add("rfmd_edits_unusable", .gauge, "Edits that the rules leave out.", Double(problems.count))
     }
 }

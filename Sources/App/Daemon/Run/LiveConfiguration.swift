@@ -11,6 +11,7 @@ final class LiveConfiguration: Sendable {
         var compiled: VersionCompatibility.CompiledVersion
         /// Why edits are left out. An edit that the file has overridden is no problem.
         var problems: [String] = []
+        var inForce = 0
     }
 
     let file: Configuration
@@ -42,6 +43,8 @@ final class LiveConfiguration: Sendable {
         for case (let object, .unusable(let problem)) in result.states {
             problems.append("\(object.kind) '\(object.name)': \(problem)")
         }
-        return Edited(configuration: result.configuration, compiled: outcome.compiled, problems: problems.sorted())
+        return Edited(
+            configuration: result.configuration, compiled: outcome.compiled, problems: problems.sorted(),
+            inForce: result.states.values.count { $0 == .inForce })
     }
 }

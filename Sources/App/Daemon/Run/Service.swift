@@ -193,8 +193,8 @@ package final class Service: Sendable {
     var edited: LiveConfiguration.Edited { configured.withLock { $0 }.edited(by: fits.current) }
 
     var editStatus: EditStatus? {
-        let isEnabled = configured.withLock { $0.editing != nil }
-        return fits.current.map { EditStatus(edits: $0.edits, isEnabled: isEnabled, problems: edited.problems) }
+        guard let published = fits.current, configured.withLock({ $0.editing != nil }) else { return nil }
+        return EditStatus(edits: published.edits, inForce: edited.inForce, problems: edited.problems)
     }
 
     package func start() {

@@ -17,6 +17,13 @@ package struct EditLog: Sendable, Equatable {
     /// The number of the last revision, or 0.
     package var head: Int { revisions.count + unreadable.count }
 
+    /// Why editing cannot be off. Ignoring the edits would move customers and resume paused playbooks.
+    package var problemWithoutEditing: String? {
+        if revisions.latestEdits.isEmpty { return nil }
+        return
+            "the cockpit's edits or pauses would be lost: set 'cockpit.editing: true', or run 'rfmd edits' to move them into the file, and then 'rfmd edits --discard'"
+    }
+
     /// Adds the next record of `rfm.versions`.
     package mutating func add(key: UnsafeRawBufferPointer?, value: UnsafeRawBufferPointer?) {
         guard let key, let value, key.starts(with: prefix.utf8) else { return }
@@ -26,6 +33,10 @@ package struct EditLog: Sendable, Equatable {
             return unreadable.append(number)
         }
         revisions.append(revision)
+    }
+
+    package func next(_ edits: [Edit], by author: String, at time: Int64) -> Revision {
+        Revision(number: head + 1, nonce: .random(), author: author, time: time, edits: edits)
     }
 
     /// `id` must differ for each write. Otherwise compaction could replace a winner with a copy behind its rival.

@@ -57,6 +57,7 @@ struct AssignmentRecovery {
             session.ports.fits.updateIfNewer(fits)
         } catch { throw .transport(error) }
         if fits.isRestoring { throw .refused(RestoreMarker.refusal) }
+        if session.versions.editing == nil, let text = fits.edits.problemWithoutEditing { throw .misconfigured(text) }
         // Choose the edits and the fit. They were read after the journals, so they include all that a journal refers
         // to, and no shard goes back to older rules.
         session.versions.refresh(from: session.ports.fits)

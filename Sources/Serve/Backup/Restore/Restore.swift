@@ -94,6 +94,7 @@ package final class Restore {
                 ?? fits.problem(of: next, after: shard.version.fit, isEditable: options.editing != nil)
             try check(problem == nil, problem ?? "")
         }
+        try check(options.editing != nil || fits.edits.problemWithoutEditing == nil, "it needs 'cockpit.editing: true'")
         let hasFixedHashKey = backup.shards.allSatisfy(\.record.genesis.hasFixedHashKey)
         try check(hasFixedHashKey || !version.mergesCustomers, VersionCompatibility.identityNeedsRecount)
         try check(backup.aliases == 0 || version.mergesCustomers, "customers have been merged, so add 'identity'")

@@ -84,7 +84,7 @@ extension Cockpit {
 
     private func plan(_ draft: EditDraft, by author: String, _ state: EditState) throws(Problem) -> Plan {
         let edits = try draft.edits(state.file, state.published.edits).map(state.endingOneOff)
-        var revision = state.revision(edits, by: author, options.now())
+        var revision = state.published.edits.next(edits, by: author, at: options.now())
         (revision.comment, revision.undoes) = (draft.comment, draft.undoes)
         if revision.encoded.count > Revision.maxBytes {
             throw .invalidEdit("changes", "the changes exceed \(Revision.maxBytes) bytes: shorten them", status: 413)
@@ -148,7 +148,7 @@ extension Cockpit {
         }
         if retired.isEmpty { return }
         let reverts = retired.map { Edit(object: $0.object, change: .revert, base: file.base(of: $0.object)) }
-        _ = try? state.editor.publish(state.revision(reverts, by: "rfmd", options.now()), after: nil)
+        _ = try? state.editor.publish(state.published.edits.next(reverts, by: "rfmd", at: options.now()), after: nil)
     }
 
     /// Only the local daemon can be asked. Others get an hour to follow it, or a day if it does not respond.

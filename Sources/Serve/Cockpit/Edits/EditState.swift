@@ -19,10 +19,6 @@ struct EditState {
         (inForce, original) = (file.inForce(published), file.applying([]))
     }
 
-    func revision(_ edits: [Edit], by author: String, _ now: Int64) -> Revision {
-        Revision(number: published.edits.head + 1, nonce: .random(), author: author, time: now, edits: edits)
-    }
-
     /// Returns what the daemons would read if these were published.
     func adding(_ revision: Revision, after fit: FitRecord?) -> PublishedFits {
         var result = published
