@@ -88,7 +88,6 @@ package enum LogCode: String, Sendable, CaseIterable {
     case fitInForce = "fit_in_force"
     case revisionRead = "revision_read"
     case editUnusable = "edit_unusable"
-    case editsIgnored = "edits_ignored"
     case fitIgnored = "fit_ignored"
     case fitMissing = "fit_missing"
     case fitHeldBack = "fit_held_back"
