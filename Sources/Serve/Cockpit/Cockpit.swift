@@ -1,5 +1,6 @@
 // The cockpit is rfmd's query server. It provides the HTTP API under /v1/ for the web dashboard, other programs and
 // `rfmd query`, and reads from replicas of the daemon's shards.
+import Codec
 import HTTPServer
 import History
 import Model
@@ -78,6 +79,8 @@ package final class Cockpit: Sendable {
 
     let shards: FollowedShards
     let options: Options
+    /// Edits that a loaded file has overridden. They wait for the other daemons' reload, unless the file changes back.
+    let lapsedEdits = Mutex<Set<Edit>>([])
     let fitter: Fitter
     let profiles: ProfileLookup
     let reconstructor: Reconstructor

@@ -5,6 +5,7 @@ import Engine
 import HTTPServer
 import Model
 import Rules
+import Synchronization
 import Worker
 
 extension Cockpit {
@@ -131,20 +132,27 @@ extension Cockpit {
     /// Reverts finished one-off campaigns, which frees their playbooks, and edits that the file has overridden, so that
     /// they do not come back if the file changes back. Call it once a second, off the main thread.
     package func retireEdits() {
-        guard let state = try? editState(), !state.inForce.edits.isEmpty,
-            let running = try? fitter.shards.scanShards({ $0.version })
-        else { return }
+        guard let state = try? editState() else { return }
         let (file, edits) = (state.file, state.inForce.edits)
+        let overridden = edits.filter { $0.base != file.base(of: $0.object) }
+        let report = overridden.isEmpty ? nil : options.daemonReport?()
+        // If the daemon cannot be asked, the file may never have been loaded. Only a playbook is then safer gone.
+        let loaded = overridden.filter { edit in
+            report?.configurationLoadedAt.map { $0 >= file.changedAt }
+                ?? (edit.object.kind == .playbook && edit.base == nil)
+        }
+        lapsedEdits.withLock { $0 = $0.intersection(edits).union(loaded) }
+        let running = edits.isEmpty ? nil : try? fitter.shards.scanShards { $0.version }
         let retired = edits.filter { edit in
             let (object, base) = (edit.object, file.base(of: edit.object))
-            if let end = state.end(ofOneOff: object) { return end < shards.query { _ in }.asOf ?? .min }
-            if edit.base == base { return false }
+            if running != nil, let end = state.end(ofOneOff: object) { return end < shards.query { _ in }.asOf ?? .min }
+            if edit.base == base { return lapsedEdits.withLock { $0.contains(edit) } }
             let expected = state.inForce.compiled.version
-            guard running.allSatisfy({ $0.agrees(with: expected, on: object) }) else { return false }
+            guard let running, running.allSatisfy({ $0.agrees(with: expected, on: object) }) else { return false }
             // If the edit was copied into the file, the shards look the same before and after the daemons' reload.
             let rebased = edits.map { $0 == edit ? Edit(object: object, change: edit.change, base: base) : $0 }
             return !file.applying(rebased).compiled.version.agrees(with: expected, on: object)
-                || haveDaemonsLoaded(file, shardCount: running.count)
+                || haveDaemonsLoaded(file, report, shardCount: running.count)
         }
         if retired.isEmpty { return }
         let reverts = retired.map { Edit(object: $0.object, change: .revert, base: file.base(of: $0.object)) }
@@ -152,8 +160,8 @@ extension Cockpit {
     }
 
     /// Only the local daemon can be asked. Others get an hour to follow it, or a day if it does not respond.
-    private func haveDaemonsLoaded(_ file: any RuleFile, shardCount: Int) -> Bool {
-        guard let report = options.daemonReport?(), let loadedAt = report.configurationLoadedAt else {
+    private func haveDaemonsLoaded(_ file: any RuleFile, _ report: DaemonReport?, shardCount: Int) -> Bool {
+        guard let report, let loadedAt = report.configurationLoadedAt else {
             return options.now() - file.changedAt > CivilTime.millisecondsPerDay
         }
         return loadedAt >= file.changedAt && (report.shards.count == shardCount || options.now() - loadedAt > 3_600_000)
