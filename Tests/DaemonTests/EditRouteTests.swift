@@ -301,6 +301,17 @@ private func tag(_ name: String, _ rule: String = "orders_total > 1") -> String 
         #expect(problem?.status == 409)
     }
 
+    @Test func anUnchangedValueKeepsItsVariable() throws {
+        let text = EditedShop.text.replacing("orders_total >= 8", with: "'orders_total >= ${RFMD_TEST_TOP:-8}'")
+        try shop.rewriteFile(text)
+        try shop.post(tier(8).replacing(#""rest""#, with: #""rest","label":{"en":"Others"}"#))
+        let shown = try #require(shop.list().rows("history").first).rows("changes")[0]["after"] as? [String: Any]
+        #expect(shown?.rows("rungs")[0]["when"] as? String == "orders_total >= 8")
+        let stored = String(decoding: try #require(shop.published).edits.revisions[0].encoded, as: UTF8.self)
+        #expect(stored.contains("${RFMD_TEST_TOP:-8}") && !stored.contains(">= 8"))
+        #expect(shop.threshold == "orders_total >= 8" && shop.version.ladders[0].rungs[1].labels == ["en": "Others"])
+    }
+
     /// The local daemon runs only some of the shards. With nil, it cannot be asked.
     @Test(arguments: [true, false, nil]) func aPlaybookThatWasMovedAndDeletedStaysDeleted(isReloaded: Bool?) throws {
         let cockpit = shop.cockpit

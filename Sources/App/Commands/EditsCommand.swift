@@ -45,6 +45,7 @@ enum EditsCommand {
         let oneOffs = edited.configuration.settings.oneOffs(addedTo: file.settings)
         var lines = outcome.edits.compactMap { edit -> String? in
             guard let revision = revisions.last(where: { $0.edits.contains(edit) }) else { return nil }
+            let variables = [edited.configuration, file].map { $0[edit.object]?.node.variables.count ?? 0 }
             let state =
                 switch edited.states[edit.object] {
                 case .overridden?: "overridden by the file"
@@ -52,6 +53,8 @@ enum EditsCommand {
                 case _ where edit.object.kind == .pause: "in force; to keep it without editing, delete the playbook"
                 case _ where edit.object.kind == .playbook && oneOffs.contains(edit.object.name):
                     "in force; a one-off campaign ends by itself, and stays out of the file"
+                case _ where variables[0] < variables[1]:
+                    "in force; it no longer reads all of the file's environment variables"
                 default: edit.change == .remove ? "removed" : "in force"
                 }
             return

@@ -40,6 +40,7 @@ extension Settings {
             guard case .mapping? = node?.content else { return problems.add(start, path, "expected a mapping") }
         }
         node?.setDefault("name", name)
+        if let old = definitions[section]?[name] { node = node?.keepingVariables(of: old.node) }
         func replace<Item>(in items: inout [Item], _ read: (YAMLNode, String, Problems) -> Item?) -> Item? {
             let item = node.flatMap { read($0, path, problems) }
             if let index { items.remove(at: index) }
@@ -52,7 +53,6 @@ extension Settings {
         case .warnings: written = replace(in: &warnings, SettingsLoader.warning)?.name
         case .tags: written = replace(in: &tags, SettingsLoader.tag)?.name
         case .playbooks:
-            if let old = definitions[section]?[name] { node = node?.keepingParameters(of: old.node) }
             let draft = node.flatMap { SettingsLoader.editedPlaybook($0, path, Problems()) }
             node?.setDefault(
                 "consent", draft.flatMap { consent(of: $0, replacing: index.map { playbooks[$0] }, problems) })

@@ -70,6 +70,9 @@ extension LiveConfiguration: RuleFile {
 
     func definitions(ofPreset name: String) -> Definitions? { Configuration.definitions(ofPreset: name) }
     func base(of object: Edit.Object) -> Digest? { file.base(of: object) }
+    func definition(_ text: String, of object: Edit.Object, expandsVariables: Bool) -> String {
+        file[object]?.node.json(ofEdit: text, expandsVariables: expandsVariables) ?? text
+    }
     func inForce(_ published: PublishedFits) -> EditableRules.Outcome {
         guard let editing else { preconditionFailure("the editor was given a file without editing") }
         return editing.inForce(published)

@@ -11,20 +11,20 @@ extension YAMLNode {
         }
         let yaml = joined.unicodeScalars.map { $0 < " " ? String($0) : escaped($0) }.joined()
         return try YAMLReader.read(Array(yaml.utf8), SourceText(yaml))?.inFile(FileLocation.edit)
-            .replacingValues { if case .scalar("null", isPlain: true) = $2.content { nil } else { $2 } }
+            .replacingScalars { if case .scalar("null", isPlain: true) = $1.content { nil } else { $1 } }
     }
 
-    /// Replaces the value of every mapping entry at any depth, or drops the entry if `change` returns nil.
-    private func replacingValues(
-        under parent: String = "", _ change: (_ parent: String, _ key: String, YAMLNode) -> YAMLNode?
-    ) -> YAMLNode {
+    /// Replaces every scalar at any depth, or drops its mapping entry if `change` returns nil. A path consists of keys
+    /// and the names of list items. It starts anew at `with`, because parameters can move between arms.
+    private func replacingScalars(at path: [String] = [], _ change: ([String], YAMLNode) -> YAMLNode?) -> YAMLNode? {
         switch content {
-        case .scalar: return self
+        case .scalar: return change(path, self)
         case .sequence(let items):
-            return YAMLNode(content: .sequence(items.map { $0.replacingValues(change) }), location: location)
+            let items = items.map { $0.replacingScalars(at: path + [$0.name], change) ?? $0 }
+            return YAMLNode(content: .sequence(items), location: location)
         case .mapping(let pairs):
             let kept = pairs.compactMap { key, value in
-                change(parent, key.raw, value.replacingValues(under: key.raw, change)).map { (key: key, value: $0) }
+                value.replacingScalars(at: (key.raw == "with" ? [] : path) + [key.raw], change).map { (key, $0) }
             }
             return YAMLNode(content: .mapping(kept), location: location)
         }
@@ -53,8 +53,7 @@ extension YAMLNode {
         let editable = YAMLNode(content: .mapping(pairs.filter { $0.key.raw != "consent" }), location: location)
         return editable.json(path: [], sortsKeys: false) { node, path in
             if path.dropLast().last == "with" { return Self.quoted(node.unexpanded) }
-            let expanded = node.location.file == 0 ? try? Environment.expand(node.raw) : nil
-            let text = expanded ?? node.raw
+            let text = node.expanded
             return switch path {
             case ["rungs", "rank"], ["arms", "weight"]: String(Int(text) ?? 0)
             case ["rungs", "lost"], ["once_per_silence"]: String(Section.flags[text.lowercased()] == true)
@@ -65,20 +64,34 @@ extension YAMLNode {
 
     private var raw: String { if case .scalar(let text, _) = content { text } else { "" } }
     private var unexpanded: String { location.file == 0 ? raw.replacing("$$", with: "$") : raw }
+    private var expanded: String { (location.file == 0 ? try? Environment.expand(raw) : nil) ?? raw }
+    private var name: String { entries.first { $0.key == "name" }?.value.expanded ?? "" }
 
-    /// The entries of `with` in a playbook and its arms.
-    private var parameters: [(key: String, value: YAMLNode)] {
-        if case .sequence(let items) = content { return items.flatMap(\.parameters) }
-        return entries.flatMap { $0 == "with" ? $1.entries : $1.parameters }
+    /// The editable scalars that read the environment.
+    package var variables: [(path: [String], node: YAMLNode)] {
+        var found: [([String], YAMLNode)] = []
+        _ = replacingScalars { path, node in
+            if node.expanded != node.unexpanded && path != ["consent"] { found.append((path, node)) }
+            return node
+        }
+        return found
     }
 
-    /// Takes each unchanged value of `with` from the file's playbook, so that its variables still work.
-    func keepingParameters(of file: YAMLNode) -> YAMLNode {
-        let parameters = file.parameters
-        return replacingValues { parent, key, value in
-            guard parent == "with", case .scalar(let text, _) = value.content else { return value }
-            return parameters.first { $0 == key && $1.unexpanded == text }?.value ?? value
+    /// Takes each unchanged value from the file's object, so that its variables still work.
+    func keepingVariables(of file: YAMLNode) -> YAMLNode? {
+        let variables = file.variables
+        return replacingScalars { path, value in
+            variables.first {
+                $0 == path && ($1.unexpanded == value.raw || path.first != "with" && $1.expanded == value.raw)
+            }?.node ?? value
         }
+    }
+
+    /// Returns an edit of this object with the variables of its unchanged values, either named or expanded.
+    package func json(ofEdit text: String, expandsVariables: Bool) -> String {
+        guard !variables.isEmpty, let edit = try? Self.read(edit: text)?.keepingVariables(of: self) else { return text }
+        return expandsVariables
+            ? edit.json : edit.json(path: [], sortsKeys: false) { node, _ in Self.quoted(node.unexpanded) }
     }
 
     /// A form that depends on neither layout nor environment. Edits store its digest, so it must never change.

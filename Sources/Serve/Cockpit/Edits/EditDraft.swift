@@ -30,7 +30,8 @@ struct EditDraft {
         var edits = changes.map { change in
             let base = file.base(of: change.object)
             let removal: Edit.Change = base == nil ? .revert : .remove
-            return Edit(object: change.object, change: change.definition.map { .set($0) } ?? removal, base: base)
+            let text = change.definition.map { file.definition($0, of: change.object, expandsVariables: false) }
+            return Edit(object: change.object, change: text.map { .set($0) } ?? removal, base: base)
         }
         let latest = log.revisions.latestEdits
         if onlyPauses {

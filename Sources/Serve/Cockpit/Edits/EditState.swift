@@ -45,7 +45,7 @@ struct EditState {
         if previous?.base != edit.base && edit.change != .revert { previous = nil }
         for (key, change) in [("before", previous?.change), ("after", edit.change)] {
             switch change {
-            case .set(let text): json.definition(key, text)
+            case .set(let text): json.definition(key, file.definition(text, of: edit.object, expandsVariables: true))
             case .remove: json.definition(key, nil)
             case .revert, nil: json.definition(key, edit.base == nil ? nil : original[edit.object])
             }

@@ -24,6 +24,8 @@ package protocol RuleFile: Sendable {
     var destinations: [(name: String, kind: String)] { get }
     func definitions(ofPreset name: String) -> Definitions?
     func base(of object: Edit.Object) -> Digest?
+    /// The log names the file's environment variables in an edit's unchanged values. The page shows their values.
+    func definition(_ text: String, of object: Edit.Object, expandsVariables: Bool) -> String
     func inForce(_ published: PublishedFits) -> EditableRules.Outcome
     /// Leaves out the edits that are overridden or unusable.
     func applying(_ edits: [Edit]) -> any EditedRules
