@@ -1,5 +1,5 @@
 // One-off campaigns: creating one from a selection, sending it or downloading its recipients, and deleting it.
-import { names, segments, session, address, ask, href, isFiles, loadSegments, may, renew, url } from './api.js';
+import { names, segments, session, address, ask, href, isFiles, learn, loadSegments, may, renew, url } from './api.js';
 import { h, t, clock, day, icon, note, ownName, pct, playbookName } from './ui.js';
 import { download, inputField, InvalidField, openDialog, selectField } from './dialog.js';
 import { editButton, loadEdits, mayManage } from './edits.js';
@@ -69,6 +69,8 @@ async function create(parameters, { done, taken }) {
   const created = await ask('campaigns', { ...parameters, sort: null }, {}).catch(error => {
     throw error.status === 409 ? new InvalidField('name', t(taken)) : error;
   });
+  // The names now include the campaign. If they cannot be read, it has still been created.
+  await learn().catch(() => {});
   const words = t(done, { a: created.recipients, b: created.held_out, c: created.left_out });
   if (address().view !== 'campaigns') return note(words, [t('nav.campaigns'), () => (location.hash = href('campaigns'))]);
   note(words);
