@@ -14,7 +14,7 @@ import { playbooksOf } from './playbooks.js';
  * @property {?('starting'|'running'|'paused'|'ended'|'waiting'|'sending'|'sent'|'unconfirmed'|'unsent')} status
  */
 
-// Customers whom quiet hours have held back enter within an hour. The rest is time for the delivery.
+// Customers can enter for an hour after the send, or after the quiet hours. Delivery usually takes minutes.
 const SPREAD_MS = 3600000,
   DELIVERY_MS = 600000;
 
@@ -29,7 +29,7 @@ function oneOffStatus(campaign, sentAt, isActive, isQuiet) {
     hasSkips = Object.values(campaign?.skipped ?? {}).some(Boolean),
     hasEntered = postponed ? Date.now() > enteredBy : recipients > 0 || hasSkips;
   if (hasEntered && total(campaign, 'delivered') >= recipients) return recipients ? 'sent' : 'unsent';
-  if (isActive && Date.now() < enteredBy + DELIVERY_MS) return isQuiet ? 'waiting' : 'sending';
+  if (isActive && Date.now() < enteredBy + (recipients ? DELIVERY_MS : SPREAD_MS)) return isQuiet ? 'waiting' : 'sending';
   return recipients ? 'unconfirmed' : 'unsent';
 }
 
