@@ -243,7 +243,7 @@ let package = Package(
             [
                 "TextIO", "Config", "Offline", "Daemon", "Commands", "Analysis", "Cockpit", "Codec", "HTTPServer",
                 "KafkaTransport", "Model", "Options", "Rules", "Settings", "Telemetry", "Worker", "Delivery",
-                "TestSupport",
+                "History", "TestSupport",
             ]),
         tests(
             "DeliveryTests",

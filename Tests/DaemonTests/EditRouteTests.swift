@@ -4,6 +4,7 @@ import Codec
 import Config
 import Foundation
 import HTTPServer
+import History
 import Model
 import Offline
 import Rules
@@ -35,6 +36,7 @@ private final class EditedShop: RuleEditor {
     /// Runs between the check of the next draft and its publication.
     let rival = Mutex<(@Sendable () throws -> Void)?>(nil)
     let daemon = Mutex(DaemonReport())
+    let logged = Mutex<[String]>([])
     let shards = FollowedShards()
     let recorder = Mutex<CampaignRecorder?>(nil)
 
@@ -74,6 +76,9 @@ private final class EditedShop: RuleEditor {
     var cockpit: Cockpit {
         var options = Cockpit.Options()
         options.editor = self
+        options.onCampaignChange = { user, method, name in
+            self.logged.withLock { $0.append("\(user ?? "") \(method) \(name)") }
+        }
         options.daemonReport = { self.daemon.withLock { $0 } }
         return Cockpit(shards, options, campaignRecorder: recorder.withLock { $0 })
     }
@@ -110,6 +115,13 @@ private final class EditedShop: RuleEditor {
 
 extension [String: Any] {
     fileprivate func rows(_ key: String) -> [[String: Any]] { self[key] as? [[String: Any]] ?? [] }
+}
+
+private func lines(of response: HTTPResponse) throws -> [Substring] {
+    guard case .parts(let next) = response.body else { throw TextFailure(text: "the status is \(response.status)") }
+    var bytes: [UInt8] = []
+    while case .bytes(let part) = next() { bytes += part }
+    return String(decoding: bytes, as: UTF8.self).trimmingPrefix("\u{FEFF}").split(whereSeparator: \.isNewline)
 }
 
 private func change(_ kind: String, _ name: String, _ definition: String) -> String {
@@ -158,9 +170,11 @@ private func tag(_ name: String, _ rule: String = "orders_total > 1") -> String 
         #expect(try send([:], 409) == "name")
         shop.cockpit.retireEdits()
         let sent = try #require(shop.version.playbooks.last)
-        #expect(sent.name == name && sent.condition == "tier == 'top'" && sent.holdout == 2_000 && sent.onceTime != nil)
-        try shop.post(change("pause", name, "{}"), as: .editor)
-        try shop.post(change("pause", name, "null"), expecting: 422)
+        #expect(
+            sent.name == "11_sale-\(Digest(of: Array(name.utf8)).short)" && sent.arms[0].parameters == ["label": name])
+        #expect(sent.condition == "tier == 'top'" && sent.holdout == 2_000 && sent.onceTime != nil)
+        try shop.post(change("pause", sent.name, "{}"), as: .editor)
+        try shop.post(change("pause", sent.name, "null"), expecting: 422)
         try shop.post(#""undo":2"#, expecting: 422)
         try send([:], 409)
         let old = EditDraft.Change(
@@ -168,6 +182,47 @@ private func tag(_ name: String, _ rule: String = "orders_total > 1") -> String 
         try shop.cockpit.applyEdits([old], comment: "", by: Principal(name: "梅", role: .manager))
         shop.cockpit.retireEdits()
         #expect(shop.version.playbooks.map(\.name) == ["back"])
+    }
+
+    @Test(arguments: ["spring", "=1+1", "<b>a: b #c/🎉", String(repeating: "长", count: 85)])
+    func aSentCampaignKeepsItsNameAndRecipients(name: String) throws {
+        let (folder, runs) = (try TemporaryFolder(), try BacktestRuns())
+        defer { withExtendedLifetime((folder, runs)) {} }
+        let text =
+            EditedShop.text.replacing("to: crm", with: "to: crm, consent: sms")
+            + "attributes: { mail: consent, sms: consent }\ncontact: { consent: mail }\n"
+        let people = ["sent": "", "held": "", "skipped": "", "no_mail": #""mail":false"#, "no_sms": #""sms":false"#]
+        let events = people.map {
+            #"{"type":"click","event_id":"\#($0)","customer_id":"\#($0)","attributes":{\#($1)},"#
+                + #""occurred_at":"2026-01-01T00:00:00Z"}\#n"#
+        }
+        try shop.rewriteFile(text)
+        shop.shards.start([try SavedState.read(runs.state(runs.write(events.joined()), runs.write(text)))])
+        func restart() throws {
+            try shop.recorder.withLock { $0 = try CampaignRecorder(folder.url("db").path, CampaignSettings()) { _ in } }
+        }
+        try restart()
+        let query = ["name": name, "to": "crm", "holdout": "0", "where": "!has(customer.mail)"]
+        #expect(try shop.send(HTTPRequest("/v1/campaigns", query, post: []))["left_out"] as? Int == 1)
+        let playbook = try #require(shop.version.playbooks.last)
+        #expect(playbook.name.wholeMatch(of: /[A-Za-z0-9_-]{1,64}/) != nil)
+        let record = CampaignRecord(name: playbook.name, kind: .playbook, phase: playbook.phase, window: 1)
+        let entries = ["sent", "held", "no_mail", "no_sms", "unknown"].map {
+            TrialEvent.entered(
+                record, .init(customer: Array($0.utf8), arm: $0 == "held" ? "holdout" : "action", enteredAt: 1))
+        }
+        try shop.recorder.withLock { try $0?.record(entries, offsets: [:], of: "trials") }
+        try shop.post(change("pause", playbook.name, "{}"))
+        try restart()
+        for key in [name, playbook.name] {
+            let listed = try #require(shop.send(HTTPRequest("/v1/campaigns", ["name": key])).rows("campaigns").first)
+            #expect(listed["name"] as? String == name && listed["playbook"] as? String == playbook.name)
+            let request = HTTPRequest("/v1/campaigns/\(key)/recipients", ["columns": "mail"])
+            #expect(
+                try lines(of: shop.cockpit.dispatch(request, over: .inProcess)) == ["customer_id,mail,sms", "sent,,"])
+            try shop.send(HTTPRequest("/v1/campaigns", ["name": key], post: []), expecting: 409)
+        }
+        #expect(shop.logged.withLock { $0 } == ["梅 POST \(name)"])
     }
 
     @Test func anEditorCanOnlyPauseAndNeedsNoShardForThat() throws {

@@ -59,7 +59,7 @@ import Testing
 
     @Test(arguments: [
         "${HOME} $PATH $$ $", "a\"b'c\\", "a\nkafka: {}\r\t", "null", "007", "", " # *x &y ", "高价值😀", "$\u{301}",
-        "\u{0}\u{1B}\u{7F}\u{85}\u{A0}\u{2028}\u{FEFF}\u{FFFF}", #"\ud83d\ude00"#,
+        "\u{0}\u{1B}\u{7F}\u{85}\u{A0}\u{2028}\u{FEFF}\u{FFFF}", #"\ud83d\ude00"#, "=1+1", "<b>", "a: b #c",
     ]) func textStaysText(text: String) throws {
         let ascii = "\"\(text.utf16.map { "\\u" + String(0x10000 + Int($0), radix: 16).dropFirst() }.joined())\""
         for json in [ByteBuffer.text { $0.appendJSON(text) }, ascii] {
