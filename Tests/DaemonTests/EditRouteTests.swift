@@ -143,6 +143,13 @@ private func tag(_ name: String, _ rule: String = "orders_total > 1") -> String 
 
     init() throws { shop = try EditedShop() }
 
+    @Test(arguments: [("crm", 20, ["crm"]), ("crm", 0, []), ("falls", 20, [])])
+    func aPreviewNamesTheDestinationThatSeesTheHoldout(to: String, holdout: Int, names: [String]) throws {
+        let playbook = #"{"trigger":{"ladder":"tier","to":"top"},"to":"\#(to)","holdout":"\#(holdout)%"}"#
+        #expect(
+            try shop.post(change("playbook", "new", playbook), to: "/preview")["holdout_seen_by"] as? [String] == names)
+    }
+
     @Test func aPreviewCountsTagsThatReadNewWarningsAndTags() throws {
         try shop.post(change("warning", "few", #"{"severity":"low","when":"orders_total < 3"}"#) + #","confirm":true"#)
         try shop.post(tag("first", "warned('few')") + #","confirm":true"#)

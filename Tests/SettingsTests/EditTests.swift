@@ -130,6 +130,17 @@ import Testing
         #expect(edited.topics(ofDestination: "erp")?.events == ["rfm.tier-changes", "rfm.churn-warnings"])
     }
 
+    @Test func aLadderStaysWhileADestinationGetsItByDefault() {
+        #expect(refusal([edit(.ladder, "tier", nil)]) == "ladders.tier")
+    }
+
+    @Test func onlyEditableRulesStoreTheirDestinations() throws {
+        let arms = "{ trigger: { tag: big }, arms: [{ name: a }, { name: b, to: erp }] }"
+        let stored = try moved([edit(.playbook, "x", arms)]).version.encoded.withUnsafeBytes { Version(encoded: $0) }
+        #expect(stored?.playbooks.map(\.destinations) == [["crm"], [nil, "erp"]])
+        #expect(try Self.load(["cockpit": "{}"]).version.playbooks.map(\.destinations) == [[]])
+    }
+
     @Test func aPlaybookNeedsTheConsentOfItsDestination() throws {
         let edited = try moved([edit(.playbook, "x", "{ trigger: { tag: big }, to: crm }")])
         #expect(edited.version.playbooks[1].consent == "sms")

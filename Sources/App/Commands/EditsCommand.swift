@@ -27,12 +27,14 @@ enum EditsCommand {
             list + [yaml.isEmpty ? "There is nothing to move into the file." : "Replace these keys in the file:"]
         for destination in file.settings.destinations where destination.events.isEmpty {
             let name = destination.name.value
-            if edited.actionRoutes.contains(where: { $0.destination == name })
-                != file.settings.playbookDestinations.contains(name)
-            {
-                comments.insert(
-                    "Moving the playbooks changes the default 'events' of '\(name)': set that key.", at: list.count)
-            }
+            let getsActions = edited.actionRoutes.contains { $0.destination == name }
+            if getsActions == file.settings.playbookDestinations.contains(name) { continue }
+            let events = (edited.settings.ladders.prefix(1).map(\.name.value) + ["warnings"]).joined(separator: ", ")
+            let advice =
+                getsActions
+                ? "Add 'events: [\(events)]' to the destination '\(name)', or it will get only actions."
+                : "The destination '\(name)' loses its last playbook, so it will get 'events: [\(events)]': remove it if it should not."
+            comments.insert(advice, at: list.count)
         }
         printOut((comments.map { "# \($0)" } + yaml).map { $0 + "\n" }.joined())
     }

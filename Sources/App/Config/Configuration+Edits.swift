@@ -154,6 +154,14 @@ extension Configuration {
             if section == .ladders, edit.text != nil, !editableLadders.contains(edit.object.name) {
                 return (self, refusal("this ladder has no topic: add it to the configuration file first"))
             }
+            if section == .ladders, edit.text == nil, let name = settings.defaultReceiver(ofLadder: edit.object.name) {
+                return (
+                    self,
+                    refusal(
+                        "the destination '\(name)' gets this ladder's events: first set its 'events' in the configuration file"
+                    )
+                )
+            }
             edited.settings.define(edit.object.name, in: section, as: edit.text, problems)
             if edited.settings.playbooks.count > Limits.playbooks {
                 return (self, refusal("at most \(Limits.playbooks) playbooks are allowed: remove one first"))

@@ -41,8 +41,7 @@ extension Configuration {
                 )
                 continue
             }
-            for destination in settings.destinations
-            where destination.kind.isMarketing && sendsTrigger(of: playbook, to: destination) {
+            for destination in destinationsSeeingHoldout(of: source.name) where destination.kind.isMarketing {
                 warn(
                     "trigger",
                     "the destination '\(destination.name.value)' also receives the events that trigger '\(source.name)', including those for customers in the control group: leave these events out of its 'events', or make sure that no campaign there reacts to them"
@@ -50,6 +49,16 @@ extension Configuration {
             }
         }
         return warnings
+    }
+
+    /// The destinations that contact customers, and also get the playbook's trigger for those in its holdout.
+    package func destinationsSeeingHoldout(of name: String) -> [DestinationSettings] {
+        guard let playbook = rules.playbooks.first(where: { $0.source.name == name && $0.source.holdout > 0 }) else {
+            return []
+        }
+        return settings.destinations
+            .filter { $0.kind.isMarketing || playbook.source.destinations.contains($0.name.value) }
+            .filter { sendsTrigger(of: playbook, to: $0) }
     }
 
     /// Returns true if the destination's events and filters let through an event that fires the playbook's trigger.

@@ -38,6 +38,12 @@ struct ChosenEvents {
 }
 
 extension Settings {
+    /// Returns a destination that gets the ladder's events without naming it.
+    func defaultReceiver(ofLadder name: String) -> String? {
+        destinations.first { $0.kind != .postgres && $0.events.isEmpty && ChosenEvents($0, self).ladders == [name] }?
+            .name.value
+    }
+
     /// Whether anything reads or writes the alerts topic.
     var usesAlerts: Bool {
         cockpit.publishesAlerts || destinations.contains { $0.events.contains { $0.value == "alerts" } }

@@ -94,6 +94,10 @@ extension EditedConfiguration: EditedRules {
         if case .unusable(let problem)? = states[object] { problem.description } else { nil }
     }
 
+    package func destinationsSeeingHoldout(of playbook: String) -> [String] {
+        configuration.destinationsSeeingHoldout(of: playbook).map(\.name.value)
+    }
+
     /// The count is an upper bound for a destination that takes only some warnings.
     package func deliveries(of events: [ExpectedEvent: Int]) -> [(destination: String, count: Int)] {
         configuration.settings.destinations.map { destination in

@@ -45,6 +45,7 @@ extension Cockpit {
                 deliveries: plan.edited.deliveries(of: search.events))
             if plan.edited.compiled.rules.needsFit { fit.write(to: json) }
             json.objects("changes", plan.revision.edits) { state.write($0, in: plan.revision, to: json) }
+            json.strings("holdout_seen_by", Set(playbooks.flatMap(plan.edited.destinationsSeeingHoldout)).sorted())
             json.bool("needs_confirmation", plan.needsConfirmation)
             json.objects("reach", reach ?? []) { $0.write(to: json) }
         }

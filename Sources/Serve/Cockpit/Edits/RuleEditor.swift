@@ -38,6 +38,7 @@ package protocol EditedRules {
     var definitions: RuleFile.Definitions { get }
     /// Returns why the object's edit is unusable.
     func problem(with object: Edit.Object) -> String?
+    func destinationsSeeingHoldout(of playbook: String) -> [String]
     func deliveries(of events: [ExpectedEvent: Int]) -> [(destination: String, count: Int)]
 }
 

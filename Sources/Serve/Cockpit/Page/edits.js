@@ -96,6 +96,7 @@ export async function review(draft, { title, action = t('rule.apply'), body, onC
     comment = h('span', { class: 'entry' }, h('input', { name: 'comment', maxlength: 100, autocomplete: 'off' })),
     summary = h('div', { class: 'review', tabindex: -1, autofocus: true }, preview.changes.map(difference));
   summary.append(h('div', {}, impact(preview), body?.(preview)));
+  summary.prepend(...preview.holdout_seen_by.map(name => caution(t('edit.holdout', { name }))));
   const requireConfirmation = () => summary.append(h('label', { class: 'warning' }, checkbox, t('edit.confirm')));
   if (preview.needs_confirmation) requireConfirmation();
   const fields = [summary, h('label', { class: 'field' }, h('span', {}, t('edit.comment')), comment)];
