@@ -145,10 +145,11 @@ import Testing
         #expect(isDetected, "\(mutation.rawValue) caused no '\(violation)' in \(mutation.seedBudget) seeds")
     }
 
-    /// The simulator has two checks that the daemon uses the right fitted churn model. Each check must detect a bug on
-    /// its own.
+    /// The simulator has two checks that the daemon uses the right fitted churn model, and one for edits. Each check
+    /// must detect a bug on its own.
     @Test(arguments: [
         (Mutation.newestFitOverlooked, "is older than the one before it"), (.fitsNotWatched, "finished with model"),
+        (.revisionOverlooked, "precedes revision"),
     ])
     func wrongFitsAreDetected(mutation: Mutation, violation: String) {
         #expect(

@@ -90,6 +90,8 @@ public enum Mutation: String, CaseIterable, Sendable {
     case newestFitOverlooked
     /// A running process never detects a newly published fit.
     case fitsNotWatched
+    /// A daemon never reads the second revision of the rules.
+    case revisionOverlooked
     /// Every `join` is marked as the last one of its merge.
     case everyJoinLast
     /// A customer's state is passed to the survivor even though an erasure has ended the merge.
@@ -186,7 +188,7 @@ public enum Mutation: String, CaseIterable, Sendable {
             .queryMovesClock, .profileLost:
             10
         case .fileNotSynced, .folderNotSynced, .firedAgain, .watermarkReadLate, .newestFitOverlooked, .fitsNotWatched,
-            .partitionCountsStale:
+            .partitionCountsStale, .revisionOverlooked:
             25
         case .abortedSnapshot, .laterGeneration, .journalReadTooShort, .hangingTransactionIgnored, .offsetsOmitted: 60
         case .everyJoinLast, .eventsHeldBack, .eventsDropped, .joinDropped, .aliasNotErased, .erasedListNotStored: 15
@@ -241,6 +243,7 @@ public enum Mutation: String, CaseIterable, Sendable {
         // Inject no faults. A recovery could hide the mutation, or detect it in place of the follower.
         case .recordCutShort, .fitsNotWatched: faults = []
         case .newestFitOverlooked: faults = [.kill, .scale]
+        case .revisionOverlooked: (faults, options.hasEdits) = ([.kill], true)
         case .followerReadsUncommitted:
             options.isTransactionalUpstream = true
             faults = [.inDoubtCommits, .slowMarkers]
@@ -322,6 +325,8 @@ public enum Mutation: String, CaseIterable, Sendable {
         case (.gapActionsUnread, true): topic == topics.trials || topic == topics.actions
         case (.newerErasuresUnread, true): topic == topics.erased
         case (.newerRefusalsUnread, true): entry.keyText.hasPrefix("contacts:")
+        case (.revisionOverlooked, false) where !process.instance.hasPrefix("editor"):
+            entry.keyText.hasPrefix(EditLog.keyPrefix(group: World.group) + "2-")
         case (.staleKeysUnread, false): topic == topics.profiles
         case (.pauseIgnored, false): entry.keyText.hasPrefix("contacts:") && !entry.keyText.contains("/")
         case (.halfRestoredStarted, false): entry.keyText.hasPrefix("restor")
