@@ -45,9 +45,10 @@ import Testing
 
     /// Seeds for bugs that were found in runs with restores. They involve outputs that expire after a move, an erased id
     /// that returns and is merged or erased again, removed tags, requests that a backup had not read, a recreated topic
-    /// that resembles the old one, and an intake that freezes before the first erasure. The last three have
-    /// a final commit that is fenced, a visit from a slow producer, and a rebuild between two restores.
-    @Test(arguments: [2_426, 1_160, 1_932, 1_342, 820, 5_803, 5_995, 6_652, 9_998, 2_275] as [UInt64])
+    /// that resembles the old one, and an intake that freezes before the first erasure. The last four have
+    /// a final commit that is fenced, a visit from a slow producer, a rebuild between two restores, and an erasure
+    /// through a link that only the second reading keeps.
+    @Test(arguments: [2_426, 1_160, 1_932, 1_342, 820, 5_803, 5_995, 6_652, 9_998, 2_275, 8_582] as [UInt64])
     func restoreRegressionSeedsStillPass(seed: UInt64) {
         let outcome = Simulation.run(seed)
         #expect(outcome.passed && outcome.statistics.restores > 0, "make simulate SEED=\(seed): \(outcome.violations)")

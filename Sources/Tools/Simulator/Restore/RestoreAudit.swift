@@ -85,7 +85,9 @@ struct RestoreAudit {
         try checkVisitorsAndDeadLetters(engines)
         for id in model.erasures.keys.sorted() {
             let count = subscriber.erasures[id] ?? 0
-            let expected = model.erasures[id]?.count ?? 0
+            let modelled = model.erasures[id]?.count ?? 0
+            // A link that only the second reading keeps extends a later erasure to more ids.
+            let expected = max(modelled, model.hasLateReturn ? erased[Array(id.utf8)]?.count ?? 0 : 0)
             let isNeeded = subscriber.knownSince[id] ?? .max < model.erasures[id]?.returnedAt ?? .max
             let isExact = subscriber.isComplete && world.rebuildTimes.isEmpty
             // If the intake's events are lost, nothing names an erased id of which subscribers had not heard.
