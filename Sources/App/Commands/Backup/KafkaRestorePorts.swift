@@ -35,6 +35,7 @@ final class KafkaRestorePorts: RestoreCluster, RestorePorts {
             group: deletion.client.group, topics: configuration.outputs, version: configuration.version,
             sources: configuration.sources.map(\.topic))
         options.editing = configuration.editableRules
+        (options.ladders, options.optionalOutputs) = (configuration.possibleLadders, configuration.optionalOutputs)
         options.partitions = configuration.eventPartitions
         if configuration.settings.destinations.contains(where: { $0.kind != .postgres }) {
             options.contactsCustomers = true

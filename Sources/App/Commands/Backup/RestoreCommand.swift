@@ -28,7 +28,7 @@ enum RestoreCommand {
         let ports = try connect(configuration)
         let former = try invocation.value("old-config").map { try connect(Configuration.load($0)) }
         var options = ports.options
-        options.former = former.map { ($0.configuration.outputs, $0.configuration.version) }
+        options.former = former.map { ($0.configuration.outputs, $0.options.ladders, $0.options.optionalOutputs) }
         (options.from, options.acceptsLoss) = (from, invocation.flags.contains("accept-loss"))
         let files = try ServiceFileRestore(configuration, cluster: ports.id)
         let restore = try adding("Nothing was changed.") {

@@ -180,7 +180,7 @@ extension Restore {
         var starts: [String: [Int64]] = [:]
         // The margin allows for the brokers' clocks. An event's id shows whether it is older than the backup.
         let since = backup.time - 600_000
-        for (key, name) in topics.eventOutputs(ladders: options.version.ladders, using: options.optionalOutputs) {
+        for (key, name) in topics.eventOutputs(ladders: options.ladders, using: options.optionalOutputs) {
             if let old = former(key, name) {
                 let gap = try plan.originOffsets[old] ?? origin.offsets(in: old, at: since)
                 for partition in try cluster.partitions(of: name) { try copy(old, from: gap, to: partition, writer) }
@@ -194,7 +194,7 @@ extension Restore {
     /// partitions were joined, that is the first event that it has not read.
     package func translate(_ offsets: [TopicPartition: Int64]) -> [TopicPartition: Int64] {
         var translated: [TopicPartition: Int64] = [:]
-        for (key, name) in topics.eventOutputs(ladders: options.version.ladders, using: options.optionalOutputs) {
+        for (key, name) in topics.eventOutputs(ladders: options.ladders, using: options.optionalOutputs) {
             guard let old = formerNames[key], old != name || origin.id != cluster.id,
                 offsets.keys.contains(where: { $0.topic == old })
             else { continue }

@@ -61,14 +61,11 @@ package final class Restore {
         let used = OptionalOutputs(versions.map(\.optionalOutputs)).subtracting([.identity, .erasure, .profiles])
         var options = options
         options.optionalOutputs.formUnion(used)
-        if let edited = options.editing?.inForce(saved.fits).compiled.version {
-            // A playbook may have been started since the backup.
-            (options.version, options.contactsCustomers) = (edited, true)
-            options.optionalOutputs.formUnion(edited.optionalOutputs)
-        }
+        // A playbook may have been started since the backup.
+        if options.editing != nil { options.contactsCustomers = true }
         self.options = options
         let added = options.former.map {
-            $0.allOutputs(ladders: $1.ladders, using: used.union($1.optionalOutputs), hasIntake: false)
+            $0.allOutputs(ladders: $1, using: used.union($2), hasIntake: false)
         }
         formerNames = backup.topics.merging(Dictionary(added ?? []) { $1 }) { name, _ in name }
         try require(backup.partitions > 0, "the backup holds no shard")

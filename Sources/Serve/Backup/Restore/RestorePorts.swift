@@ -1,17 +1,20 @@
 // What a restore is told, and how it reaches Kafka and the disk.
 import Codec
 import Model
+import Rules
 import SnapshotStore
 import Worker
 
 package struct RestoreOptions {
     let group: String
     let topics: OutputTopics
-    var version: Version
+    let version: Version
     /// Applies the restored edits to `version`.
     package var editing: EditableRules?
+    /// The ladders whose topics may hold events of the gap, including those that an edit could have added.
+    package var ladders: [LadderSource]
     /// These include the outputs of the backup's rules, because the restored shards end their tags and actions there.
-    var optionalOutputs: OptionalOutputs
+    package var optionalOutputs: OptionalOutputs
     /// The topics that the intake reads, including the requests.
     let sources: [String]
     /// The configured partition count, which applies unless an input is read directly.
@@ -19,7 +22,7 @@ package struct RestoreOptions {
     /// The time from which the operator wants the inputs read. `.min` is their start, and `.max` their end.
     package var from: Int64?
     /// The former cluster's configuration, which names the topics that were added after the backup.
-    package var former: (topics: OutputTopics, version: Version)?
+    package var former: (topics: OutputTopics, ladders: [LadderSource], optional: OptionalOutputs)?
     package var acceptsLoss = false
     /// Whether there is anything for a pause to hold.
     package var contactsCustomers: Bool
@@ -28,12 +31,14 @@ package struct RestoreOptions {
 
     package init(group: String, topics: OutputTopics, version: Version, sources: [String]) {
         (self.group, self.topics, self.version, self.sources) = (group, topics, version, sources)
-        (optionalOutputs, contactsCustomers) = (version.optionalOutputs, version.keepsContacts)
+        (ladders, optionalOutputs, contactsCustomers) = (
+            version.ladders, version.optionalOutputs, version.keepsContacts
+        )
     }
 
     var directInputs: [String] { version.mappings.map(\.topic).filter { sources.isEmpty || $0 != topics.events } }
     var ownTopics: [(key: String, topic: String)] {
-        topics.allOutputs(ladders: version.ladders, using: optionalOutputs, hasIntake: !sources.isEmpty)
+        topics.allOutputs(ladders: ladders, using: optionalOutputs, hasIntake: !sources.isEmpty)
     }
 }
 

@@ -51,7 +51,7 @@ struct SimulatedCommand: RestoreCluster, RestorePorts {
             sources: hasIntake ? world.sourceOptions.topics.map(\.name) : [])
         (options.partitions, options.acceptsLoss) = (world.options.shards, true)
         options.editing = world.editPublisher.rules(process.version)
-        options.former = former.map { _ in (World.outputs, world.versions[process.version]) }
+        options.former = former.map { _ in (World.outputs, options.ladders, options.optionalOutputs) }
         return try Restore(options, self, formerCluster: former.map { SimulatedCommand(process, reading: $0) }) {
             var rest = file[...]
             return try BackupReader(name: "backup") { buffer in
