@@ -1,6 +1,8 @@
 // Tests `rfmd restore`: its refusals, and that neither the gap nor an interruption loses or repeats anything.
+import Codec
 import Foundation
 import KafkaTransport
+import Model
 import TestSupport
 import Testing
 import Worker
@@ -13,24 +15,37 @@ private final class Shop {
     var backup: String { files.url("night.rfmbackup").path }
     private let producer: TestProducer
     private var orders = 0
+    private let isEditable: Bool
+    /// The event topics that a restore moves to new names.
+    var renamed: [String] = []
 
-    init(_ label: String, _ features: String = "") throws {
-        (fixture, files) = (try DaemonFixture(label), try TemporaryFolder())
+    init(_ label: String, _ features: String = "", isEditable: Bool = false) throws {
+        let ladders = isEditable ? ["card", "engagement", "learner", "rfm_group", "subscription", "value_group"] : []
+        (fixture, files) = (try DaemonFixture(label, ladders: ladders), try TemporaryFolder())
+        (self.isEditable, fixture.hasTags, fixture.hasPlaybooks) = (isEditable, isEditable, isEditable)
         (self.features, hasIntake, producer) = (features, !features.isEmpty, try fixture.producer())
         fixture.hasIdentity = features.contains("identity")
         fixture.hasErasure = features.contains("erasure")
     }
 
     var yaml: String {
-        fixture.yaml {
+        let yaml = fixture.yaml {
             $0.clock = "wall"
             if hasIntake { $0.inputYAML = "  - { topic: \(fixture.inputs[0]), intake: true }" }
             $0.extraYAML = """
-                cockpit: { folder: "\(files.url("cockpit").path)", socket: "\(files.url("socket").path)" }
+                cockpit: { editing: \(isEditable), folder: "\(files.url("cockpit").path)", socket: "\(files.url("socket").path)" }
                 deliver: { folder: "\(files.url("queues").path)" }
                 \(features)
                 """
         }
+        return renamed.reduce(yaml) { $0.replacing($1, with: $1 + "2") }
+    }
+
+    func publish(_ number: Int, _ changes: [(Edit.Kind, String, String?)]) throws {
+        let edits = changes.map { Edit(object: .init(kind: $0, name: $1), change: $2.map { .set($0) } ?? .revert) }
+        let revision = Revision(number: number, nonce: Digest(of: [UInt8(number)]), author: "", time: 1, edits: edits)
+        let (key, value) = EditLog(group: fixture.group).record(of: revision, id: revision.nonce)
+        try producer.send([NewRecord(key: key, value: value)], to: fixture.outputs.versions)
     }
 
     /// Runs a command, and returns all that it printed.
@@ -119,6 +134,42 @@ extension BrokerTests {
             daemon = try shop.start()
             try shop.awaitOrders("a,1 b,1 c,0 d,0 e,0")
             try daemon.stop()
+        }
+
+        @Test func whatTheEditsOfTheGapPublishedIsNotRepeated() throws {
+            let hook =
+                "destinations: [{ name: hook, kind: webhook, url: 'http://127.0.0.1:9/', secrets: [{ file: /none }] }]"
+            let shop = try Shop("reedited", hook, isEditable: true)
+            shop.hasIntake = false
+            let topics = ["card", "tags", "warnings", "trials", "actions"].map { "\(shop.fixture.name).\($0)" }
+            func counts() throws -> [Int] {
+                try topics.map { try shop.fixture.read(shop.renamed.isEmpty ? $0 : $0 + "2").count }
+            }
+            var daemon = try shop.start()
+            try shop.order("a")
+            try shop.awaitOrders("a,1", savingTo: shop.backup)
+            let (rule, soon) = ("when: orders_total > 0", CivilTime.text(TrustedClock.systemClocks().real))
+            try shop.publish(
+                1,
+                [
+                    (.ladder, "card", "rungs: [{ name: gold, \(rule) }, { name: plain }]"), (.tag, "kept", rule),
+                    (.tag, "undone", rule), (.warning, "undone", "{ severity: low, \(rule) }"),
+                    (.playbook, "sale", "{ trigger: { once: '\(soon)' }, holdout: 0%, to: hook }"),
+                ])
+            try wait(for: "the edits' events", context: daemon.log) { try counts() == [1, 2, 1, 1, 1] }
+            try shop.publish(2, [(.tag, "undone", nil), (.warning, "undone", nil)])
+            let published = [1, 3, 2, 1, 1]
+            try wait(for: "the removals' events", context: daemon.log) { try counts() == published }
+            try daemon.stop()
+
+            for renamed in [[], topics] {
+                shop.renamed = renamed
+                #expect(try shop.rfmd("restore", shop.backup, "--yes").contains("Nothing will be missing"))
+                daemon = try shop.start()
+                try shop.awaitOrders("a,1")
+                try daemon.stop()
+                #expect(try counts() == published)
+            }
         }
 
         @Test func anInterruptedRestoreKeepsTheDaemonOutAndLosesNoImport() throws {
