@@ -1,6 +1,7 @@
 // HTTP handlers for the reports in the cockpit, rfmd's web dashboard. They serve aggregates over the customers, the
 // running rules with previews of changes to them, and the operational status. A ladder is a customer segmentation, and
 // a rung is one of its segments.
+import Analysis
 import Codec
 import HTTPServer
 import History
@@ -157,10 +158,13 @@ extension Cockpit {
         let active = try fitter.shards.activeRules()
         let draft = try RuleDraft(request.body, of: active.version)
         var (rules, fit): (Ruleset, PreviewFit?) = (try draft.rules(), nil)
-        // A fit is the fitted churn model and statistics. If the running rules need a fit but have none yet, preview
-        // the edited rules without one as well. Otherwise the customers whom the fit moves to other rungs would drown
-        // out those whom the edit moves.
-        if active.version.fit != nil || !active.rules.needsFit { (rules, fit) = try fitted((draft.version, rules)) }
+        if let state = try? editState(), let new = try newFit(for: (draft.version, rules), state)?.fit {
+            // Applying the draft would publish this fit.
+            (rules, fit) = (draft.version.ruleset(with: new), PreviewFit(fit: new, isPreviewOnly: true))
+        } else if active.version.fit != nil || !active.rules.needsFit {
+            // Rules that wait for their first fit are previewed without one. Its moves would drown out the draft's.
+            (rules, fit) = try fitted((draft.version, rules))
+        }
         var search = WhatIfSearch(rules, isDisconnected: request.isDisconnected)
         let metadata = try search.run(shards)
         return json { json in

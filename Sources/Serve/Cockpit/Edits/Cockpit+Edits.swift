@@ -110,9 +110,7 @@ extension Cockpit {
 
     /// Returns the fit to publish, if the one in force lacks something. Whatever the current rules read keeps its value
     /// and its age, so that only the edit moves customers and the next refit is not put off.
-    private func newFit(for next: VersionCompatibility.CompiledVersion, _ state: EditState) throws(Problem)
-        -> FitRecord?
-    {
+    func newFit(for next: VersionCompatibility.CompiledVersion, _ state: EditState) throws(Problem) -> FitRecord? {
         let current = state.inForce.compiled
         guard next.rules.needsFit else { return nil }
         if let reason = VersionCompatibility.problem(of: next, after: current) { throw .invalidEdit("changes", reason) }

@@ -94,6 +94,11 @@ struct PreviewFit {
             json.string("id", fit?.id)
             json.bool("private", isPreviewOnly)
             json.string("note", text)
+            json.object("statistics") {
+                for case (let name, let value?) in (fit?.statistics ?? [:]).sorted(by: { $0.key < $1.key }) {
+                    json.raw(name, value.text.utf8)
+                }
+            }
         }
     }
 }
