@@ -156,7 +156,7 @@ def own_portraits_filter_carries_across_views(place: Place) -> None:
         go(visit, visit.page.locator(".rungs tbody .cover").first)
         expect(sent["customers"] == f'{wanted} && tier == "high_value"', f"a tier leads to {sent['customers']}")
         nav(visit, "rules")
-        visit.page.locator(".tag-rules summary").click()
+        visit.page.locator(".tag-rules > summary").click()
         go(visit, visit.page.locator(".tag-rules .text").last)
         expect(sent["customers"] == 'tagged("fan")', "a count of all customers leads to a filtered list")
 
@@ -166,7 +166,7 @@ def own_portraits_rules_in_words(place: Place) -> None:
     with Visit(place) as visit:
         sent = declare(visit.page, PROVINCES)
         visit.open("rules", ".tag-rules")
-        for control in visit.page.locator(".tag-rules :is(summary, .edit)").all():
+        for control in visit.page.locator(".tag-rules > summary, .tag-rules .edit").all():
             control.click()
         words = " ".join(" ".join(visit.page.locator(".tag-rules .meaning").all_inner_texts()).split())
         for phrase in ("Sign-up date: present", "Sat or Sun", 'a " && (b', "Age", "on or after Jan 1, 2025", "Shoes"):
@@ -333,5 +333,5 @@ def demo_portraits_of_a_customer_found_by_name(place: Place) -> None:
         expect_text(visit, ".preferences", "Category", "Product")
         sound(visit, "customer-demo")
         nav(visit, "rules")
-        visit.page.locator(".tag-rules summary").click()
+        visit.page.locator(".tag-rules > summary").click()
         expect_text(visit, ".tag-rules", "Abandoned cart", "Evening shopper", 'Time since the last "Add to cart"')

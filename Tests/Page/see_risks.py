@@ -157,7 +157,7 @@ def own_fitted_rules_in_words(place: Place) -> None:
     """A date has no number fields, and the number of a percentile has no currency."""
     cases = {
         "spend(365d) > percentile(spend(365d), 80)": (
-            "Spend in [365] days: more than percentile [80] of customers' spend in [365] days"
+            "The top [20]% by yearly spend"
         ),
         "today >= 11-15 && today < '2027-01-02' && r_score >= 4": (
             "Date: on or after Nov 15 and date: before Jan 2, 2027 and recency score: at least [4] points"
@@ -173,7 +173,8 @@ def own_fitted_rules_in_words(place: Place) -> None:
     }
     script = """async rule => {
         const [{ meaning, numbers }, { h }] = await Promise.all([import('/meaning.js'), import('/ui.js')]);
-        return h('p', {}, meaning(rule, (i, unit) => `[${numbers(rule)[i].value}]${unit}`)).textContent;
+        const value = (i, rank) => (rank?.isFromTop ? 100 - numbers(rule)[i].value : numbers(rule)[i].value);
+        return h('p', {}, meaning(rule, (i, unit, percentile) => `[${value(i, percentile)}]${unit}`)).textContent;
     }"""
     with Visit(place) as visit:
         visit.open("rules")

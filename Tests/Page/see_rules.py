@@ -14,7 +14,7 @@ def see_who_would_move(place: Place) -> None:
         visit.open("rules")
         before = visit.text("h1")
         visit.page.locator(".rules .edit").first.click()
-        field = visit.page.locator(".rules .entry input").nth(1)
+        field = visit.page.locator(".rules .entry input").first
         value = field.input_value()
         field.press("End")
         field.press_sequentially("1")
@@ -39,6 +39,7 @@ def see_a_fault_below_its_field(place: Place) -> None:
     with Visit(place) as visit:
         visit.open("rules")
         visit.page.locator(".rules .edit").nth(1).click()
+        visit.page.locator(".editor summary").nth(1).click()
         field = visit.page.locator("textarea").nth(1)
         whole = field.input_value()
         field.fill(f"{whole} && recnecy > 3")
@@ -147,8 +148,10 @@ def own_words_of_rules_come_before_their_fields(place: Place) -> None:
         expect(visit.page.evaluate("document.documentElement.scrollHeight") <= 1600, "it exceeds two screens")
         visit.page.locator(".rules .edit").first.click()
         fields = visit.page.locator(".rules input:visible")
-        expect([one.input_value() for one in fields.all()] == ["365", "80", "365"], "the fallback has fields")
-        fields.nth(1).fill("90")
+        expect([one.input_value() for one in fields.all()] == ["20"], "the fallback has fields")
+        expect(visit.text(".fitted") == ": over ¥1,993", "the field has no amount")
+        fields.fill("10")
+        expect(not visit.text(".fitted"), "the field keeps the old amount")
         expect(visit.text(".sentence") == "The top 10% by yearly spend", "the draft shows the old amount")
         expect(visit.page.locator("textarea").first.input_value() == HIGH_VALUE.replace("80", "90"), "a part is lost")
 

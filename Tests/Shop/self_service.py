@@ -52,7 +52,7 @@ def change_threshold(shop: ManagedShop, user: Manager, rival: Manager, amount: i
 
     rival.page.reload()
     rival.button("edit.apply").click()
-    expect(rival.page.locator("#note")).to_contain_text(rival.words("edit.conflict", name="(link)"))
+    expect(rival.page.locator("#note")).to_contain_text(rival.words("edit.conflict", name=rival.words("author.link")))
 
     undo(shop, user, moves_many)
     assert shop.agreed_rules() == original

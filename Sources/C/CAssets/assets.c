@@ -125,6 +125,9 @@ static const rfmd_asset assets[] = {
     {"Page/risk.js", (const unsigned char[]){
 #embed "../../Serve/Cockpit/Page/risk.js"
     , 0}},
+    {"Page/refusals.js", (const unsigned char[]){
+#embed "../../Serve/Cockpit/Page/refusals.js"
+    , 0}},
     {"Page/rule-edits.js", (const unsigned char[]){
 #embed "../../Serve/Cockpit/Page/rule-edits.js"
     , 0}},

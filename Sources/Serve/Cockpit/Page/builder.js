@@ -4,6 +4,7 @@ import { h, t, icon } from './ui.js';
 import { InvalidField } from './dialog.js';
 import { SIGNS, allFields, condition, emptyRow, joined, readRule } from './conditions.js';
 import { fault } from './meaning.js';
+import { explained } from './refusals.js';
 import { dropDown, knownValues } from './selection.js';
 
 /** @typedef {import('./conditions.js').Row} Row */
@@ -83,7 +84,7 @@ export function builder(initial) {
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
       if (error.isPassing) return [t('unanswered')];
-      return [h('span', { class: 'problem' }, error.message, fault(where, error.problem.offset ?? 0))];
+      return [h('span', { class: 'problem' }, explained(error), fault(where, error.problem.offset ?? 0))];
     }
   }
   function recount() {

@@ -1,6 +1,7 @@
 // A modal form. It lies outside the view, so a refresh of the view does not disturb what is being typed.
 import { Refusal } from './api.js';
 import { h, t, icon } from './ui.js';
+import { explained } from './refusals.js';
 
 /** An input that the user must correct. */
 export class InvalidField extends Error {
@@ -43,11 +44,12 @@ export const download = target => h('a', { href: target, download: true }).click
 
 /**
  * Opens the form. It closes when `submit` succeeds, and otherwise shows the reason.
- * @param {{title: string, text?: string, action: string, fields?: HTMLElement[]}} content
- * @param {(values: Object<string, string>) => *} submit It can return false to keep the form open.
+ * @param {{title: string, text?: string, action: string, alternative?: string, fields?: HTMLElement[]}} content
+ *   `alternative` labels a second action, which ignores required fields.
+ * @param {(values: Object<string, string>, isAlternative: boolean) => *} submit Returning false keeps the form open.
  * @returns {HTMLDialogElement}
  */
-export function openDialog({ title, text, action, fields }, submit) {
+export function openDialog({ title, text, action, alternative, fields }, submit) {
   const problem = h('p', { id: 'dialog-problem', class: 'problem', role: 'alert' }),
     close = () => dialog.close();
   const onsubmit = async event => {
@@ -56,12 +58,14 @@ export function openDialog({ title, text, action, fields }, submit) {
     form.classList.add('busy');
     for (const control of form.elements) control.removeAttribute('aria-invalid');
     try {
-      if ((await submit(Object.fromEntries(new FormData(form)))) !== false) close();
+      const values = Object.fromEntries(new FormData(form));
+      if ((await submit(values, Boolean(event.submitter?.formNoValidate))) !== false) close();
     } catch (error) {
       if (!(error instanceof Refusal || error instanceof InvalidField)) throw error;
-      problem.textContent = error.status === 0 ? t('unanswered') : error.message;
+      problem.textContent = explained(error);
       const control = form.elements.namedItem(error.field ?? error.problem.parameter ?? '');
       control?.setAttribute('aria-invalid', 'true');
+      problem.scrollIntoView({ block: 'center' });
       control?.focus();
     } finally {
       form.classList.remove('busy');
@@ -79,6 +83,7 @@ export function openDialog({ title, text, action, fields }, submit) {
       { class: 'buttons' },
       h('button', { type: 'button', class: 'button', onclick: close }, t('cancel')),
       h('button', { class: 'primary' }, action),
+      alternative && h('button', { class: 'button', formnovalidate: true }, alternative),
     ),
   );
   const onclose = () => {

@@ -1,15 +1,22 @@
 // Describes in words how an edit changes a ladder, a warning, a tag or a playbook.
-import { h, t, icon, labelled, ladderName, playbookName, rungName, tagName, warningName } from './ui.js';
+import { h, t, icon, labelled, ladderName, ownName, pct, playbookName, rungName, tagName, warningName } from './ui.js';
 import { inWords } from './meaning.js';
 
 /** @typedef {{kind: string, name: string, before: ?Object, after: ?Object}} Change */
 
 // The keys of a definition that have words. Others appear as the configuration spells them.
-const SETTINGS = ['when', 'label', 'trigger', 'to', 'holdout', 'wait', 'again', 'with'];
+const SETTINGS = ['when', 'label', 'trigger', 'to', 'holdout', 'wait', 'again', 'with', 'grace', 'hold', 'margin'];
 
 /** @type {(object: {kind: string, name: string}) => string} */
 export const objectName = ({ kind, name }) =>
   ({ ladder: ladderName, warning: warningName, tag: tagName })[kind]?.(name) ?? playbookName(name);
+
+/** @type {(change: Change) => boolean} */
+export const isOneOff = ({ before, after }) => Boolean((after ?? before)?.trigger?.once);
+
+/** @type {(text: string) => string} Words a duration such as 30d, and leaves other text as it is. */
+export const span = text =>
+  text.replace(/^(\d+)([dh])$/, (_, n, unit) => t(unit === 'd' ? 'n.days' : 'n.hours', { n: +n }));
 
 /** @type {(trigger: Object) => string} */
 function triggerName({ warning, tag, ladder, from, to }) {
@@ -22,7 +29,9 @@ function triggerName({ warning, tag, ladder, from, to }) {
 function valueInWords(key, value) {
   if (key === 'when') return inWords(String(value));
   if (key === 'trigger') return triggerName(value);
-  if (typeof value !== 'object') return String(value).replace(/^(\d+)d$/, (_, n) => t('n.days', { n: +n }));
+  if (key === 'to') return ownName(value);
+  if (key === 'holdout' && !isNaN(value)) return pct(+value, 2);
+  if (typeof value !== 'object') return span(String(value));
   if (key === 'label') return [...new Set(Object.values(value))].join(' / ');
   return Object.entries(value).map(([name, x]) => name + t('colon') + valueInWords('', x)).join(t('comma'));
 }
@@ -49,9 +58,10 @@ function rows(before, after, rung) {
 /** @type {(change: Change, index: number, all: Change[]) => HTMLElement} Many changes, such as a preset's, are folded. */
 export function difference(change, _, all) {
   const { kind, before, after } = change,
-    verb = kind === 'pause' ? (after ? 'paused' : 'resumed') : !after ? 'removed' : before ? 'changed' : 'added',
+    [added, removed] = kind === 'pause' ? ['paused', 'resumed'] : isOneOff(change) ? ['sent', 'ended'] : [],
+    verb = after ? (added ?? (before ? 'changed' : 'added')) : (removed ?? 'removed'),
     title = h('b', {}, t(`edit.${verb}`, { name: objectName(change) })),
-    list = h('dl', {}, rows(before, after));
+    list = h('dl', {}, verb !== 'ended' && rows(before, after));
   if (all.length <= 2) return h('div', { class: 'difference' }, title, list);
   return h('details', { class: 'difference' }, h('summary', {}, icon('right', 12), title), list);
 }

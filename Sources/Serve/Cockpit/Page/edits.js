@@ -1,9 +1,11 @@
 // Previews, confirms and applies a change to the rules or playbooks.
 import { ask, learn, renew, session, Refusal } from './api.js';
-import { h, t, icon, note, rung, tagName } from './ui.js';
+import { h, t, icon, note, ordered, ownName, rung, tagName } from './ui.js';
 import { openDialog } from './dialog.js';
-import { difference } from './difference.js';
+import { difference, span } from './difference.js';
 import { caution } from './fit.js';
+import { explained } from './refusals.js';
+import { useDraftFit } from './sentences.js';
 
 /**
  * @typedef {{kind: string, name: string, definition: ?Object}} Edit
@@ -45,10 +47,11 @@ async function post(path, draft, onConflict) {
   try {
     return await ask(path, {}, draft);
   } catch (error) {
-    if (error.status !== 409 || !error.problem.author) throw error;
-    onConflict?.();
-    renew();
-    throw new Refusal(409, { detail: t('edit.conflict', { name: error.problem.author }) });
+    if (error.status === 409) {
+      onConflict?.();
+      renew();
+    }
+    throw error;
   }
 }
 
@@ -70,16 +73,22 @@ function move({ ladder, from, to, customers: n }) {
   return h('li', { class: 'happening' }, from && rung(ladder, from), icon('right', 12), rung(ladder, to), count);
 }
 
+/** @type {(change: import('./difference.js').Change, moves: Object[]) => (HTMLElement | false)} */
+function graceCaution({ name, after }, moves) {
+  const rank = rung => ordered(name).indexOf(rung),
+    isDowngrade = ({ ladder, from, to }) => ladder === name && rank(from) >= 0 && rank(to) > rank(from);
+  return parseFloat(after?.grace) > 0 && moves.some(isDowngrade) && caution(t('edit.grace', { x: span(after.grace) }));
+}
+
 /** @type {(preview: Object) => Array} Who moves, and which destinations get events. */
-function impact({ changes, moves, moved, customers, tags = [], events, fit }) {
+function impact({ changes, moves, moved, customers, tags = [], events }) {
   if (changes.every(({ kind }) => kind === 'playbook' || kind === 'pause') && !moved) return [];
   const sent = events.filter(({ count }) => count > 0);
   return [
     (moved > 0 || !tags.length) && h('h3', {}, t('rules.draft', { n: moved, all: customers })),
     h('ul', { class: 'moves' }, moves.slice(0, MOST_MOVES).map(move), tags.map(tagChange)),
-    moved > 0 && changes.some(({ after }) => parseFloat(after?.grace) > 0) && caution(t('edit.grace')),
-    fit?.private && caution(t('preview.refit')),
-    sent.map(({ destination: name, count: n }) => caution(t('edit.events', { name, n }))),
+    changes.map(change => graceCaution(change, moves)),
+    sent.map(({ destination: name, count: n }) => caution(t('edit.events', { name: ownName(name), n }))),
     !sent.length && h('p', {}, t('edit.events.none')),
   ];
 }
@@ -91,15 +100,16 @@ function impact({ changes, moves, moved, customers, tags = [], events, fit }) {
  * @returns {Promise<boolean>} Whether it was applied. A form whose `submit` returns this stays open on Cancel.
  */
 export async function review(draft, { title, action = t('rule.apply'), body, onConflict }) {
-  const preview = await post('edits/preview', draft, onConflict),
-    checkbox = h('input', { type: 'checkbox', name: 'confirm', required: true }),
+  const preview = await post('edits/preview', draft, onConflict);
+  useDraftFit(preview.fit);
+  const checkbox = h('input', { type: 'checkbox', name: 'confirm', required: true }),
     comment = h('span', { class: 'entry' }, h('input', { name: 'comment', maxlength: 100, autocomplete: 'off' })),
-    summary = h('div', { class: 'review', tabindex: -1, autofocus: true }, preview.changes.map(difference));
+    summary = h('div', { class: 'review', tabindex: 0, autofocus: true }, preview.changes.map(difference));
   summary.append(h('div', {}, impact(preview), body?.(preview)));
   summary.prepend(...preview.holdout_seen_by.map(name => caution(t('edit.holdout', { name }))));
-  const requireConfirmation = () => summary.append(h('label', { class: 'warning' }, checkbox, t('edit.confirm')));
-  if (preview.needs_confirmation) requireConfirmation();
-  const fields = [summary, h('label', { class: 'field' }, h('span', {}, t('edit.comment')), comment)];
+  const confirmation = h('label', { class: 'warning' }, checkbox, t('edit.confirm')),
+    commentField = h('label', { class: 'field' }, h('span', {}, t('edit.comment')), comment),
+    fields = [summary, preview.needs_confirmation && confirmation, commentField];
   let isApplied = false;
   const dialog = openDialog({ title, action, fields }, async ({ comment, confirm }) => {
     try {
@@ -108,7 +118,7 @@ export async function review(draft, { title, action = t('rule.apply'), body, onC
     } catch (error) {
       // More customers would move now than at the time of the preview.
       if (error.status !== 428) throw error;
-      requireConfirmation();
+      summary.after(confirmation);
     }
     return isApplied;
   });
@@ -125,7 +135,7 @@ export function editButton(label, kind, act) {
       await act();
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
-      note(error.status === 0 ? t('unanswered') : error.message);
+      note(explained(error));
     } finally {
       button.removeAttribute('aria-busy');
     }

@@ -1,7 +1,7 @@
 // What a rule means: as a sentence to read, or term by term with a field in the place of each of its numbers.
 import { names, masked } from './api.js';
 import { h, t, rich, rungName, ladderName, describedFeature } from './ui.js';
-import { decidedByFit, hasModel, recencyBound, sentence } from './sentences.js';
+import { decidedByFit, editableStanding, hasModel, horizonDays, recencyBound, sentence } from './sentences.js';
 import {
   COMPARISON,
   anyOrder,
@@ -78,8 +78,8 @@ function deciding({ joint, kids }) {
 const spoken = sign => h('span', { class: 'sr' }, sign);
 const framed = words => h('span', { class: 'part group' }, spoken('('), words, spoken(')'));
 
-// `field(i, unit)` is what stands for the rule's number i. Until there is a model, a filter or a draft may get a private
-// fit, so only a rule that `isInForce` is known to run on its fallbacks.
+// `field(i, unit, percentile)` is what stands for the rule's number i. Until there is a model, a filter or a draft may
+// get a private fit, so only a rule that `isInForce` is known to run on its fallbacks.
 export function meaning(rule, field, { isSentence = false, isInForce = false } = {}) {
   const all = numbers(rule),
     between = (from, to) => all.flatMap((x, i) => (x.start >= from && x.end <= to ? [i] : []));
@@ -130,6 +130,8 @@ export function meaning(rule, field, { isSentence = false, isInForce = false } =
     if (text === 'orders_total == 0') return cased(t('never.ordered'));
     const plain = isSentence && sentence(text);
     if (plain) return cased(plain);
+    const ranked = editableStanding(text, isFromTop => field(rights.at(-1), '', { isFromTop }));
+    if (ranked) return h('span', {}, cased(ranked[0]), ranked.slice(1));
     if (names.ladders.some(l => l.name === feature) && name && ['==', '!='].includes(sign))
       return t(`text.${sign}`, { what: ladderName(feature), x: rungName(feature, name) });
     if (/^!?\s*fitted$/.test(text)) return cased(t(text[0] === '!' ? 'fitted.no' : 'fitted.yes'));
@@ -143,7 +145,7 @@ export function meaning(rule, field, { isSentence = false, isInForce = false } =
         ? field(rights[0], unit(described, all[rights[0]]))
         : (threshold(right, i => field(rights[i], '')) ??
           written(to - right.length, to, isArithmetic(right) ? arithmetic : undefined));
-    return rich(`takes.${sign}`, { what: [cased(begin), ...rest], x });
+    return [rich(`takes.${sign}`, { what: [cased(begin), ...rest], x }), horizonDays(text) ?? ''];
   }
   function told(node, isFilter = false, isFirst = false) {
     if (node.span) return comparison(node.span, isFilter, isFirst);

@@ -2,10 +2,11 @@
 import { address, ask, href, keep, typed } from './api.js';
 import { h, t, card, clock, day, rungName, topTier, zh } from './ui.js';
 import { inputField, openDialog, selectField } from './dialog.js';
-import { difference, objectName } from './difference.js';
+import { difference, isOneOff, objectName } from './difference.js';
 import { editButton, review } from './edits.js';
 import { caution } from './fit.js';
 import { withReminder } from './templates.js';
+import { authorName, knownReason } from './refusals.js';
 
 /**
  * @typedef {import('./edits.js').Edits} Edits
@@ -29,13 +30,18 @@ const changesTo = (edits, rules, alter) =>
 /** @type {(edits: Edits, changed: () => Rule[]) => HTMLElement} Applies the draft that the address holds. */
 export const applyButton = (edits, changed) =>
   editButton(t('edit.apply'), 'primary', async () => {
+    // The draft still has the last valid number of such a field.
+    const invalid = document.querySelector('.editor:not([hidden]) input[aria-invalid=true]');
+    if (invalid) return invalid.focus();
     const { q } = address(),
       changes = changesTo(edits, changed(), (part, rule) => (part.when = typed(q[rule.key]))),
       revision = /^\d+$/.test(q.revision) ? Math.min(+q.revision, edits.revision) : edits.revision;
     // Once the user knows of the other change, their draft continues from it.
     const onConflict = () => keep({ ...q, revision: null });
     const draft = { revision, file: edits.file, changes: withReminder(edits, topTier(), changes) };
-    if (await review(draft, { title: t('edit.review'), onConflict })) location.hash = href('rules');
+    if (!(await review(draft, { title: t('edit.review'), onConflict }))) return;
+    location.hash = href('rules');
+    scrollTo(0, 0);
   });
 
 /** @type {(edits: Edits, rule: Rule) => void} */
@@ -65,7 +71,7 @@ export function ruleButton(edits, rule) {
 }
 
 /** @type {(edits: Edits) => HTMLElement} */
-export const presetButton = ({ presets, revision }) =>
+const presetButton = ({ presets, revision }) =>
   editButton(t('edit.preset'), 'button', () => {
     const title = t('edit.preset.title'),
       fields = [selectField('preset', title, presets.map(name => [name, t(`preset.${name}`)]))];
@@ -74,35 +80,64 @@ export const presetButton = ({ presets, revision }) =>
     );
   });
 
+/** @type {(history: Object[], change: Object) => Object} The newest change to the same object. */
+const latest = (history, { kind, name }) =>
+  history.flatMap(({ changes }) => changes).find(other => other.kind === kind && other.name === name);
+
 /** @type {(edits: Edits) => Array} Says which edits are not in force. */
 export function editNotices({ settled, history }) {
-  const recent = history.slice(0, PAGE_SIZE).flatMap(({ changes }) => changes),
-    unusable = history.flatMap(({ changes }) => changes).filter(({ problem }) => problem),
-    overridden = new Set(recent.filter(({ state }) => state === 'overridden').map(objectName));
+  const recent = history.filter(({ author }) => author !== 'rfmd').slice(0, PAGE_SIZE),
+    isOverridden = change => change.state === 'overridden' && latest(recent, change) === change,
+    notices = (entries, test, words) => entries.flatMap(({ changes }) => changes.filter(test).map(words)).map(caution),
+    reason = ({ problem }) => knownReason(problem) ?? problem;
   return [
     !settled && caution(t('edit.pending')),
-    [...overridden].map(name => caution(t('edit.overridden', { name }))),
-    unusable.map(change => caution(t('edit.unusable', { name: objectName(change), x: change.problem }))),
+    notices(recent, isOverridden, each => t('edit.overridden', { name: objectName(each) })),
+    notices(history, each => each.problem, each => t('edit.unusable', { name: objectName(each), x: reason(each) })),
   ];
 }
 
-/** @type {(entry: Object, head: number) => HTMLElement} */
-function historyEntry({ revision: n, author, time, comment, undoes, changes }, head) {
-  const title = t('edit.undo', { n }),
-    undo = editButton(title, 'text', () => review({ revision: head, undo: n }, { title, action: t('undo') })),
+/**
+ * Returns null if a later change or the file has replaced the entry. A one-off campaign can only be stopped.
+ * @type {(entry: Object, history: Object[], kind: string, label?: string) => ?HTMLElement}
+ */
+function undoButton({ revision: n, author, changes }, history, kind, label) {
+  const isSend = changes.some(isOneOff),
+    isRestored = each => each.kind !== 'pause' && JSON.stringify(latest(history, each).after) === JSON.stringify(each.after),
+    stands = each => each.state !== 'overridden' && (each.state !== 'replaced' || isRestored(each));
+  if (author === 'rfmd' || !changes.every(stands) || (isSend && !changes[0].after)) return null;
+  const title = t(isSend ? 'edit.stop' : 'edit.undo', { n }),
+    body = () => changes.some(each => each.kind === 'playbook' && !each.before) && caution(t('edit.stop.text')),
+    options = { title, action: isSend ? title : t('undo'), body };
+  return editButton(label ?? title, kind, () => review({ revision: history[0].revision, undo: n }, options));
+}
+
+/** @type {(edits: Edits) => HTMLElement} The buttons above the rules. */
+export function editTools(edits) {
+  const [last] = edits.history,
+    isOfRules = last && !last.undoes && last.changes.every(({ kind }) => kind !== 'playbook' && kind !== 'pause'),
+    undo = isOfRules && undoButton(last, edits.history, 'button', t('edit.undo.last')),
+    jump = editButton(t('edit.history'), 'button', () => document.querySelector('.edit-history').scrollIntoView());
+  return h('div', { class: 'buttons' }, undo, last && jump, presetButton(edits));
+}
+
+/** @type {(entry: Object, history: Object[]) => HTMLElement} */
+function historyEntry(entry, history) {
+  const { revision, author, time, comment, undoes, changes } = entry,
+    undo = undoButton(entry, history, 'text'),
     when = h('time', { datetime: time }, `${day(time)} ${clock(time)}`);
   return h(
     'li',
     {},
-    h('div', { class: 'rule-head' }, h('span', {}, h('bdi', {}, author), ' · ', when), undo),
-    undoes && h('p', { class: 'small' }, t('edit.undoes', { n: undoes })),
-    comment && h('p', { class: 'small' }, comment),
+    h('div', { class: 'rule-head' }, h('span', {}, `#${revision} · `, when), undo),
+    h('p', { class: 'small' }, h('bdi', {}, authorName(author)), comment && [t('colon'), comment]),
+    undoes && !changes.some(isOneOff) && h('p', { class: 'small' }, t('edit.undoes', { n: undoes })),
     changes.map(difference),
   );
 }
 
 /** @type {(edits: Edits) => ?HTMLElement} */
-export function historyCard({ history, revision: head }) {
+export function historyCard({ history }) {
   if (!history.length) return null;
   const list = h('ol', { class: 'rules' }),
     entries = [...history];
@@ -110,7 +145,7 @@ export function historyCard({ history, revision: head }) {
     const shown = list.children.length;
     if (shown === entries.length) entries.push(...(await ask('edits', { before: entries.at(-1).revision })).history);
     const next = entries.slice(shown, shown + PAGE_SIZE);
-    list.append(...next.map(entry => historyEntry(entry, head)));
+    list.append(...next.map(entry => historyEntry(entry, entries)));
     older.hidden = !(next.at(-1)?.revision > 1);
   };
   const older = editButton(t('edit.older'), 'text', extend);

@@ -1,5 +1,5 @@
 // What do the names mean, and who would move if we changed them?
-import { names, address, ask, behind, href, isFiles, keep, typed, Refusal } from './api.js';
+import { names, address, ask, behind, href, isFiles, keep, loadSegments, typed, Refusal } from './api.js';
 import {
   h,
   t,
@@ -26,7 +26,9 @@ import { fault, inWords, meaning, numbers } from './meaning.js';
 import { caution, fitCard, fitNotes } from './fit.js';
 import { backtestParts } from './backtest.js';
 import { loadEdits, mayManage, tagChange } from './edits.js';
-import { applyButton, editNotices, historyCard, presetButton, ruleButton } from './rule-edits.js';
+import { explained } from './refusals.js';
+import { useDraftFit } from './sentences.js';
+import { applyButton, editNotices, editTools, historyCard, ruleButton } from './rule-edits.js';
 
 // A draft holds the rules that differ from those in force, by the names they have in the address.
 const rungKey = (ladder, name) => `rung.${ladder}.${name}`,
@@ -52,11 +54,11 @@ async function preview(x, q) {
     return await ask('rules/preview', {}, draft);
   } catch (error) {
     if (!(error instanceof Refusal) || error.status !== 422) throw error;
-    const { ladder, rung, warning, tag, offset, detail, title } = error.problem;
+    const { ladder, rung, warning, tag, offset } = error.problem;
     return {
       refused: ladder ? rungKey(ladder, rung) : warning ? warningKey(warning) : tag ? tagKey(tag) : null,
       offset,
-      detail: detail ?? title,
+      detail: explained(error),
     };
   }
 }
@@ -64,9 +66,11 @@ async function preview(x, q) {
 const withoutNumbers = rule => rule.replace(/[\d.\s]/g, '');
 
 // One rule as a sentence. A button opens it for changes: by a number in its words, or as it is written.
-function editor(rule, change) {
+function editor(rule, change, apply) {
   const { key, expression } = rule,
     own = numbers(expression),
+    outcome = h('span', {}),
+    actions = h('div', { class: 'buttons' }, apply && [apply, discard(), outcome]),
     sentence = h('p', { class: 'sentence' }),
     words = h('p', { class: 'meaning' }),
     problem = h('div', { class: 'problem', id: `${key}-problem`, role: 'alert' }),
@@ -74,9 +78,16 @@ function editor(rule, change) {
   let text = address().q[key] ?? expression,
     isFresh = true;
   const isInForce = () => withoutNumbers(text) === withoutNumbers(expression),
-    say = () => sentence.replaceChildren(inWords(text, isInForce()));
+    say = () => {
+      sentence.replaceChildren(inWords(text, isInForce()));
+      actions.hidden = !apply || typed(text) === expression;
+      // The fitted values follow the draft, while the fields keep their focus.
+      const values = h('p', {}, meaning(text, () => '', { isInForce: isInForce() })).querySelectorAll('.fitted');
+      words.querySelectorAll('.fitted').forEach((node, i) => (node.textContent = values[i]?.textContent));
+    };
   const tell = next => {
     text = next;
+    outcome.textContent = '';
     say();
     change(key, typed(next) === expression ? null : next, isFresh);
     isFresh = false;
@@ -94,23 +105,26 @@ function editor(rule, change) {
     },
   });
   source.value = text;
-  const field = (i, unit) => {
+  const field = (i, unit, percentile) => {
     const { value } = numbers(text)[i],
+      mirrored = x => (percentile?.isFromTop ? String(+(100 - x).toFixed(6)) : x),
       was = own[i]?.value;
     const box = h('span', { class: `entry ${value === was ? '' : 'set'}` }),
       input = h('input', {
-        value,
+        value: mirrored(value),
         inputmode: 'decimal',
         autocomplete: 'off',
         size: Math.max(2, value.length),
         'aria-label': t('rules.number', { name: label, n: i + 1 }),
         onfocus: () => (isFresh = true),
+        onkeydown: event => event.key === 'Enter' && !event.isComposing && !actions.hidden && apply.click(),
         oninput: () => {
-          const next = input.value.normalize('NFKC').replace(/[,\s]/g, ''),
-            isNumber = /^\d+(\.\d+)?$/.test(next),
+          const entered = input.value.normalize('NFKC').replace(percentile ? /[%\s]/g : /[,\s]/g, ''),
+            isNumber = /^\d+(\.\d+)?$/.test(entered) && !(percentile && entered > 100),
+            next = mirrored(entered),
             at = numbers(text)[i];
           input.setAttribute('aria-invalid', !isNumber);
-          problem.textContent = isNumber ? '' : t('number.wanted');
+          problem.textContent = isNumber ? '' : t(percentile ? 'percent.wanted' : 'number.wanted');
           if (!isNumber) return;
           box.classList.toggle('set', next !== was);
           tell(text.slice(0, at.start) + next + text.slice(at.start + at.value.length));
@@ -124,22 +138,30 @@ function editor(rule, change) {
     words.replaceChildren(h('span', { class: 'part' }, meaning(text, field, { isInForce: isInForce() })));
   say();
   draw();
-  const form = h('div', { hidden: text === expression }, words, source),
+  const which = () => h('span', { class: 'sr' }, t('aside', { x: label })),
+    fold = h('details', {}, h('summary', {}, icon('right', 12), t('rules.text'), which()), source),
+    isOpen = text !== expression || (rule.ladder && rule.ladder === address().q.edit),
+    form = h('div', { class: 'editor', hidden: !isOpen }, words, problem, actions, fold),
     onclick = ({ currentTarget: button }) => {
       form.hidden = !form.hidden;
       button.setAttribute('aria-expanded', !form.hidden);
+      words.querySelector('input')?.select();
     };
+  fold.open = !words.querySelector('input') || !isInForce();
   return {
     key,
     button: h(
       'button',
       { type: 'button', class: 'text edit', 'aria-expanded': String(!form.hidden), onclick },
       t('rules.edit'),
-      h('span', { class: 'sr' }, t('aside', { x: label })),
+      which(),
     ),
-    node: [sentence, form, problem],
+    node: [form, sentence],
     // Where the fault is, if it is here.
-    show(refusal) {
+    show(refusal, summary) {
+      say();
+      if (words.querySelector('[aria-invalid=true]')) return;
+      outcome.textContent = refusal ? '' : summary;
       source.setAttribute('aria-invalid', refusal !== null);
       problem.replaceChildren(
         ...(refusal ? [fault(typed(text), refusal.offset ?? 0), h('p', {}, refusal.detail)] : []),
@@ -236,7 +258,7 @@ function effects(x) {
     );
   return card(
     { title: t('preview'), note: t('preview.note'), kind: 'draft' },
-    p.fit?.private ? caution(t('preview.refit')) : null,
+    p.fit?.private && !x.edits ? caution(t('preview.refit')) : null,
     p.incomplete_customers ? caution(t('incomplete.text', { n: p.incomplete_customers })) : null,
     ladders.map(sizes),
     p.moves.length
@@ -248,7 +270,7 @@ function effects(x) {
     h(
       'div',
       { class: 'buttons' },
-      x.edits && applyButton(x.edits, () => draftOf(x, address().q)),
+      applyDraft(x),
       copier(p.configuration, t('rules.copy'), x.edits ? 'button' : 'primary'),
       discard(),
     ),
@@ -267,6 +289,7 @@ function evaluation({ name, rungs }) {
   if (ordered(name).every((rung, i) => rung === rungs[i]?.rung)) return t('rules.order');
   return t('rules.order.other', { order: rungs.map(r => rungName(name, r.rung)).join(t('comma')) });
 }
+const applyDraft = x => x.edits && applyButton(x.edits, () => draftOf(x, address().q));
 const discard = () => h('a', { class: 'button', href: href('rules') }, t('rules.discard'));
 
 function delays({ name, grace, hold, margin }) {
@@ -300,7 +323,7 @@ export default {
   async load({ q }) {
     // The edits come first, so that a draft never names a later revision than the rules that it began from.
     const edits = mayManage() ? await loadEdits() : null,
-      x = await ask('rules');
+      [x] = await Promise.all([ask('rules'), loadSegments({})]);
     return { ...x, edits, preview: await preview(x, q) };
   },
   figures: () => true,
@@ -311,7 +334,9 @@ export default {
     let waiting = 0,
       turn = 0;
     const show = () => {
-      for (const one of editors) one.show(x.preview?.refused === one.key ? x.preview : null);
+      useDraftFit(x.preview?.fit);
+      const summary = x.preview?.detail ?? headline(x);
+      for (const one of editors) one.show(x.preview?.refused === one.key ? x.preview : null, summary);
       panel.replaceChildren(effects(x));
       title.textContent = headline(x);
     };
@@ -334,13 +359,13 @@ export default {
         }
         // Whoever does not see the panel is told.
         const { top, bottom } = panel.getBoundingClientRect();
-        if (top > innerHeight - 100 || bottom < 100)
+        if (!x.edits && (top > innerHeight - 100 || bottom < 100))
           note(headline(x), [t('preview.see'), () => panel.scrollIntoView({ block: 'center' })]);
         else document.getElementById('live').textContent = headline(x);
       }, 300);
     };
     const entry = (rule, head, warning) => {
-      const one = rule.expression === null ? null : editor(rule, change);
+      const one = rule.expression === null ? null : editor(rule, change, applyDraft(x));
       if (one) editors.push(one);
       return h(
         'li',
@@ -387,7 +412,8 @@ export default {
         { class: 'rules' },
         own.map(rule => entry(rule, h('h3', {}, head(rule)))),
       );
-    const [main, ...more] = x.ladders;
+    const main = x.ladders.find(l => l.name === address().q.edit) ?? x.ladders[0],
+      more = x.ladders.filter(l => l !== main);
     const warnings = rules.filter(r => r.warning),
       tags = rules.filter(r => r.tag),
       since = x.since && x.history.find(v => v.at <= x.since && !v.refit)?.at;
@@ -405,7 +431,7 @@ export default {
           since && !isFiles() ? [t('rules.since', { day: day(since, true) }), ' '] : null,
           rules.length ? t(x.edits ? 'edit.hint' : 'rules.hint') : t('rules.none.note'),
         ),
-        x.edits && [editNotices(x.edits), h('div', { class: 'buttons' }, presetButton(x.edits))],
+        x.edits && [editNotices(x.edits), editTools(x.edits)],
       ),
       h(
         'div',

@@ -1,6 +1,6 @@
 // Saved segments: choosing one as the filter, and saving, comparing and deleting it.
 import { session, segments, ask, change, chosenSegment, filter, href, isFiles, may, renew, unscoped } from './api.js';
-import { h, t, day, money, num, ordered, pct, rung, table } from './ui.js';
+import { h, t, day, identifier, money, num, ordered, pct, rung, table } from './ui.js';
 import { builder } from './builder.js';
 import { inputField, InvalidField, openDialog } from './dialog.js';
 import { editButton, loadEdits, mayManage, review } from './edits.js';
@@ -29,16 +29,16 @@ const store = (method, parameters) =>
     throw new InvalidField(error.problem.parameter, t(`segment.conflict.${error.problem.parameter}`));
   });
 
-/** @type {(segment: Partial<Segment>) => void} Without a name, the customers are only listed. */
+/** @type {(segment: Partial<Segment>) => void} */
 function edit({ id, name: value, where }) {
   const { element, rule } = builder(where ?? ''),
-    action = name => t(id || name ? 'save' : 'segment.show'),
-    oninput = ({ target }) => (target.form.querySelector('.primary').textContent = action(target.value.trim())),
     label = t(isFiles() ? 'segment.name.files' : 'segment.name'),
-    fields = [element, maySave() && inputField('name', label, { value, maxlength: 40, oninput })];
-  openDialog({ title: t(id ? 'segment.edit' : 'segment.new'), action: action(), fields }, async values => {
-    const [name, where] = [values.name?.trim(), rule()];
-    await (id || name ? store('POST', { id, name, where }) : ask('count', { where }));
+    fields = [element, maySave() && inputField('name', label, { value, maxlength: 40 })],
+    actions = maySave() ? { action: t('save'), alternative: t('segment.try') } : { action: t('segment.show') };
+  openDialog({ title: t(id ? 'segment.edit' : 'segment.new'), ...actions, fields }, async (values, isTrial) => {
+    const [name, where] = [isTrial ? undefined : values.name?.trim(), rule()];
+    if (name === '') throw new InvalidField('name', t('segment.name.wanted'));
+    await (name ? store('POST', { id, name, where }) : ask('count', { where }));
     showCustomers(name ? { segment: name } : { rule: where });
   });
 }
@@ -50,11 +50,10 @@ function remove({ id, name }) {
 }
 
 /** @type {(segment: Segment) => Promise<void>} Copies the segment's rule to a tag, which the daemons maintain. */
-async function makeTag({ id, name: label, where: when }) {
+async function makeTag({ name: label, where: when }) {
   const { revision, objects } = await loadEdits(),
     title = t('segment.tag'),
-    derived = label.toLowerCase().replace(/[ -]+/g, '_'),
-    fields = [inputField('name', t('tag'), { value: TAG_NAME.test(derived) ? derived : `segment_${id}` })];
+    fields = [inputField('name', t('segment.tag.name'), { value: identifier(label) })];
   openDialog({ title, text: t('segment.tag.text'), action: t('edit.next'), fields }, ({ name }) => {
     if (!TAG_NAME.test(name)) throw new InvalidField('name', t('segment.tag.invalid'));
     const isTaken = objects.some(each => each.kind === 'tag' && each.name === name),

@@ -1,6 +1,6 @@
 // Words a comparison as a manager would say it, with the values of the fit in force.
 import { names } from './api.js';
-import { t, num, pct, exactMoney, money, describedFeature, DAY } from './ui.js';
+import { h, t, rich, num, pct, exactMoney, money, describedFeature, DAY } from './ui.js';
 import { COMPARISON, STATISTIC, lowered } from './terms.js';
 
 const MODEL_VALUE = /(?<![\w.])(churn_risk|base_risk|p_alive|expected_orders|expected_spend|horizon)\b/;
@@ -8,8 +8,16 @@ const SILENCE = { recency: 'silence', since_order: 'silence', idle: 'absence' };
 
 const bare = text => text.replace(/\s/g, '');
 
+let draftStatistics = {};
+
+/** @type {(fit?: {statistics?: Object<string, number>}) => void} Supplies the values that only a draft uses. */
+export function useDraftFit(fit) {
+  draftStatistics = fit?.statistics ?? {};
+}
+
 /** @type {(term: string) => ?number | undefined} It is null without a fit, and undefined if no rule uses the term. */
-const fittedValue = term => Object.entries(names.fitted ?? {}).find(([name]) => bare(name) === bare(term))?.[1];
+const fittedValue = term =>
+  Object.entries({ ...draftStatistics, ...names.fitted }).find(([name]) => bare(name) === bare(term))?.[1];
 
 export const hasModel = () => fittedValue('horizon') > 0;
 
@@ -67,6 +75,24 @@ export function standing(text) {
   if (!percent) return null;
   const what = lowered(subject(feature, days));
   return sign[0] === '>' ? t('say.top', { x: num(100 - percent, 6), what }) : t('say.bottom', { x: percent, what });
+}
+
+/**
+ * Words a comparison with a percentile of the same feature around a field. Returns null for any other comparison.
+ * @type {(text: string, field: (isFromTop: boolean) => *) => ?Array}
+ */
+export function editableStanding(text, field) {
+  const [, feature, days, sign, right] = text.match(COMPARISON) ?? [];
+  if (!standing(text) || !right.startsWith('percentile')) return null;
+  const [isTop, x] = [sign[0] === '>', limit(feature, right)],
+    words = rich(isTop ? 'say.top' : 'say.bottom', { x: field(isTop), what: lowered(subject(feature, days)) });
+  return [...words, h('span', { class: 'fitted' }, x && t('colon') + t(`bound.${sign}`, { x }))];
+}
+
+/** @type {(text: string) => ?HTMLElement} What a multiple of the forecast period comes to today. */
+export function horizonDays(text) {
+  const bound = text.includes('horizon') ? recencyBound(text) : null;
+  return bound && h('span', { class: 'fitted' }, t('aside', { x: t('n.days', { n: bound.days }) }));
 }
 
 /** @type {(text: string) => ?string} `churn_risk >= (a + b * base_risk) / (a + b)` is a fall by a / (a + b). */

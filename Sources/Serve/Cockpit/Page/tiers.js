@@ -25,6 +25,7 @@ import {
 } from './ui.js';
 import { asTable, flows } from './charts.js';
 import { begun } from './changes.js';
+import { mayManage } from './edits.js';
 import { period, periodBar, periodName } from './periods.js';
 import { hasOnlyProspects, nonBuyersNote } from './prospects.js';
 import { noHistoryCard } from './selection.js';
@@ -272,6 +273,9 @@ function funnel({ funnel: every, as_of: now }) {
   );
 }
 
+const editLink = x =>
+  h('div', { class: 'buttons' }, h('a', { class: 'button', href: href('rules', { edit: x.ladder }) }, t('tiers.edit')));
+
 export default {
   every: 60000,
   load: async ({ q }) =>
@@ -292,7 +296,7 @@ export default {
     return h(
       'div',
       { class: 'stack' },
-      h('header', {}, h('h1', {}, first), second && h('p', { class: 'lead' }, second)),
+      h('header', {}, h('h1', {}, first), second && h('p', { class: 'lead' }, second), mayManage() && editLink(x)),
       periodBar('tiers', q, x, ladders.length > 1 ? choices(t('ladders'), ladders) : null),
       runningNotice(x.reconstruction),
       revenue(x, days),

@@ -1,5 +1,5 @@
 // Elements, words, numbers and times. Styles are set through the style object: the content security policy refuses style attributes.
-import { names, href, isDemo, isFiles, session } from './api.js';
+import { names, href, isDemo, isFiles, segments, session } from './api.js';
 
 const SVG = 'http://www.w3.org/2000/svg';
 function build(node, props, kids) {
@@ -54,7 +54,19 @@ export const fieldName = name => name && known('field', name);
 // The names that a shop has chosen are shown as they are. Those of the demo are translated.
 export const ownName = name => (isDemo() && catalog[`demo.${name}`]) || name;
 export const actionName = name => name && known('action', name);
-export const tagName = name => known('tag', name);
+/** @type {(name: string) => string} A tag that was made from a segment goes by its name while their rules agree. */
+export function tagName(name) {
+  const rule = names.tags?.find(tag => tag.name === name)?.rule;
+  return segments.find(each => (!rule || each.where === rule) && identifier(each.name) === name)?.name ?? known('tag', name);
+}
+/** @type {(label: string) => string} A name for other systems. Chinese characters become their pinyin initials. */
+export function identifier(label) {
+  // Each of these characters is the first of its initial in pinyin order.
+  const [firsts, initials] = [[...'吖丷嚓咑妸发旮哈丌咔垃呣拏喔妑七呥仨他屲夕丫帀'], 'abcdefghjklmnopqrstwxyz'],
+    initial = sign => initials[firsts.findLastIndex(first => first.localeCompare(sign, 'zh') <= 0)] ?? '',
+    latin = label.normalize('NFKD').toLowerCase().replace(/\p{M}/gu, '').replace(/\p{sc=Han}/gu, initial);
+  return (latin.match(/[a-z0-9]+/g) ?? []).join('_').replace(/^\d/, 'tag_$&');
+}
 // A playbook that the page has named after its template, such as win_back_2, goes by the template's words.
 export function playbookName(name) {
   const sent = names.campaigns?.find(({ playbook }) => playbook === name);

@@ -1,0 +1,42 @@
+// Explains the server's refusals in the user's language, with advice that a manager can follow.
+import { t } from './ui.js';
+
+// The validator's messages have no codes, so they are recognised by their wording. The first match applies, and
+// its groups fill the catalog's text.
+const PHRASES = {
+  stale: /reload the page/,
+  later: /undo that first/,
+  unchanged: /would change nothing|already paused/,
+  number: /the number (has too many digits|is too large)/,
+  window: /(?:longer than the|kept for|from 1d to) (?<n>\d+)/,
+  count: /at most \d+ (playbooks )?are allowed|too many segments/,
+  size: /: shorten|a rule of 1 to/,
+  consent: /'(?<name>[^']+)' may need a different consent/,
+  destination: /(?:no|unknown) destination (?:named )?'(?<name>[^']+)'/,
+  missing: /(?:there is no|unknown) (?:ladder|rung|warning|tag|feature|attribute|dimension|action) '(?<name>[^']+)'/,
+  nobody: /would have no recipients/,
+  model: /needs a fit/,
+  unconfirmed: /Kafka has not confirmed/,
+};
+const STATUSES = { 401: 'session', 403: 'role', 404: 'stale', 413: 'size' };
+
+/** @type {(message: string) => ?string} */
+export function knownReason(message) {
+  const key = Object.keys(PHRASES).find(key => PHRASES[key].test(message));
+  return key ? t(`refusal.${key}`, message.match(PHRASES[key]).groups) : null;
+}
+
+/** @type {(error: Error) => string} A Refusal without words of its own keeps the server's, for the administrator. */
+export function explained({ status, problem, message, isPassing }) {
+  if (!problem) return message;
+  if (status === 0) return t('unanswered');
+  if (problem.author) return t('edit.conflict', { name: authorName(problem.author) });
+  const general = key => t(key) + t('aside', { x: message });
+  // In a rule's text, the server's suggestion for a misspelt name says the most.
+  if (problem.offset !== undefined && PHRASES.missing.test(message)) return general('rule.refused');
+  const kind = STATUSES[status] ?? (isPassing ? 'busy' : 'value');
+  return knownReason(`${problem.title}: ${message}`) ?? general(`refusal.${kind}`);
+}
+
+/** @type {(author: string) => string} The server puts the way of access in parentheses if the user has no name. */
+export const authorName = author => author.replace(/^\((link|socket)\)$/, (_, way) => t(`author.${way}`));
