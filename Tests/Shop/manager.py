@@ -55,7 +55,7 @@ class Manager(Visit):
 
     def draft_threshold(self, amount: int) -> None:
         self.go("rules")
-        self.button("rules.edit").click()
+        self.button("rules.edit", self.main.locator(".rules").first).click()
         self.main.locator(".rules input:visible").fill(str(amount))
         self.button("edit.apply").wait_for()
 
