@@ -79,7 +79,7 @@ def add_one_offs(random: Random, given: dict, start: int) -> None:
     for number, rule in enumerate(['tagged("segment")', 'warned("silent") || recency < 3', 'pace != "away"']):
         trigger = {"once": stamp(start + random.randrange(120 * DAY))}
         options = some(random, {"wait": (0.3, ["1d"]), "holdout": (0.7, list(HOLDOUTS)), "on_order": (0.3, ["end"])})
-        given["playbooks"].append({"name": f'双11 "{number}"', "trigger": trigger, "when": rule, **options})
+        given["playbooks"].append({"name": f"once-{number}", "trigger": trigger, "when": rule, **options})
 
 
 def playbook_configuration(random, seed, start):
