@@ -1,11 +1,11 @@
+// Loads the configuration file given on the command line. If none was given and the default file is missing, explains
+// what to do.
 import Config
 import Daemon
 import Glibc
 import Options
 import Settings
 import TextIO
-// Loads the configuration file given on the command line. If none was given and the default file is missing, explains
-// what to do.
 import Worker
 
 extension Invocation {

@@ -1,3 +1,4 @@
+// The files of the cockpit and the sender that belong in a backup, and how they are copied while those services run.
 import Backup
 import Cockpit
 import Config
@@ -7,7 +8,6 @@ import History
 import Model
 import Settings
 import SnapshotStore
-// The files of the cockpit and the sender that belong in a backup, and how they are copied while those services run.
 import Worker
 
 package struct ServiceFile {

@@ -1,9 +1,9 @@
-import Cockpit
-import Codec
-import Config
 // Evaluates alerts once an hour on a dedicated thread, and publishes an event when one is raised or resolved. An alert
 // reports an unusual change in the shop's metrics. This runs in the cockpit (rfmd's web UI and query server). Each
 // event is stored in an outbox before it is produced, so it can be resent unchanged after a crash or an outage.
+import Cockpit
+import Codec
+import Config
 import Feed
 import Glibc
 import History

@@ -1,5 +1,5 @@
-import Model
 // Says what a backup holds and where reading resumes. It is the last frame of the file. Times are in ms.
+import Model
 import Worker
 
 package struct BackupManifest: Equatable, Sendable, FieldCodable {
