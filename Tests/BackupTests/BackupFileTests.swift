@@ -35,9 +35,9 @@ import Worker
 
     @Test func sectionsOfSeveralFramesSurviveShortReadsAndSkipping() throws {
         let large = [UInt8](repeating: 7, count: BackupFormat.frameBytes + 1)
-        var record = BackupRecord(key: [], value: nil)
+        var record = CopiedRecord(key: [], value: nil)
         (record.offset, record.timestamp, record.headers) = (9, 0, [RecordHeader(name: "é", value: nil)])
-        let records = [BackupRecord(key: nil, value: large), record]
+        let records = [CopiedRecord(key: nil, value: large), record]
         var manifest = BackupManifest()
         let file = try pieces { writer in
             for name in ["skipped", "a/b"] { try writer.write(file: name, from: source(large)) }
@@ -47,7 +47,7 @@ import Worker
             manifest = writer.manifest
         }
         let reader = try BackupReader(name: "it", source(file.flatMap(\.self), step: 3))
-        var (bytes, read) = ([UInt8](), [BackupRecord]())
+        var (bytes, read) = ([UInt8](), [CopiedRecord]())
         while let section = try reader.next() {
             if case .file("a/b") = section { try reader.chunks { bytes += $0 } }
             if case .records(.relay, 3) = section { try reader.records { read.append($0) } }
@@ -81,7 +81,7 @@ import Worker
         #expect(manifest.release == "0.4.0" && manifest.group == "rfmd" && manifest.topics["relay"] == "rfm.relay")
         let counts: [Int] = [manifest.partitions, manifest.customers, manifest.erased, manifest.aliases]
         #expect(counts == [12, 2, 1, 0])
-        let last = BackupRecord(key: nil, value: Array(#"{"type":"erase","customer_id":"gone"}"#.utf8))
+        let last = CopiedRecord(key: nil, value: Array(#"{"type":"erase","customer_id":"gone"}"#.utf8))
         #expect(manifest.sources["shop"]?.map(\.offset) == [6, 0])
         #expect(manifest.sources["shop"]?.first?.previous?.digest == BackupManifest.Fingerprint(last).digest)
     }

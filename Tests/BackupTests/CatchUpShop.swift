@@ -281,7 +281,7 @@ final class CatchUpShop: LogReader {
                 buffer.append(contentsOf: bytes)
             }
             // A move has copied the partitions one after the other, so the timestamps contradict the geneses.
-            var original = BackupRecord(key: nil, value: nil)
+            var original = CopiedRecord(key: nil, value: nil)
             (original.timestamp, original.headers) = (record.at, record.headers)
             headers = original.dated().headers
             try body(

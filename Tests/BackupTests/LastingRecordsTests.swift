@@ -19,7 +19,7 @@ import Worker
     }
 
     private func load(_ record: ErasedList.Record, into list: inout ErasedList) {
-        BackupRecord(key: record.key, value: record.value).withBytes { list.load(key: $0, value: $1) }
+        CopiedRecord(key: record.key, value: record.value).withBytes { list.load(key: $0, value: $1) }
     }
 
     @Test(arguments: ["same", "other"]) func theNewerErasureWinsUnderAnySalt(salt: String) {
@@ -42,7 +42,7 @@ import Worker
                     time: 1_796_000_000_000 + Int64(time),
                     edits: [Edit(object: .init(kind: .tag, name: name), change: .set("\(time)"))])
                 let (key, value) = EditLog(group: "old").record(of: revision, id: .zero)
-                copy.add(BackupRecord(key: key, value: value), of: .versions, writer: "old")
+                copy.add(CopiedRecord(key: key, value: value), of: .versions, writer: "old")
             }
             return copy
         }
@@ -70,7 +70,7 @@ import Worker
             }
             var copy = LastingRecords(group: "new")
             for (key, value) in try [#require(refusal)] + counters {
-                copy.add(BackupRecord(key: key, value: value), of: .versions, writer: "old")
+                copy.add(CopiedRecord(key: key, value: value), of: .versions, writer: "old")
             }
             return copy
         }

@@ -41,7 +41,7 @@ private final class InputCluster: RestoreCluster, LogReader {
 
     /// Plans for a backup that had read nothing in partition 0, and up to the second 500 at offset 1 in partition 1.
     func plan(knowsInput: Bool = true, requestsFrom origin: InputCluster? = nil) throws -> RestorePlan {
-        let last = BackupRecord(
+        let last = CopiedRecord(
             RawRecord(offset: 1, timestamp: 500_000, key: nil, value: nil, message: nil), headers: [])
         var backup = BackupManifest()
         if knowsInput { backup.sources["shop"] = [.init(offset: 0), .init(offset: 2, previous: .init(last))] }

@@ -22,12 +22,12 @@ import Worker
     /// It lacks the suffix, because backups are recognised by their content.
     private var path: String { folder.url("night").path }
 
-    private static func purchase(_ id: String, _ amount: Int, month: Int = 4) -> BackupRecord {
+    private static func purchase(_ id: String, _ amount: Int, month: Int = 4) -> CopiedRecord {
         let json = """
             {"type":"purchase","event_id":"e\(amount)","customer_id":"\(id)","order_id":"o\(amount)",\
             "occurred_at":"2025-0\(month)-10T10:00:00Z","amount":"\(amount)"}
             """
-        return BackupRecord(key: Array(id.utf8), value: Array(json.utf8))
+        return CopiedRecord(key: Array(id.utf8), value: Array(json.utf8))
     }
 
     /// In the end, ann has spent 15 under four ids, and bob 16.
@@ -42,36 +42,36 @@ import Worker
                 engine: genesis.makeEngine(rules: rules, limits: version.limits), version: version,
                 controlTopic: "rfm.events")
         }
-        func partition(_ record: BackupRecord) -> Int32 {
+        func partition(_ record: CopiedRecord) -> Int32 {
             (record.key ?? []).withUnsafeBytes { KeyPartitioner.crc32.partition(of: $0, among: 3) }
         }
-        func apply(_ record: BackupRecord) -> ControlRecord? {
+        func apply(_ record: CopiedRecord) -> ControlRecord? {
             let shard = shards[Int(partition(record))]
             _ = record.withBytes { shard.apply($1, .init(input: 0, key: $0, timestamp: nil, wallTime: Self.time)) }
             return shard.handovers.popLast()?.record
         }
         let ann = Array("ann".utf8)
-        var records: [(BackupTopic, BackupRecord)] = [(.events, Self.purchase("bob", 16, month: 6))]
+        var records: [(BackupTopic, CopiedRecord)] = [(.events, Self.purchase("bob", 16, month: 6))]
         var intake = [IntakeStateRecord.placement(.crc32)]
         _ = apply(Self.purchase("ann", 1))
-        _ = apply(BackupRecord(key: ann, value: ControlRecord(.suspend).encoded))
+        _ = apply(CopiedRecord(key: ann, value: ControlRecord(.suspend).encoded))
         for (name, amount) in [("leaving", 2), ("relayed", 4), ("joining", 8)] {
             let id = Array(name.utf8)
             var control = ControlRecord(.leave)
             (control.merge, control.survivor) = (Int64(amount), ann)
-            let leave = BackupRecord(key: id, value: control.encoded)
+            let leave = CopiedRecord(key: id, value: control.encoded)
             _ = apply(Self.purchase(name, amount))
             let open = name == "joining" ? nil : control.merge
             intake.append(.alias(key: Digest(of: id), .init(id: id, into: ann, isExplicit: true, openMerge: open)))
             if name == "leaving" {
                 records.append((.events, leave))
             } else if var state = apply(leave) {
-                records.append((.relay, BackupRecord(key: id, value: state.encoded)))
+                records.append((.relay, CopiedRecord(key: id, value: state.encoded)))
                 state.kind = .join
-                if open == nil { records.append((.events, BackupRecord(key: ann, value: state.encoded))) }
+                if open == nil { records.append((.events, CopiedRecord(key: ann, value: state.encoded))) }
             }
         }
-        records += intake.map { (.intake, BackupRecord(key: $0.key, value: $0.value)) }
+        records += intake.map { (.intake, CopiedRecord(key: $0.key, value: $0.value)) }
 
         var file = Data()
         let writer = try BackupWriter(time: Self.time, group: configuration.settings.kafka.group) { file += $0 }

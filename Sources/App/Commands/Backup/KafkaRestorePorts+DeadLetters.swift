@@ -26,7 +26,7 @@ extension KafkaRestorePorts {
             guard let end = read[letter.source.topic]?.dropFirst(Int(letter.source.partition)).first,
                 letter.offset < end, !letter.isReplayed, !erased.contains(letter), !present.contains(origin)
             else { return }
-            var copy = BackupRecord(key: letter.record.key, value: letter.record.value)
+            var copy = CopiedRecord(key: letter.record.key, value: letter.record.value)
             copy.headers =
                 letter.record.headers + [RecordHeader(name: DeadLetter.movedHeader, value: Array("true".utf8))]
             try writer.add(copy, to: topic, letter.id.partition % restore.plan.partitions)

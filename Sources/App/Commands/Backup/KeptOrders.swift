@@ -158,20 +158,20 @@ final class KeptOrders {
         }
     }
 
-    private func kept(_ record: BackupRecord) -> BackupRecord? {
+    private func kept(_ record: CopiedRecord) -> CopiedRecord? {
         switch record.intakeState {
         case .placement, .alias(_, nil), .addresses(_, nil): return record
         case .owner(_, let order, _, _) where keys.contains(order.withUnsafeBytes(HeldOrders.key)): return record
         case .addresses(_, let entry?) where ids.contains(entry.id): return record
         case .alias(let digest, var alias?) where ids.contains(alias.id):
             alias.openMerge = nil
-            return BackupRecord(key: record.key, value: IntakeStateRecord.alias(key: digest, alias).value)
+            return CopiedRecord(key: record.key, value: IntakeStateRecord.alias(key: digest, alias).value)
         default: return nil
         }
     }
 
     private func forEachRecord(
-        in path: String, of topics: [BackupTopic], _ body: (BackupRecord) throws(TextFailure) -> Void
+        in path: String, of topics: [BackupTopic], _ body: (CopiedRecord) throws(TextFailure) -> Void
     ) throws(TextFailure) {
         let reader = try BackupReader(path: path)
         while let section = try reader.next() {

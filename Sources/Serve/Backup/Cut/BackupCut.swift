@@ -194,12 +194,12 @@ package final class BackupCut {
         -> BackupManifest.Fingerprint?
     {
         let range = try reader.range(of: partition)
-        var last: BackupRecord?
+        var last: CopiedRecord?
         var from = offset
         while last == nil && from > range.first && offset <= range.end {
             from = max(range.first, offset - 16 * (offset - from + 1))
             try reader.readSkippingDeleted(
-                partition, from: from, end: offset, progress: {}, body: { last = BackupRecord($0) })
+                partition, from: from, end: offset, progress: {}, body: { last = CopiedRecord($0) })
         }
         return last.map(BackupManifest.Fingerprint.init)
     }

@@ -24,7 +24,7 @@ final class RecordCopier {
     private var fits: PublishedFits
     private var erased = ErasedList()
     /// The intake's records that are written only if nothing supersedes them: its progress, and any with an erased id.
-    private var held: [[UInt8]: BackupRecord] = [:]
+    private var held: [[UInt8]: CopiedRecord] = [:]
     // The hashes of what the manifest counts.
     private var aliases: Set<UInt64> = []
     private var openMerges: Set<UInt64> = []
@@ -61,7 +61,7 @@ final class RecordCopier {
                     (raw) throws(TransportFailure) in
                     if kind == .erased { erased.load(key: raw.key, value: raw.value) }
                     guard kind == .intake ? takeIntake(raw) : kind != .versions || takeVersions(raw) else { return }
-                    let record = BackupRecord(raw, headers: reader.headers(of: raw))
+                    let record = CopiedRecord(raw, headers: reader.headers(of: raw))
                     do throws(TextFailure) { try writer.append(record) } catch { throw .fatal(error.text) }
                 })
             offsets[partition] = end
@@ -99,7 +99,7 @@ final class RecordCopier {
             openMerges.set(digest, alias?.openMerge != nil)
         default: break
         }
-        held[Array(key)] = isHeld ? BackupRecord(raw) : nil
+        held[Array(key)] = isHeld ? CopiedRecord(raw) : nil
         return !isHeld
     }
 

@@ -25,8 +25,6 @@ package enum BackupSection {
 /// A topic whose records a backup holds, by its key in `outputs.topics`.
 package enum BackupTopic: String, CaseIterable, Sendable { case versions, erased, intake, events, relay, requests }
 
-package typealias BackupRecord = CopiedRecord
-
 extension CopiedRecord: FieldCodable {
     static var blank: Self { Self() }
     mutating func code(_ coder: inout FieldCoder) {

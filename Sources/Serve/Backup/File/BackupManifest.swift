@@ -62,7 +62,7 @@ package struct BackupManifest: Equatable, Sendable, FieldCodable {
         package var timestamp: Int64?
         package var digest: Digest
 
-        package init(_ record: BackupRecord) {
+        package init(_ record: CopiedRecord) {
             (offset, timestamp) = (record.offset, record.timestamp)
             digest = Digest(of: record.value ?? [], seed: Digest(of: record.key ?? []).low)
         }

@@ -84,11 +84,11 @@ package final class BackupReader {
         }
     }
 
-    package func records(_ body: (BackupRecord) throws(TextFailure) -> Void) throws(TextFailure) {
+    package func records(_ body: (CopiedRecord) throws(TextFailure) -> Void) throws(TextFailure) {
         try chunks { (chunk) throws(TextFailure) in
             var coder = FieldCoder(input: ByteReader(chunk))
             while coder.input.remaining > 0 {
-                let record: BackupRecord = coder.coded()
+                let record: CopiedRecord = coder.coded()
                 if coder.isCorrupt { throw malformed }
                 try body(record)
             }

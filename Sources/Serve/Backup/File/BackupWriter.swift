@@ -3,6 +3,7 @@ import Codec
 import Engine
 import Model
 import SnapshotStore
+import Worker
 
 package final class BackupWriter {
     /// The caller fills in the fields that do not follow from the sections.
@@ -39,7 +40,7 @@ package final class BackupWriter {
         try begin(.records, name, partition)
     }
 
-    package func append(_ record: BackupRecord) throws(TextFailure) {
+    package func append(_ record: CopiedRecord) throws(TextFailure) {
         var coder = FieldCoder(output: buffer)
         _ = coder.coded(record)
         manifest.records[name, default: 0] += 1

@@ -13,7 +13,7 @@ package struct SettledBackup {
     /// Reads the whole backup. `onFile` may read the section of the file that it is given.
     package init(_ reader: BackupReader, onFile: (String) throws(TextFailure) -> Void) throws(TextFailure) {
         var engines: [Engine] = []
-        var events: [Int: [BackupRecord]] = [:]
+        var events: [Int: [CopiedRecord]] = [:]
         var relayed: [(id: [UInt8], state: ControlRecord)] = []
         var aliases: [Digest: AliasTable.Alias] = [:]
         var partitioner = KeyPartitioner.murmur2
@@ -54,13 +54,13 @@ package struct SettledBackup {
             router.receive(state, of: id) { output in
                 guard case .control(let join, let survivor, _) = output else { return }
                 let index = survivor.withUnsafeBytes { partitioner.partition(of: $0, among: Int32(engines.count)) }
-                apply(BackupRecord(key: survivor, value: join.encoded), to: shards[Int(index)])
+                apply(CopiedRecord(key: survivor, value: join.encoded), to: shards[Int(index)])
             }
         }
         for engine in engines { settle(engine) }
     }
 
-    private func apply(_ record: BackupRecord, to shard: RecordApplier) {
+    private func apply(_ record: CopiedRecord, to shard: RecordApplier) {
         guard let input = shard.controlInput else { return }
         // Records went on arriving while the backup was being written.
         let timestamp = (record.headers.sourceTimestamp ?? record.timestamp).map { min(max($0, 0), Limits.latestTime) }

@@ -22,7 +22,7 @@ struct LastingRecords {
     }
 
     /// Adds the next record of a topic. Only the keys of the group `writer` are kept, under the restored group's name.
-    mutating func add(_ record: BackupRecord, of topic: BackupTopic, writer: String) {
+    mutating func add(_ record: CopiedRecord, of topic: BackupTopic, writer: String) {
         if topic == .erased { return record.withBytes { erased.load(key: $0, value: $1) } }
         guard let key = record.key, let colon = key.lastIndex(of: UInt8(ascii: ":")) else { return }
         switch Array(key[...colon]) {
@@ -35,7 +35,7 @@ struct LastingRecords {
             fitKeys = fitKeys.filter { $0 != key } + [key]
         case Array(EditLog.keyPrefix(group: writer).utf8):
             let key = Array(EditLog.keyPrefix(group: group).utf8) + key[(colon + 1)...]
-            BackupRecord(key: key, value: record.value).withBytes { edits.add(key: $0, value: $1) }
+            CopiedRecord(key: key, value: record.value).withBytes { edits.add(key: $0, value: $1) }
         default: return
         }
     }
@@ -56,7 +56,7 @@ struct LastingRecords {
     }
 
     private func forEach(_ keys: [[UInt8]], _ body: (UnsafeRawBufferPointer?, UnsafeRawBufferPointer?) -> Void) {
-        for key in keys { BackupRecord(key: key, value: versions[key]).withBytes(body) }
+        for key in keys { CopiedRecord(key: key, value: versions[key]).withBytes(body) }
     }
 
     private var orderedKeys: [[UInt8]] {
@@ -101,7 +101,7 @@ struct LastingRecords {
     }
 }
 
-extension BackupRecord {
+extension CopiedRecord {
     package var intakeState: IntakeStateRecord? {
         withBytes { key, value in key.flatMap { .init(key: $0, value: value) } }
     }

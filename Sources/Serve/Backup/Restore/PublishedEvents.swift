@@ -50,7 +50,7 @@ package struct PublishedEvents {
                 else { return }
                 let name = event.id[..<id[1].endIndex]
                 let genesis =
-                    geneses[name] ?? (BackupRecord(raw, headers: headers(raw)).writtenAt ?? announcement.decidedAt, 0)
+                    geneses[name] ?? (CopiedRecord(raw, headers: headers(raw)).writtenAt ?? announcement.decidedAt, 0)
                 geneses[name] = genesis
                 announcement.order = (genesis.rank, batch << 24 | position)
                 if genesis.rank >= createdAt && batch >= genesis.firstBatch {

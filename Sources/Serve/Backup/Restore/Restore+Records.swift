@@ -6,7 +6,7 @@ import Model
 import Worker
 
 extension Restore {
-    private func forEachSaved(_ topic: BackupTopic, _ body: (BackupRecord, Int32) throws -> Void) throws {
+    private func forEachSaved(_ topic: BackupTopic, _ body: (CopiedRecord, Int32) throws -> Void) throws {
         if backup.records[topic.rawValue] == nil { return }
         let reader = try open()
         while let section = try reader.next() {
@@ -26,13 +26,13 @@ extension Restore {
     /// The backup's offsets in a topic of the restored cluster, if it is the one that the backup saw.
     package func sameOffsets(_ name: String) -> [Int64]? { origin.id == cluster.id ? plan.originOffsets[name] : nil }
 
-    private func scanGap(_ key: String, _ name: String, _ body: (BackupRecord, Int32) throws -> Void) throws {
+    private func scanGap(_ key: String, _ name: String, _ body: (CopiedRecord, Int32) throws -> Void) throws {
         if let old = former(key, name) { try origin.scan(old, from: plan.originOffsets[old] ?? [], body) }
         if !options.isRecount { try cluster.scan(name, from: sameOffsets(name) ?? [], body) }
     }
 
     /// Returns true if the record's customer was erased after it was written.
-    private func isErasedSince(_ record: BackupRecord) -> Bool {
+    private func isErasedSince(_ record: CopiedRecord) -> Bool {
         record.key.flatMap { erased[$0] }.map { $0.cutoff >= record.writtenAt ?? .min } ?? false
     }
 
@@ -50,10 +50,10 @@ extension Restore {
         let kept = try cluster.offsets(in: topics.events, at: .max)
         let starts = try keepErasedIDs(writer) ?? kept
         var written: Set<Digest> = []
-        func isFromCommand(_ record: BackupRecord) -> Bool {
+        func isFromCommand(_ record: CopiedRecord) -> Bool {
             record.has(header: SourceRecord.importHeader) || record.has(header: SourceRecord.replayHeader)
         }
-        func add(_ record: BackupRecord) throws {
+        func add(_ record: CopiedRecord) throws {
             try writer.add(record, to: topics.events, (record.key ?? []).withUnsafeBytes(plan.partitioning.shard))
         }
         try forEachSaved(.events) { record, _ in
@@ -94,7 +94,7 @@ extension Restore {
         var erase = ControlRecord(.erase)
         erase.announcesUnknown = true
         for id in newlyErased.sorted(by: { $0.lexicographicallyPrecedes($1) }) {
-            var record = BackupRecord(key: id, value: erase.encoded)
+            var record = CopiedRecord(key: id, value: erase.encoded)
             // A later time would fire the timers of the gap early.
             record.timestamp = backup.shards.compactMap(\.record.clock).min().map { max($0, 1) }
             for _ in 0..<max(1, (erased[exactly: id]?.count ?? 0) - (erasedInBackup[exactly: id]?.count ?? 0)) {
@@ -110,7 +110,7 @@ extension Restore {
         let start = try sameOffsets(name).map { zip($0, first).map(max) } ?? cluster.offsets(in: name, at: backup.time)
         var present: Set<Digest> = []
         try cluster.scan(name, from: start) { record, _ in present.insert(record.digest) }
-        func add(_ record: BackupRecord, _: Int32) throws {
+        func add(_ record: CopiedRecord, _: Int32) throws {
             if !isErasedSince(record) && present.insert(record.digest).inserted {
                 try writer.add(record.dated(), to: name)
             }
@@ -121,8 +121,8 @@ extension Restore {
     }
 
     /// Returns the owners that imports have registered in the gap, and keeps them for a run that finds their topic deleted.
-    func keepImportedOwners(_ ports: any RestorePorts) throws -> [BackupRecord] {
-        var (orders, owners) = (Set<Digest>(), [BackupRecord]())
+    func keepImportedOwners(_ ports: any RestorePorts) throws -> [CopiedRecord] {
+        var (orders, owners) = (Set<Digest>(), [CopiedRecord]())
         let document = Document()
         for (key, name) in options.ownTopics where key == "events" || key == "requests" {
             try scanGap(key, name) { record, _ in
@@ -149,8 +149,8 @@ extension Restore {
         try writer.add((state.key, state.value), to: topics.intake)
     }
 
-    func restoreIntake(_ offsets: [String: [Int64]], importedOwners: [BackupRecord], _ writer: RecordWriter) throws {
-        func restore(_ record: BackupRecord, _: Int32 = 0) throws {
+    func restoreIntake(_ offsets: [String: [Int64]], importedOwners: [CopiedRecord], _ writer: RecordWriter) throws {
+        func restore(_ record: CopiedRecord, _: Int32 = 0) throws {
             var record = record
             switch record.intakeState {
             case nil, .group?, .placement?, .positions?, .readUntil?: return

@@ -47,7 +47,7 @@ package final class Restore {
                 survey.add(shard, try reader.engine(of: shard))
                 for bytes in shard.encoded.dropFirst() {
                     let key = Array("\(Version.kind):\(Digest(of: bytes))".utf8)
-                    saved.add(BackupRecord(key: key, value: bytes), of: .versions, writer: writer)
+                    saved.add(CopiedRecord(key: key, value: bytes), of: .versions, writer: writer)
                 }
             case .records(let topic, _):
                 try reader.records {
@@ -167,7 +167,7 @@ package final class Restore {
         // A daemon that started since the first check has not seen the marker.
         try ports.deleteConsumerGroups()
         if plan.pausesActions {
-            lasting.add(BackupRecord(key: begun.key, value: begun.value), of: .versions, writer: options.group)
+            lasting.add(CopiedRecord(key: begun.key, value: begun.value), of: .versions, writer: options.group)
         }
         if canMark { try recreateTopics(ports) }
         try lasting.write(over: stored, topics, writer)
@@ -185,7 +185,7 @@ package final class Restore {
 
         for shard in shards {
             try writer.add(
-                BackupRecord(key: nil, value: shard.snapshot.journalRecord), to: topics.journal, shard.record.shard)
+                CopiedRecord(key: nil, value: shard.snapshot.journalRecord), to: topics.journal, shard.record.shard)
         }
         // An intake that finds no group looks for the marker.
         if !options.sources.isEmpty { try add(.group(options.group), writer) }

@@ -9,7 +9,7 @@ extension BackupManifest.Position {
     var afterPrevious: Int64 { previous.map { $0.offset + 1 } ?? offset }
 }
 
-extension BackupRecord {
+extension CopiedRecord {
     var digest: Digest { BackupManifest.Fingerprint(self).digest }
     func has(header name: String) -> Bool { headers.contains { $0.name == name } }
 
@@ -22,7 +22,7 @@ extension BackupRecord {
     }
 
     /// Returns a copy that keeps `writtenAt` in any topic.
-    package func dated() -> BackupRecord {
+    package func dated() -> CopiedRecord {
         guard let timestamp, !has(header: SourceRecord.copyHeader) else { return self }
         var copy = self
         copy.headers.append(RecordHeader(name: SourceRecord.copyHeader, value: Array("\(timestamp)".utf8)))
@@ -51,11 +51,11 @@ extension RestoreCluster {
     /// Returns the first record in `from..<end` that satisfies `matches`.
     func first(
         in partition: TopicPartition, from: Int64 = 0, end: Int64 = .max,
-        where matches: (BackupRecord) throws -> Bool = { _ in true }
-    ) throws -> BackupRecord? {
-        var outcome: Result<BackupRecord, any Error>?
+        where matches: (CopiedRecord) throws -> Bool = { _ in true }
+    ) throws -> CopiedRecord? {
+        var outcome: Result<CopiedRecord, any Error>?
         func check(_ raw: RawRecord) throws(TransportFailure) {
-            let record = BackupRecord(raw, headers: headers(of: raw))
+            let record = CopiedRecord(raw, headers: headers(of: raw))
             do { if try matches(record) { outcome = .success(record) } } catch { outcome = .failure(error) }
             if outcome != nil { throw .abort("the search has ended") }
         }
@@ -67,7 +67,7 @@ extension RestoreCluster {
     }
 
     /// Reads a topic, if it exists. A partition without an offset is read from its start.
-    func scan(_ topic: String, from offsets: [Int64] = [], _ body: (BackupRecord, Int32) throws -> Void) throws {
+    func scan(_ topic: String, from offsets: [Int64] = [], _ body: (CopiedRecord, Int32) throws -> Void) throws {
         for partition in try partitions(of: topic) {
             _ = try first(in: partition, from: offsets.dropFirst(Int(partition.partition)).first ?? 0) {
                 try body($0, partition.partition)

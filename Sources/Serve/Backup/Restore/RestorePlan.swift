@@ -193,7 +193,7 @@ package struct RestorePlan {
     private mutating func findUnreadRecords(in origin: any RestoreCluster) throws {
         for topic in backup.sources.keys.sorted() where topic != backup.topics["requests"] {
             guard let from = originOffsets[topic], origin.id != cluster.id || offsets[topic] == nil else { continue }
-            var ends: [Int32: [BackupRecord]] = [:]
+            var ends: [Int32: [CopiedRecord]] = [:]
             try origin.scan(topic, from: from) { ends[$1] = [ends[$1]?.first ?? $0, $0] }
             var missing = Set(ends.values.joined().map(\.digest))
             for (input, from) in offsets.sorted(by: { $0.key < $1.key }) where !missing.isEmpty {

@@ -74,19 +74,19 @@ package protocol RestorePorts {
 /// Writes any number of records, in transactions of a bounded size.
 package final class RecordWriter {
     private let sink: any TransactionSink
-    private var pending: [(target: TopicPartition, record: BackupRecord)] = []
+    private var pending: [(target: TopicPartition, record: CopiedRecord)] = []
     private var bytes = 0
 
     package init(_ sink: any TransactionSink) { self.sink = sink }
 
-    package func add(_ record: BackupRecord, to topic: String, _ partition: Int32 = 0) throws {
+    package func add(_ record: CopiedRecord, to topic: String, _ partition: Int32 = 0) throws {
         pending.append((TopicPartition(topic: topic, partition: partition), record))
         bytes += 200 + (record.value?.count ?? 0)
         if bytes > 8 << 20 { try commit() }
     }
 
     func add(_ record: (key: [UInt8], value: [UInt8]?), to topic: String) throws {
-        try add(BackupRecord(key: record.key, value: record.value), to: topic)
+        try add(CopiedRecord(key: record.key, value: record.value), to: topic)
     }
 
     package func commit() throws {
