@@ -45,19 +45,29 @@ extension BrokerTests {
             #expect(try rfmd("edits") == printed)
 
             // Without editing, the presets' ladders have no topics to name.
-            let off = fixture.addedLadders.reduce(yaml.replacing("editing: true", with: "editing: false")) {
-                $0.replacing("\($1): \(fixture.name).\($1), ", with: "")
+            func withoutEditing(_ yaml: String) -> String {
+                fixture.addedLadders.reduce(yaml.replacing("editing: true", with: "editing: false")) {
+                    $0.replacing("\($1): \(fixture.name).\($1), ", with: "")
+                }
             }
+            let off = withoutEditing(yaml)
             try off.write(toFile: path, atomically: true, encoding: .utf8)
             for command in [["validate", "--connect"], ["restore", path + ".backup", "--yes", "--accept-loss"]] {
                 let result = try Command.run(try Repository.binary(), command + ["--config", path])
                 #expect(result.status != 0 && result.errorText.contains("cockpit.editing: true"), "\(result.errorText)")
             }
-            let refused = try DaemonProcess(off)
-            #expect(try refused.waitForExit() != 0 && refused.log.contains("rfmd edits --discard"))
             #expect(try rfmd("edits") == printed)
             try rfmd("edits", "--discard", "--yes")
-            try DaemonProcess(off).awaitReady().stop()
+            let running = try DaemonProcess(off).awaitReady()
+
+            // A later edit keeps a second daemon from starting. The first one survives that rebalance.
+            let later = Revision(number: 3, nonce: Digest(of: [3]), author: "li", time: 0, edits: [edit])
+            let record = EditLog(group: fixture.group).record(of: later, id: later.nonce)
+            try fixture.producer().send([NewRecord(key: record.key, value: record.value)], to: fixture.outputs.versions)
+            let refused = try DaemonProcess(withoutEditing(fixture.yaml { $0.instance = "second" }))
+            #expect(try refused.waitForExit() != 0 && refused.log.contains("rfmd edits --discard"))
+            try running.awaitLog("restart this daemon with 'cockpit.editing: true'")
+            try running.stop()
         }
     }
 }

@@ -131,11 +131,12 @@ import Testing
 
     @Test func onlyEditedRulesMayReturnToAnOlderFit() throws {
         ["mean(recency)", "mean(spend_total)"].forEach(appendFit)
+        let unedited = try published()
         append(revision(1, "file", .revert))
         let fits = try published()
         let next = try editable("recency > mean(recency)").inForce(fits).compiled
-        #expect(fits.problem(of: next, after: fits.records[0].fit, isEditable: true) == nil)
-        #expect(fits.problem(of: next, after: fits.records[0].fit) != nil)
+        #expect(fits.problem(of: next, after: fits.records[0].fit) == nil)
+        #expect(unedited.problem(of: next, after: fits.records[0].fit) != nil)
     }
 
     @Test func removingALongWindowCanBeUndone() throws {

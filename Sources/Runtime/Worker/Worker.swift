@@ -10,6 +10,8 @@ import Synchronization
 final class WorkerControl: Sendable {
     private let stopFlag = Atomic<Bool>(false)
     private let recovered = Atomic<Bool>(false)
+    /// True once the worker has read `rfm.versions` for an assignment, even an empty one.
+    let hasJoined = Atomic<Bool>(false)
     /// A reloaded rules version that replaces the configured one. Only workers use it.
     let nextVersion = Mailbox<(Version, EditableRules?)>()
     /// Reloaded options for reading the sources. Only the intake uses them. The intake is the stage that maps and

@@ -121,11 +121,11 @@ final class Reload {
     private func checkFit(_ next: Configuration) {
         guard let service = target?.service else { preconditionFailure("a fit was checked before the service started") }
         closeAttempt()
-        let (fits, isEditable) = (service.fits.current, next.settings.cockpit.allowsEditing)
+        let fits = service.fits.current
         let edited = LiveConfiguration(next).edited(by: fits).compiled
         let problem =
             VersionCompatibility.problem(of: edited, after: service.edited.compiled)
-            ?? fits?.problem(of: edited, after: service.fitStatus?.inForce?.fit, isEditable: isEditable)
+            ?? fits?.problem(of: edited, after: service.fitStatus?.inForce?.fit)
         if let problem { return reject([problem]) }
         prepareTopics(next, service.environment.client)
     }

@@ -193,8 +193,12 @@ package final class Service: Sendable {
     var edited: LiveConfiguration.Edited { configured.withLock { $0 }.edited(by: fits.current) }
 
     var editStatus: EditStatus? {
-        guard let published = fits.current, configured.withLock({ $0.editing != nil }) else { return nil }
-        return EditStatus(edits: published.edits, inForce: edited.inForce, problems: edited.problems)
+        guard let edits = fits.current?.edits else { return nil }
+        if configured.withLock({ $0.editing != nil }) {
+            return EditStatus(edits: edits, inForce: edited.inForce, problems: edited.problems)
+        }
+        if edits.problemWithoutEditing == nil { return nil }
+        return EditStatus(edits: edits, inForce: 0, problems: ["restart this daemon with 'cockpit.editing: true'"])
     }
 
     package func start() {

@@ -88,11 +88,9 @@ package struct PublishedFits: Sendable, Equatable {
     /// Checks whether `next` can replace the current rules, which use `fit`. Returns an error message with the remedy,
     /// or nil if the change is safe. Without this check, the rules would lose their statistics or fall back to an older
     /// fit that happens to have them. Edited rules may fall back, because an edit must never stop a worker.
-    package func problem(of next: VersionCompatibility.CompiledVersion, after fit: Fit?, isEditable: Bool = false)
-        -> String?
-    {
+    package func problem(of next: VersionCompatibility.CompiledVersion, after fit: Fit?) -> String? {
         guard let fit, next.rules.needsFit, let shortfall = fit.shortfall(for: next) else { return nil }
-        if isEditable && edits.head > 0 && inForce(for: next) != nil { return nil }
+        if edits.head > 0 && inForce(for: next) != nil { return nil }
         let newer = records.filter { $0.heldBackShare == nil }.prefix { $0.fit != fit }
         if newer.contains(where: { $0.fit.shortfall(for: next) == nil }) { return nil }
         return "the fit in force, \(fit.id), \(shortfall). First run 'rfmd fit --apply --config FILE' with the new "

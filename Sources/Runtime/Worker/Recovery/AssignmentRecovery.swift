@@ -4,6 +4,7 @@
 import Codec
 import Intake
 import Model
+import Synchronization
 
 struct AssignmentRecovery {
     let session: SessionContext
@@ -57,7 +58,11 @@ struct AssignmentRecovery {
             session.ports.fits.updateIfNewer(fits)
         } catch { throw .transport(error) }
         if fits.isRestoring { throw .refused(RestoreMarker.refusal) }
-        if session.versions.editing == nil, let text = fits.edits.problemWithoutEditing { throw .misconfigured(text) }
+        // Refuse only at startup. If the cockpit was restarted first, its edits must not stop a running worker.
+        let isStarting = !session.control.hasJoined.exchange(true, ordering: .relaxed)
+        if isStarting, session.versions.editing == nil, let text = fits.edits.problemWithoutEditing {
+            throw .misconfigured(text)
+        }
         // Choose the edits and the fit. They were read after the journals, so they include all that a journal refers
         // to, and no shard goes back to older rules.
         session.versions.refresh(from: session.ports.fits)

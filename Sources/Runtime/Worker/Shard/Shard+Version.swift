@@ -20,8 +20,7 @@ extension Shard {
         guard hasCustomers, let previous = versions[lastVersion] else { return }
         let problem =
             VersionCompatibility.problem(of: (next.version, next.rules), after: (previous.version, previous.rules))
-            ?? versions.fits?.problem(
-                of: (next.version, next.rules), after: previous.version.fit, isEditable: versions.editing != nil)
+            ?? versions.fits?.problem(of: (next.version, next.rules), after: previous.version.fit)
         if let problem { throw .misconfigured("shard \(index): \(problem)") }
     }
 

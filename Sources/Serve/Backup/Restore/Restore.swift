@@ -88,7 +88,7 @@ package final class Restore {
         for shard in backup.shards where shard.record.clock != nil {
             let problem =
                 VersionCompatibility.problem(of: next, after: (shard.version, try shard.version.ruleset()))
-                ?? fits.problem(of: next, after: shard.version.fit, isEditable: options.editing != nil)
+                ?? fits.problem(of: next, after: shard.version.fit)
             try check(problem == nil, problem ?? "")
         }
         try check(options.editing != nil || fits.edits.problemWithoutEditing == nil, "it needs 'cockpit.editing: true'")
