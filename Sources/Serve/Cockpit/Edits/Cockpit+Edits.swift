@@ -154,7 +154,11 @@ extension Cockpit {
                 || haveDaemonsLoaded(file, report, shardCount: running.count)
         }
         if retired.isEmpty { return }
-        let reverts = retired.map { Edit(object: $0.object, change: .revert, base: file.base(of: $0.object)) }
+        // One-off campaigns get a revision of their own, because theirs cannot be undone.
+        let finished = retired.filter { state.end(ofOneOff: $0.object) != nil }
+        let reverts = (finished.isEmpty ? retired : finished).map {
+            Edit(object: $0.object, change: .revert, base: file.base(of: $0.object))
+        }
         _ = try? state.editor.publish(state.published.edits.next(reverts, by: "rfmd", at: options.now()), after: nil)
     }
 

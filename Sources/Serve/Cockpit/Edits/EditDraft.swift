@@ -58,6 +58,9 @@ struct EditDraft {
                 earlier.first { $0.object == object && $0.base == file.base(of: object) }
                     ?? Edit(object: object, change: .revert, base: file.base(of: object))
             }
+            if (undone.edits + edits).allSatisfy({ $0.change == .revert }) {
+                throw .invalidEdit("undo", "the configuration file overrides that edit: restore the file first")
+            }
             for case .set(let text) in edits.map(\.change) { try EditDraft.refuseOneOff(text, "undo") }
         }
         let objects = Set(edits.map(\.object))
