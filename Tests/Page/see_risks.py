@@ -165,15 +165,15 @@ def own_fitted_rules_in_words(place: Place) -> None:
         "!fitted || recency >= 3 * horizon": (
             "No churn model is in force or time since last order: at least [3] × the forecast period"
         ),
-        "churn_risk >= (1 + 2 * base_risk) / 3": (
-            "Churn risk: at least ([1] + [2] × the risk on the day of the last order) ÷ [3]"
+        "churn_risk >= (1 + 2 * base_risk) / 4": (
+            "Churn risk: at least ([1] + [2] × the risk on the day of the last order) ÷ [4]"
         ),
         "orders_total == 1 && recency > 1": "Total orders: [1] order and time since last order: more than [1] day",
         "orders_total > mean(orders_total)": "Total orders: more than the mean of customers' total orders",
     }
     script = """async rule => {
         const [{ meaning, numbers }, { h }] = await Promise.all([import('/meaning.js'), import('/ui.js')]);
-        const value = (i, rank) => (rank?.isFromTop ? 100 - numbers(rule)[i].value : numbers(rule)[i].value);
+        const value = (i, percent) => (percent ?? numbers(rule)[i]).value;
         return h('p', {}, meaning(rule, (i, unit, percentile) => `[${value(i, percentile)}]${unit}`)).textContent;
     }"""
     with Visit(place) as visit:

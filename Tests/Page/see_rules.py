@@ -156,6 +156,25 @@ def own_words_of_rules_come_before_their_fields(place: Place) -> None:
         expect(visit.page.locator("textarea").first.input_value() == HIGH_VALUE.replace("80", "90"), "a part is lost")
 
 
+def own_words_of_a_fallen_chance_have_one_field(place: Place) -> None:
+    """The percentage rewrites the whole formula, and the field after it still changes its own number."""
+    rule = "churn_risk >= (1 + base_risk) / 2 && recency > 9"
+    with Visit(place) as visit:
+        alter(visit, "names", lambda names: names.update(fitted=FITTED))
+        alter(visit, "rules", lambda rules: rules["ladders"][0]["rungs"][0].update(expression=rule))
+        visit.open("rules").page.locator(".rules .edit").first.click()
+        fields = visit.page.locator(".rules input:visible")
+        expect([one.input_value() for one in fields.all()] == ["50", "9"], "the formula's numbers have fields")
+        for index, entered, wanted in (
+            (0, "62.5", "churn_risk >= (62.5 + 37.5 * base_risk) / 100 && recency > 9"),
+            (1, "12", "churn_risk >= (62.5 + 37.5 * base_risk) / 100 && recency > 12"),
+            (0, "50", rule.replace("9", "12")),
+        ):
+            fields.nth(index).fill(entered)
+            source = visit.page.locator("textarea").first.input_value()
+            expect(source == wanted, f"{entered} gives {source}")
+
+
 def own_words_for_a_refit(place: Place) -> None:
     """A refit is not drawn as new rules, and does not change the date on which the rules took effect."""
 

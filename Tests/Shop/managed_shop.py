@@ -64,6 +64,12 @@ class ManagedShop(Installation):
             "deliver": {"listen": self.address("sender"), "folder": "queues"}}
         (self.folder / f"{daemon}.yaml").write_text(yaml.safe_dump(settings))
 
+    def change_file(self, old: str, new: str) -> None:
+        for name in DAEMONS:
+            file = self.folder / f"{name}.yaml"
+            file.write_text(file.read_text().replace(old, new))
+            self.run(f"rfmd reload --config {file.name}")
+
     def order(self, amounts: dict[str, int], days_ago: int) -> None:
         time = datetime.datetime.now(datetime.UTC) - datetime.timedelta(days=days_ago)
         for customer, amount in amounts.items():

@@ -76,6 +76,43 @@ def rename_tier(shop: ManagedShop, user: Manager) -> None:
     shop.agreed_rules()
 
 
+def override_and_restore(shop: ManagedShop, users: list[Manager]) -> None:
+    """A mistake in the file replaces the renamed tier. Undo brings it back, but only once the file is restored."""
+    def last() -> dict:
+        return json.loads(shop.cockpit("/v1/edits"))["history"][0]
+
+    edited = shop.agreed_rules()
+    shop.change_file("spend_total > 1000", "spend_total > 1001")
+    shop.wait("the edit's retirement", lambda: last()["author"] == "rfmd")
+    for user in users:
+        user.go("rules")
+        expect(user.main).to_contain_text(user.words("edit.overridden", name=user.words("ladder.tier")))
+        user.button("edit.undo", n=last()["revision"]).click()
+        expect(user.page.locator("#note")).to_contain_text(user.words("refusal.file"))
+        user.inspect("overridden")
+    shop.change_file("spend_total > 1001", "spend_total > 1000")
+    shop.wait("the restored file", lambda: "> 1001" not in shop.cockpit("/v1/edits"))
+    undo(shop, users[0])
+    assert shop.agreed_rules() == edited
+    expect(users[0].main.locator("header .warning")).to_have_count(0)
+
+
+def discard_left_out(shop: ManagedShop, users: list[Manager]) -> None:
+    """The win-back loses its destination."""
+    shop.change_file("name: erp", "name: crm")
+    shop.wait("an edit that is left out", lambda: "unusable" in shop.cockpit("/v1/edits"))
+    for user, view in zip(users, ["rules", "campaigns"], strict=True):
+        user.go(view)
+        expect(user.main).to_contain_text(user.words("refusal.destination", name="erp"))
+        user.inspect("left-out")
+    user = users[-1]
+    notices = user.main.get_by_role("button", name=user.words("edit.discard"))
+    count = notices.count()
+    user.preview(notices.first)
+    user.confirm()
+    expect(notices).to_have_count(count - 1)
+
+
 def preview_templates(user: Manager) -> None:
     user.go("campaigns")
     user.button("playbook.open").click()
@@ -211,12 +248,14 @@ def work(shop: ManagedShop, browser: Browser, pictures: pathlib.Path | None) -> 
             send_campaign(shop, chinese, "高消费客户", victim="daemon")]
         shop.report.begin("Labels, presets and templates")
         rename_tier(shop, english)
+        override_and_restore(shop, [english, chinese])
         preview_templates(chinese)
         try_preset(shop, english)
         add_first_tag(shop)
         shop.report.begin("Start a win-back")
         win_back(shop, [english, chinese])
         pause_and_resume(shop, english, enter("editor"), enter("viewer"))
+        discard_left_out(shop, [english, chinese])
         for user in english, chinese:
             user.quiet(isRefused=True)
     for playbook, wanted in campaigns:

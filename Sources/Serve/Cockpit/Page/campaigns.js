@@ -6,6 +6,7 @@ import { cardsOf, isChanging, statusNotes } from './campaign-status.js';
 import { campaignTools, mayEditCampaigns, sendButton } from './one-off.js';
 import { loadEdits, mayManage } from './edits.js';
 import { playbookControls, playbooksOf, reachFigures, startButton } from './playbooks.js';
+import { editNotices } from './rule-edits.js';
 import { armFigures, armName, fold, groupsTable, tierBreakdown, verdictOf, verdictTag } from './uplift.js';
 
 /** @typedef {import('./uplift.js').Campaign} Campaign */
@@ -224,7 +225,10 @@ export default {
   figures: () => true,
   render(answer) {
     const { campaigns, cards, edits } = answer,
-      buttons = mayManage() && h('div', { class: 'buttons launch' }, sendButton(), startButton(edits, campaigns));
+      buttons = mayManage() && [
+        editNotices(edits, 'playbook'),
+        h('div', { class: 'buttons launch' }, sendButton(), startButton(edits, campaigns)),
+      ];
     if (!cards.length) return howToStart(buttons ? null : examplePlaybook(), buttons);
     return h(
       'div',

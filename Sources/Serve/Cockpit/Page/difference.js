@@ -55,6 +55,9 @@ function rows(before, after, rung) {
   });
 }
 
+/** @type {(a: ?Object, b: ?Object) => boolean} A definition may leave out its name. */
+export const differs = (a, b) => rows({ ...a, name: '' }, { ...b, name: '' }).length > 0;
+
 /** @type {(change: Change, index: number, all: Change[]) => HTMLElement} Many changes, such as a preset's, are folded. */
 export function difference(change, _, all) {
   const { kind, before, after } = change,

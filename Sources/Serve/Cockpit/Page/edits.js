@@ -106,7 +106,7 @@ export async function review(draft, { title, action = t('rule.apply'), body, onC
     comment = h('span', { class: 'entry' }, h('input', { name: 'comment', maxlength: 100, autocomplete: 'off' })),
     summary = h('div', { class: 'review', tabindex: 0, autofocus: true }, preview.changes.map(difference));
   summary.append(h('div', {}, impact(preview), body?.(preview)));
-  summary.prepend(...preview.holdout_seen_by.map(name => caution(t('edit.holdout', { name }))));
+  summary.prepend(...preview.holdout_seen_by.map(name => caution(t('edit.holdout', { name: ownName(name) }))));
   const confirmation = h('label', { class: 'warning' }, checkbox, t('edit.confirm')),
     commentField = h('label', { class: 'field' }, h('span', {}, t('edit.comment')), comment),
     fields = [summary, preview.needs_confirmation && confirmation, commentField];

@@ -1,7 +1,15 @@
 // What a rule means: as a sentence to read, or term by term with a field in the place of each of its numbers.
 import { names, masked } from './api.js';
 import { h, t, rich, rungName, ladderName, describedFeature } from './ui.js';
-import { decidedByFit, editableStanding, hasModel, horizonDays, recencyBound, sentence } from './sentences.js';
+import {
+  decidedByFit,
+  editableStanding,
+  fallInChance,
+  hasModel,
+  horizonDays,
+  recencyBound,
+  sentence,
+} from './sentences.js';
 import {
   COMPARISON,
   anyOrder,
@@ -78,7 +86,11 @@ function deciding({ joint, kids }) {
 const spoken = sign => h('span', { class: 'sr' }, sign);
 const framed = words => h('span', { class: 'part group' }, spoken('('), words, spoken(')'));
 
-// `field(i, unit, percentile)` is what stands for the rule's number i. Until there is a model, a filter or a draft may
+/** @type {(percent: string) => string} */
+const complement = percent => String(+(100 - percent).toFixed(6));
+
+// `field(i, unit, percent)` is what stands for the rule's number i. A percentage shows `percent.value` instead, and
+// `percent.numbers(entered)` replace the numbers from i on. Until there is a model, a filter or a draft may
 // get a private fit, so only a rule that `isInForce` is known to run on its fallbacks.
 export function meaning(rule, field, { isSentence = false, isInForce = false } = {}) {
   const all = numbers(rule),
@@ -130,8 +142,18 @@ export function meaning(rule, field, { isSentence = false, isInForce = false } =
     if (text === 'orders_total == 0') return cased(t('never.ordered'));
     const plain = isSentence && sentence(text);
     if (plain) return cased(plain);
-    const ranked = editableStanding(text, isFromTop => field(rights.at(-1), '', { isFromTop }));
+    const ranked = editableStanding(text, isFromTop => {
+      const [i, shown] = [rights.at(-1), isFromTop ? complement : String];
+      return field(i, '', { value: shown(all[i].value), numbers: x => [shown(x)] });
+    });
     if (ranked) return h('span', {}, cased(ranked[0]), ranked.slice(1));
+    const fall = fallInChance(text);
+    if (fall !== null) {
+      const value = String(+(100 * fall).toFixed(1)),
+        x = isSentence ? value : field(first, '', { value, numbers: x => [x, complement(x), '100'] }),
+        [start, ...rest] = rich('say.fallen', { x });
+      return h('span', {}, cased(start), rest);
+    }
     if (names.ladders.some(l => l.name === feature) && name && ['==', '!='].includes(sign))
       return t(`text.${sign}`, { what: ladderName(feature), x: rungName(feature, name) });
     if (/^!?\s*fitted$/.test(text)) return cased(t(text[0] === '!' ? 'fitted.no' : 'fitted.yes'));

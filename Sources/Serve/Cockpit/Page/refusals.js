@@ -2,12 +2,14 @@
 import { t } from './ui.js';
 
 // The validator's messages have no codes, so they are recognised by their wording. The first match applies, and
-// its groups fill the catalog's text.
+// its groups fill the catalog's text. Tests/DaemonTests/RefusalTests.swift reads this list and provokes each one.
 const PHRASES = {
   stale: /reload the page/,
   later: /undo that first/,
+  file: /restore the file first/,
   unchanged: /would change nothing|already paused/,
   number: /the number (has too many digits|is too large)/,
+  whole: /a duration must be a whole number/,
   window: /(?:longer than the|kept for|from 1d to) (?<n>\d+)/,
   count: /at most \d+ (playbooks )?are allowed|too many segments/,
   size: /: shorten|a rule of 1 to/,
@@ -31,7 +33,7 @@ export function explained({ status, problem, message, isPassing }) {
   if (!problem) return message;
   if (status === 0) return t('unanswered');
   if (problem.author) return t('edit.conflict', { name: authorName(problem.author) });
-  const general = key => t(key) + t('aside', { x: message });
+  const general = key => t(key) + t('aside', { x: problem.field ? `${problem.field}: ${message}` : message });
   // In a rule's text, the server's suggestion for a misspelt name says the most.
   if (problem.offset !== undefined && PHRASES.missing.test(message)) return general('rule.refused');
   const kind = STATUSES[status] ?? (isPassing ? 'busy' : 'value');

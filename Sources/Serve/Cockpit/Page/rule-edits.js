@@ -1,8 +1,8 @@
 // A manager's tools in the Rules view: Apply, labels, presets, removal, and the history with Undo.
 import { address, ask, href, keep, typed } from './api.js';
-import { h, t, card, clock, day, rungName, topTier, zh } from './ui.js';
+import { h, t, card, clock, day, rungName, topTier, zh, DAY } from './ui.js';
 import { inputField, openDialog, selectField } from './dialog.js';
-import { difference, isOneOff, objectName } from './difference.js';
+import { difference, differs, isOneOff, objectName } from './difference.js';
 import { editButton, review } from './edits.js';
 import { caution } from './fit.js';
 import { withReminder } from './templates.js';
@@ -13,7 +13,8 @@ import { authorName, knownReason } from './refusals.js';
  * @typedef {{key?: string, ladder?: string, rung?: string, warning?: string, tag?: string}} Rule
  */
 
-const PAGE_SIZE = 5;
+const PAGE_SIZE = 5,
+  NOTICE_DAYS = 7;
 
 /** @type {(edits: Edits, rule: Rule) => (Object | undefined)} The ladder, warning or tag that a rule belongs to. */
 const objectOf = (edits, rule) => edits.objects.find(({ kind, name, definition }) => definition && rule[kind] === name);
@@ -84,16 +85,42 @@ const presetButton = ({ presets, revision }) =>
 const latest = (history, { kind, name }) =>
   history.flatMap(({ changes }) => changes).find(other => other.kind === kind && other.name === name);
 
-/** @type {(edits: Edits) => Array} Says which edits are not in force. */
-export function editNotices({ settled, history }) {
-  const recent = history.filter(({ author }) => author !== 'rfmd').slice(0, PAGE_SIZE),
-    isOverridden = change => change.state === 'overridden' && latest(recent, change) === change,
-    notices = (entries, test, words) => entries.flatMap(({ changes }) => changes.filter(test).map(words)).map(caution),
-    reason = ({ problem }) => knownReason(problem) ?? problem;
+/** @type {(entry: Object, days: number) => boolean} */
+const isWithin = ({ time }, days) => Date.now() - Date.parse(time) < days * DAY;
+
+/** @type {(entry: Object) => boolean} Whether the cockpit has retired edits that the file overrides. */
+const isOverride = ({ author, changes }) => author === 'rfmd' && !changes.some(isOneOff);
+
+/** @type {(entry: Object) => boolean} */
+const isOfRules = entry => !isOverride(entry) && entry.changes.every(({ kind }) => !['playbook', 'pause'].includes(kind));
+
+/** @type {(edits: ?Edits, rule: Rule) => boolean} */
+export function isJustChanged(edits, rule) {
+  const last = edits?.history[0];
+  return Boolean(last && isOfRules(last) && isWithin(last, 1) && last.changes.some(each => rule[each.kind] === each.name));
+}
+
+/** @type {(edits: Edits, only?: string) => Array} Says which edits are not in force, of `only` one kind or of all. */
+export function editNotices(edits, only) {
+  const { revision, file, settled, history } = edits,
+    // Leaving out a recent retirement uncovers the edit that it retired.
+    entries = history.filter(entry => !(isOverride(entry) && isWithin(entry, NOTICE_DAYS))),
+    changes = entries.flatMap(entry => entry.changes).filter(each => each.kind === (only ?? each.kind)),
+    inForce = ({ kind, name }) => objectOf(edits, { [kind]: name })?.definition ?? null,
+    overridden = changes.filter(each => each.state === 'overridden' && latest(entries, each) === each),
+    // An edit that was moved into the file is not lost.
+    lost = overridden.filter(each => differs(each.after, inForce(each))).map(objectName);
+  const leftOut = ({ kind, name, problem }) => {
+    // Undo would not do, because the edit before this one may be just as unusable.
+    const draft = { revision, file, changes: [{ kind, name, definition: inForce({ kind, name }) }] },
+      discard = editButton(t('edit.discard'), 'text', () => review(draft, { title: t('edit.discard') })),
+      x = knownReason(problem) ?? problem;
+    return caution(h('span', {}, t('edit.unusable', { name: objectName({ kind, name }), x }), ' ', discard));
+  };
   return [
-    !settled && caution(t('edit.pending')),
-    notices(recent, isOverridden, each => t('edit.overridden', { name: objectName(each) })),
-    notices(history, each => each.problem, each => t('edit.unusable', { name: objectName(each), x: reason(each) })),
+    !settled && !only && caution(t('edit.pending')),
+    lost.length > 0 && caution(t('edit.overridden', { name: lost.join(t('comma')) })),
+    changes.filter(each => each.problem).map(leftOut),
   ];
 }
 
@@ -101,11 +128,11 @@ export function editNotices({ settled, history }) {
  * Returns null if a later change or the file has replaced the entry. A one-off campaign can only be stopped.
  * @type {(entry: Object, history: Object[], kind: string, label?: string) => ?HTMLElement}
  */
-function undoButton({ revision: n, author, changes }, history, kind, label) {
+function undoButton({ revision: n, changes }, history, kind, label) {
   const isSend = changes.some(isOneOff),
     isRestored = each => each.kind !== 'pause' && JSON.stringify(latest(history, each).after) === JSON.stringify(each.after),
     stands = each => each.state !== 'overridden' && (each.state !== 'replaced' || isRestored(each));
-  if (author === 'rfmd' || !changes.every(stands) || (isSend && !changes[0].after)) return null;
+  if (!changes.every(stands) || (isSend && !changes[0].after)) return null;
   const title = t(isSend ? 'edit.stop' : 'edit.undo', { n }),
     body = () => changes.some(each => each.kind === 'playbook' && !each.before) && caution(t('edit.stop.text')),
     options = { title, action: isSend ? title : t('undo'), body };
@@ -115,8 +142,7 @@ function undoButton({ revision: n, author, changes }, history, kind, label) {
 /** @type {(edits: Edits) => HTMLElement} The buttons above the rules. */
 export function editTools(edits) {
   const [last] = edits.history,
-    isOfRules = last && !last.undoes && last.changes.every(({ kind }) => kind !== 'playbook' && kind !== 'pause'),
-    undo = isOfRules && undoButton(last, edits.history, 'button', t('edit.undo.last')),
+    undo = last && !last.undoes && isOfRules(last) && undoButton(last, edits.history, 'button', t('edit.undo.last')),
     jump = editButton(t('edit.history'), 'button', () => document.querySelector('.edit-history').scrollIntoView());
   return h('div', { class: 'buttons' }, undo, last && jump, presetButton(edits));
 }
@@ -131,6 +157,8 @@ function historyEntry(entry, history) {
     {},
     h('div', { class: 'rule-head' }, h('span', {}, `#${revision} · `, when), undo),
     h('p', { class: 'small' }, h('bdi', {}, authorName(author)), comment && [t('colon'), comment]),
+    isOverride(entry) && h('p', { class: 'small' }, t('edit.retired')),
+    changes.some(each => each.state === 'overridden') && h('p', { class: 'small' }, t('edit.outdated')),
     undoes && !changes.some(isOneOff) && h('p', { class: 'small' }, t('edit.undoes', { n: undoes })),
     changes.map(difference),
   );

@@ -28,7 +28,7 @@ import { backtestParts } from './backtest.js';
 import { loadEdits, mayManage, tagChange } from './edits.js';
 import { explained } from './refusals.js';
 import { useDraftFit } from './sentences.js';
-import { applyButton, editNotices, editTools, historyCard, ruleButton } from './rule-edits.js';
+import { applyButton, editNotices, editTools, historyCard, isJustChanged, ruleButton } from './rule-edits.js';
 
 // A draft holds the rules that differ from those in force, by the names they have in the address.
 const rungKey = (ladder, name) => `rung.${ladder}.${name}`,
@@ -63,12 +63,21 @@ async function preview(x, q) {
   }
 }
 
-const withoutNumbers = rule => rule.replace(/[\d.\s]/g, '');
+// The editor spells out the factor 1 of base_risk, so that a new percentage does not renumber the fields after it.
+const withFactors = rule => rule.replace(/(\+\s*)base_risk\b/g, (_, plus) => `${plus}1 * base_risk`),
+  withoutFactors = rule => rule.replace(/(\+\s*)1 \* base_risk\b/g, '$1base_risk');
+const withoutNumbers = rule => withFactors(rule).replace(/[\d.\s]/g, '');
+
+/** @type {(rule: string, i: number, x: string) => string} */
+function withNumber(rule, i, x) {
+  const { start, value } = numbers(rule)[i];
+  return rule.slice(0, start) + x + rule.slice(start + value.length);
+}
 
 // One rule as a sentence. A button opens it for changes: by a number in its words, or as it is written.
 function editor(rule, change, apply) {
   const { key, expression } = rule,
-    own = numbers(expression),
+    own = numbers(withFactors(expression)),
     outcome = h('span', {}),
     actions = h('div', { class: 'buttons' }, apply && [apply, discard(), outcome]),
     sentence = h('p', { class: 'sentence' }),
@@ -105,13 +114,13 @@ function editor(rule, change, apply) {
     },
   });
   source.value = text;
-  const field = (i, unit, percentile) => {
-    const { value } = numbers(text)[i],
-      mirrored = x => (percentile?.isFromTop ? String(+(100 - x).toFixed(6)) : x),
+  const field = (i, unit, percent) => {
+    const initial = numbers(withFactors(text)).map(number => number.value),
+      value = percent?.value ?? initial[i],
       was = own[i]?.value;
-    const box = h('span', { class: `entry ${value === was ? '' : 'set'}` }),
+    const box = h('span', { class: `entry ${initial[i] === was ? '' : 'set'}` }),
       input = h('input', {
-        value: mirrored(value),
+        value,
         inputmode: 'decimal',
         autocomplete: 'off',
         size: Math.max(2, value.length),
@@ -119,15 +128,15 @@ function editor(rule, change, apply) {
         onfocus: () => (isFresh = true),
         onkeydown: event => event.key === 'Enter' && !event.isComposing && !actions.hidden && apply.click(),
         oninput: () => {
-          const entered = input.value.normalize('NFKC').replace(percentile ? /[%\s]/g : /[,\s]/g, ''),
-            isNumber = /^\d+(\.\d+)?$/.test(entered) && !(percentile && entered > 100),
-            next = mirrored(entered),
-            at = numbers(text)[i];
+          const entered = input.value.normalize('NFKC').replace(percent ? /[%\s]/g : /[,\s]/g, ''),
+            isNumber = /^\d+(\.\d+)?$/.test(entered) && !(percent && entered > 100);
           input.setAttribute('aria-invalid', !isNumber);
-          problem.textContent = isNumber ? '' : t(percentile ? 'percent.wanted' : 'number.wanted');
+          problem.textContent = isNumber ? '' : t(percent ? 'percent.wanted' : 'number.wanted');
           if (!isNumber) return;
-          box.classList.toggle('set', next !== was);
-          tell(text.slice(0, at.start) + next + text.slice(at.start + at.value.length));
+          // A percentage is rounded, so typing it again restores the exact numbers.
+          const next = (percent?.numbers(entered) ?? [entered]).map((x, k) => (entered === value ? initial[i + k] : x));
+          box.classList.toggle('set', next[0] !== was);
+          tell(withoutFactors(next.reduce((rule, x, k) => withNumber(rule, i + k, x), withFactors(text))));
           source.value = text;
         },
       });
@@ -135,7 +144,7 @@ function editor(rule, change, apply) {
     return box;
   };
   const draw = () =>
-    words.replaceChildren(h('span', { class: 'part' }, meaning(text, field, { isInForce: isInForce() })));
+    words.replaceChildren(h('span', { class: 'part' }, meaning(withFactors(text), field, { isInForce: isInForce() })));
   say();
   draw();
   const which = () => h('span', { class: 'sr' }, t('aside', { x: label })),
@@ -398,11 +407,11 @@ export default {
             ),
           ),
       );
-    // The main ladder and the warnings are open, and whatever else the draft changes.
+    // The main ladder and the warnings are open, and whatever else the draft or the last edit changes.
     const folded = (name, own, list, kind = '') =>
       h(
         'details',
-        { class: `card ${kind}`, open: own.some(r => address().q[r.key]) },
+        { class: `card ${kind}`, open: own.some(r => address().q[r.key] || isJustChanged(x.edits, r)) },
         h('summary', {}, icon('right', 12), h('b', {}, name)),
         h('div', { class: 'card-body' }, list),
       );
@@ -417,6 +426,18 @@ export default {
     const warnings = rules.filter(r => r.warning),
       tags = rules.filter(r => r.tag),
       since = x.since && x.history.find(v => v.at <= x.since && !v.refit)?.at;
+    const isFirst = own => !address().q.edit && own.some(rule => isJustChanged(x.edits, rule)),
+      [first, rest] = [[], []],
+      add = (own, node) => (isFirst(own) ? first : rest).push(node);
+    if (main) add([{ ladder: main.name }], card({ title: ladderName(main.name), note: evaluation(main) }, rungs(main)));
+    if (warnings.length)
+      rest.push(card({ title: t('warnings') }, list(warnings, w => [warningName(w.warning), severity(w)])));
+    if (tags.length) add(tags, folded(t('tags'), tags, list(tags, tag => tagName(tag.tag)), 'tag-rules'));
+    for (const l of more) {
+      const own = rules.filter(r => r.ladder === l.name),
+        body = [h('p', { class: 'small' }, evaluation(l)), rungs(l), ruleButton(x.edits, { ladder: l.name })];
+      add(own, folded(ladderName(l.name), own, body));
+    }
     const backtest = backtestParts(x.rules_version);
     const view = h(
       'div',
@@ -436,21 +457,7 @@ export default {
       h(
         'div',
         { class: 'columns' },
-        h(
-          'div',
-          { class: 'column' },
-          main && card({ title: ladderName(main.name), note: evaluation(main) }, rungs(main)),
-          warnings.length > 0 &&
-            card({ title: t('warnings') }, list(warnings, w => [warningName(w.warning), severity(w)])),
-          tags.length > 0 && folded(t('tags'), tags, list(tags, tag => tagName(tag.tag)), 'tag-rules'),
-          more.map(l =>
-            folded(
-              ladderName(l.name),
-              rules.filter(r => r.ladder === l.name),
-              [h('p', { class: 'small' }, evaluation(l)), rungs(l), ruleButton(x.edits, { ladder: l.name })],
-            ),
-          ),
-        ),
+        h('div', { class: 'column' }, first, rest),
         h('div', { class: 'column beside' }, panel, x.edits && historyCard(x.edits), fitCard(x), backtest.card),
       ),
       about(

@@ -95,10 +95,10 @@ export function horizonDays(text) {
   return bound && h('span', { class: 'fitted' }, t('aside', { x: t('n.days', { n: bound.days }) }));
 }
 
-/** @type {(text: string) => ?string} `churn_risk >= (a + b * base_risk) / (a + b)` is a fall by a / (a + b). */
-function fallenChance(text) {
+/** @type {(text: string) => ?number} `churn_risk >= (a + b * base_risk) / (a + b)` is a fall by a / (a + b). */
+export function fallInChance(text) {
   const [, a, b = 1, sum] = bare(text).match(/^churn_risk>=\(([\d.]+)\+(?:([\d.]+)\*)?base_risk\)\/([\d.]+)$/) ?? [];
-  return a > 0 && +a + +b === +sum ? t('say.fallen', { x: pct(a / sum) }) : null;
+  return sum > 0 && Math.abs(sum - a - b) < 1e-9 ? a / sum : null;
 }
 
 /** @type {(text: string) => ?string} Returns null if the comparison has only its literal wording. */
@@ -111,7 +111,7 @@ export function sentence(text) {
     origin = standing(text),
     x = t(`bound.${sign}`, { x: value });
   if (origin && right.startsWith('percentile')) return value ? origin + t('colon') + x : origin;
-  if (!value || (!origin && /^[a-z]+\(/.test(right))) return fallenChance(text);
+  if (!value || (!origin && /^[a-z]+\(/.test(right))) return null;
   const aside = origin ? t('aside', { x: lowered(origin) }) : '';
   if (feature in SILENCE && /[<>]/.test(sign)) return t(`say.${SILENCE[feature]}.${sign[0]}`, { x }) + aside;
   if (feature === 'orders' || feature === 'orders_total') return t(`say.${feature}`, { x, n: +days }) + aside;
