@@ -16,7 +16,7 @@ import Worker
 @testable import Cockpit
 @testable import Daemon
 
-private final class EditedShop: RuleEditor {
+final class EditedShop: RuleEditor {
     static let text = """
         kafka: { bootstrap: b }
         inputs: [{ topic: t }]
@@ -37,6 +37,8 @@ private final class EditedShop: RuleEditor {
     let rival = Mutex<(@Sendable () throws -> Void)?>(nil)
     let daemon = Mutex(DaemonReport())
     let logged = Mutex<[String]>([])
+    let isKafkaDown = Atomic(false)
+    let segments = SegmentStore(":memory:")
     let shards = FollowedShards()
     let recorder = Mutex<CampaignRecorder?>(nil)
 
@@ -65,7 +67,8 @@ private final class EditedShop: RuleEditor {
     var version: Version { file.inForce(log.withLock { $0 }).compiled.version }
     var threshold: String? { version.ladders.first { $0.name == "tier" }?.rungs[0].rule }
 
-    func publish(_ revision: Revision, after fit: FitRecord?) -> Bool {
+    func publish(_ revision: Revision, after fit: FitRecord?) throws(TransportFailure) -> Bool {
+        if isKafkaDown.load(ordering: .relaxed) { throw .abort("timed out") }
         #expect(throws: Never.self) { try rival.withLock { $0.take() }?() }
         return log.withLock { log in
             log = EditState(self, log).adding(revision, after: fit)
@@ -75,7 +78,7 @@ private final class EditedShop: RuleEditor {
 
     var cockpit: Cockpit {
         var options = Cockpit.Options()
-        options.editor = self
+        (options.editor, options.segments) = (self, segments)
         options.onCampaignChange = { user, method, name in
             self.logged.withLock { $0.append("\(user ?? "") \(method) \(name)") }
         }
@@ -330,8 +333,8 @@ private func tag(_ name: String, _ rule: String = "orders_total > 1") -> String 
         var fit = try #require(shop.published?.records.first?.fit)
         fit.statistics["percentile(spend_total, 71)"] = .init(coefficient: 1, scale: 0)
         #expect(
-            shop.publish(
-                try shop.cockpit.editState().published.edits.next([], by: "fit", at: fit.asOf),
+            try shop.publish(
+                shop.cockpit.editState().published.edits.next([], by: "fit", at: fit.asOf),
                 after: FitRecord(fit, publishedAt: fit.asOf)))
         try shop.post(tag("b", "spend_total > percentile(spend_total, 72)"))
         let record = try #require(shop.published?.records.first)
@@ -361,6 +364,20 @@ private func tag(_ name: String, _ rule: String = "orders_total > 1") -> String 
         try shop.post(#""undo":4"#, expecting: 422)
         let problem = #expect(throws: Problem.self) { try send("old", year: 2020) }
         #expect(problem?.status == 409)
+    }
+
+    @Test func anEditThatIsRetiredAlongsideAOneOffCanReturn() throws {
+        let old = EditDraft.Change(
+            object: .init(kind: .playbook, name: "old"), definition: #"{"trigger":{"once":"2001-01-01T00:00:00Z"}}"#)
+        try shop.cockpit.applyEdits([old], comment: "", by: .localProcess)
+        try shop.post(tier(7))
+        let mistake = EditedShop.text.replacing(">= 8", with: ">= 6")
+        try shop.rewriteFile(mistake)
+        shop.shards.start([try EditedShop.replay(mistake)])
+        for _ in 0..<2 { shop.cockpit.retireEdits() }
+        try shop.rewriteFile(EditedShop.text)
+        try shop.post(#""undo":\#(shop.head)"#)
+        #expect(shop.threshold == "orders_total >= 7" && shop.version.playbooks.map(\.name) == ["back"])
     }
 
     @Test func anUnchangedValueKeepsItsVariable() throws {
