@@ -15,8 +15,10 @@ import { definitionOf, reminderEdits, REMINDER_TAG, startingEdits, templates } f
 export function reachFigures(reach, isEstimate) {
   const { conversion, detectable_lift: lift, detectable_lift_at_half: atHalf } = reach,
     needed = rise => rise !== null && conversion * (1 + rise) < 1 && pct(conversion * (1 + rise), 1),
-    count = key => figure(t(`reach.${key}`), h('b', {}, num(reach[key])));
+    counts = { ...reach, skipped: reach.triggered - reach.entered },
+    count = (key, index) => figure(['', '− ', '− ', '= '][index] + t(`reach.${key}`), h('b', {}, num(counts[key])));
   const sentences = [
+    t('reach.customers', { n: reach.customers }),
     conversion !== null && t('reach.conversion', { x: pct(conversion, 1) }),
     needed(lift) && t('reach.lift', { x: needed(lift) }),
     needed(atHalf) && needed(atHalf) !== needed(lift) && t('reach.half', { x: needed(atHalf) }),
@@ -25,7 +27,7 @@ export function reachFigures(reach, isEstimate) {
   ];
   return [
     h('h3', {}, t('reach.title')),
-    h('dl', { class: 'results' }, ['customers', 'held_out', 'actions'].map(count)),
+    h('dl', { class: 'results' }, ['triggered', 'skipped', 'held_out', 'actions'].map(count)),
     h('p', { class: 'footnote' }, sentences.filter(Boolean).join(' ')),
   ];
 }
