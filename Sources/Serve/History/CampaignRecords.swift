@@ -71,6 +71,8 @@ package enum CampaignMark: Int64, Sendable, CaseIterable {
     case opened = 2
     case clicked = 4
     case unsubscribed = 8
+    /// Reported by rfmd itself, when it withdraws the action.
+    case withdrawn = 16
 }
 
 /// A customer's order count and net spend in one window. Fully refunded orders are not included.

@@ -157,13 +157,15 @@ extension CampaignStore {
     // MARK: Exports
 
     /// SQLite sorts every number before every blob, and erased members have negative numbers.
-    private static let armMembers =
-        "members WHERE campaign = (SELECT min(id) FROM campaigns WHERE name = ?) AND customer > 0 AND arm = ?"
+    private static let armMembers = """
+        members m WHERE campaign = (SELECT min(id) FROM campaigns WHERE name = ?1) AND customer > 0 AND arm = ?2 AND NOT
+        EXISTS (SELECT 1 FROM marks WHERE name = ?1 AND customer = m.customer AND mark = \(CampaignMark.withdrawn.rawValue))
+        """
 
-    /// Calls `body` for each member of one arm (variant) of a one-off campaign, excluding erased members.
+    /// Calls `body` for each member of one arm of a one-off campaign, unless they are erased or their action withdrawn.
     package func forEachCustomer(of name: String, arm: String, _ body: ([UInt8]) -> Void) throws(DatabaseFailure) {
-        try run("SELECT customer FROM \(Self.armMembers) ORDER BY customer", .text(name), .text(arm)) {
-            body($0.bytes(0))
+        try run("SELECT customer, entered_at FROM \(Self.armMembers) ORDER BY customer", .text(name), .text(arm)) {
+            if !isErased($0.bytes(0), at: $0.number(1)) { body($0.bytes(0)) }
         }
     }
 

@@ -82,6 +82,7 @@ struct KafkaRequirements {
         commands += KafkaRequirements.wrapped(["acls", "--operation DescribeConfigs", "--cluster", "  # optional"])
         var recorded = HistorySetup.eventTopics(configuration) + [outputs.deadLetters]
         if topics.optionalOutputs.contains(.trials) { recorded.append(outputs.trials) }
+        if configuration.settings.cockpit.allowsEditing { recorded.append(outputs.actions) }
         commands.append("# rfmd cockpit reads the events and dead letters that it records")
         add(["Read"], "topic", Set(recorded).sorted())
         if configuration.settings.routesCustomers {

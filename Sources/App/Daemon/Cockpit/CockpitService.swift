@@ -32,7 +32,7 @@ package final class CockpitService {
     /// Starts the trial feed, which consumes the trials topic. A trial is one customer's entry into an automated
     /// campaign. This is nil if the cockpit's folder is not writable.
     private let trials: TrialFeedSetup?
-    private var trialFeed: TrialFeed?
+    private var trialFeeds: [TrialFeed] = []
     /// Removes erased customers from the cockpit's files. This is nil unless erasure is configured.
     private let eraser: StoreEraser?
     /// The time at which the trial feed first caught up, on the monotonic clock.
@@ -148,10 +148,10 @@ package final class CockpitService {
         if feed == nil, hasLoadedErasures, let store = stores.history, let partitions = starter.partitions {
             (feed, cockpit.history) = history.start(store, partitions, eraser?.erased)
         }
-        if trialFeed == nil, starter.hasStarted, let trials, trials.isNeeded {
-            trialFeed = trials.start(eraser?.erased)
+        if trialFeeds.isEmpty, starter.hasStarted, let trials, trials.isNeeded {
+            trialFeeds = trials.start(eraser?.erased)
         }
-        if trialsCaughtUpAt == nil, trialFeed?.isCaughtUp == true { trialsCaughtUpAt = TrustedClock.monotonic() }
+        if trialsCaughtUpAt == nil, trialFeeds.first?.isCaughtUp == true { trialsCaughtUpAt = TrustedClock.monotonic() }
         if TrustedClock.monotonic() < nextMaintenanceAt { return }
         nextMaintenanceAt = TrustedClock.monotonic() + 1_000
         listeners?.poll()
@@ -168,7 +168,7 @@ package final class CockpitService {
     package func stop() {
         alerts?.requestStop()
         feed?.stop()
-        trialFeed?.stop()
+        for feed in trialFeeds { feed.stop() }
         fitWatcher?.requestStop()
         shards.stop()
     }

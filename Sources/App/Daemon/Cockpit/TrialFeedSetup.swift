@@ -6,6 +6,7 @@ import Config
 import Feed
 import History
 import Rules
+import Settings
 import Telemetry
 import Worker
 
@@ -28,15 +29,21 @@ struct TrialFeedSetup {
     /// Whether the daemon writes, or has written, to the topic.
     var isNeeded: Bool { wasInUse || recorder.expectsEvents }
 
-    func start(_ erased: ErasedIDs?) -> TrialFeed {
-        let topic = configuration.outputs.trials
-        return TrialFeed(
-            topic: topic, FeedPorts(configuration, cockpitFeed: "trials", logger), recorder, erased: erased,
+    /// With editing, a second feed reads the withdrawals, which a sent campaign's file of recipients leaves out.
+    func start(_ erased: ErasedIDs?) -> [TrialFeed] {
+        [start("trials", configuration.outputs.trials, erased)]
+            + (configuration.settings.cockpit.allowsEditing
+                ? [start("actions", configuration.outputs.actions, erased)] : [])
+    }
+
+    private func start(_ name: String, _ topic: String, _ erased: ErasedIDs?) -> TrialFeed {
+        TrialFeed(
+            topic: topic, FeedPorts(configuration, cockpitFeed: name, logger), recorder, erased: erased,
             reportLoss: { [logger] partition, count in
                 logger.log(
                     .warning, .campaignEventsLost, "campaign events were deleted before the cockpit read them",
                     [("topic", topic), ("partition", String(partition.partition)), ("records", String(count))],
-                    id: "trials \(partition.partition)")
+                    id: "\(name) \(partition.partition)")
             })
     }
 }

@@ -16,7 +16,7 @@ package final class TrialEventParser {
 
     package init() {}
 
-    /// Returns nil if the record is not one of the daemon's trial events.
+    /// Returns nil if the record is not one of the daemon's trial events or withdrawals.
     package func parse(_ record: RawRecord, _ headers: () -> [RecordHeader]) -> TrialEvent? {
         guard let event = EventEnvelope(record.value, document, headers: headers),
             let customer = event.data.member("customer_id").map({ [UInt8]($0.bytes) }), !customer.isEmpty,
@@ -32,6 +32,10 @@ package final class TrialEventParser {
             else { return nil }
             return .skipped(
                 playbook: playbook, customer: customer, reason: reason, triggeredAt: triggeredAt, at: decidedAt)
+        // A merged id's mark would pass to the survivor, whose own action stands.
+        case .actionWithdrawn where ![.merged, .erased].contains(data.string("reason").flatMap(PlaybookReason.init)):
+            let member = CampaignMember(customer: customer, arm: "", enteredAt: decidedAt)
+            return data.string("playbook").map { .feedback(campaign: $0, member, mark: .withdrawn, joins: false) }
         default: return nil
         }
     }
