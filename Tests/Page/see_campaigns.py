@@ -11,7 +11,7 @@ from playwright.sync_api import Download
 from rules import DAY
 from running import destination
 from see_risks import alter, expect_text
-from see_segments import QUIET, open_segment
+from see_segments import DRAWN, QUIET, open_segment
 from shop import Answer
 from visit import Place, Visit, expect
 
@@ -73,6 +73,8 @@ def own_campaigns_say_what_pays(place: Place) -> None:
         expect(not re.search("ROI|profit|Uplift", visit.text(card("newsletter"))), "a comparison claims an effect")
         visit.page.wait_for_selector(".reach dl")
         expect_text(visit, card("welcome"), "No customer has entered", "Running", "1,290", "about 36.5% of the")
+        figures = visit.page.locator(".reach dd").all_inner_texts()
+        expect(figures == ["1,500", "180", "264", "1,056"], f"the reach does not add up: {figures}")
         for summary in visit.page.locator(f"{card('win_back')} summary").all():
             summary.click()
         expect_text(visit, card("win_back"), "Skipped (1,559)", "They ordered while waiting\t1,204", "Earlier phase")
@@ -200,7 +202,7 @@ def own_campaigns_sent_to_a_segment(place: Place) -> None:
         page = visit.page
         page.route("**/v1/campaigns", lambda route: route.fulfill(json=answer))
         page.route("**/v1/edits", lambda route: route.fulfill(json=edits))
-        page.route("**/v1/campaigns?*to=crm*", lambda route: route.fulfill(json={}))
+        page.route("**/v1/campaigns?*to=crm*", lambda route: route.fulfill(json=DRAWN))
         open_segment(visit, QUIET, editing=True, can_manage=True)
         visit.open("campaigns", ".launch")
         page.click("#send-campaign")
@@ -210,6 +212,7 @@ def own_campaigns_sent_to_a_segment(place: Place) -> None:
         page.get_by_label("Segment").select_option(label="Quiet ones")
         sound(visit, "campaigns-send")
         page.click("dialog .primary")
+        page.wait_for_selector("dialog:has-text('about 40'):has-text('Of 57 selected, 50 may be contacted, and 10 of')")
         edits["objects"] = [{"kind": "playbook", "name": "sale", "definition": {"trigger": trigger}}]
         with page.expect_request("**/v1/campaigns?*to=crm*") as request:
             page.click("text=Send after quiet hours")

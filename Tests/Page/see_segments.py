@@ -3,6 +3,7 @@
 import server
 from visit import Place, Visit, expect
 
+DRAWN = {"recipients": 40, "held_out": 10, "left_out": 7}
 QUIET = {"id": 7, "name": "Quiet ones", "where": "recency >= 40", "author": "mei", "time": "2025-01-01T00:00:00Z"}
 
 
@@ -42,6 +43,7 @@ def own_segment_sent_without_a_confirmation(place: Place) -> None:
         edits, statuses = {"settled": True, "destinations": [{"name": "crm", "kind": "webhook"}]}, [503, 409]
         visit.page.route("**/v1/edits", lambda r: r.fulfill(json=edits))
         visit.page.route("**/v1/campaigns?*to=crm*", lambda r: r.fulfill(status=statuses.pop(0), json={}))
+        visit.page.route("**/v1/campaigns?*preview=1*", lambda route: route.fulfill(json=DRAWN))
         open_segment(visit, QUIET, editing=True, can_manage=True)
         visit.page.click("#send-campaign")
         visit.page.click("dialog .primary")

@@ -62,6 +62,12 @@ extension Settings {
         if let node { definitions[section, default: [:]][name] = Definition(node: node) }
     }
 
+    /// Returns the only consent under which the file sends to a destination, or else the usual one.
+    package func consent(for destination: String) -> String? {
+        guard let all = destinationConsents[destination], all.count == 1 else { return contact.consent?.value }
+        return all[all.startIndex]
+    }
+
     /// Returns the `consent` of an edited playbook. A consent often stands for a channel, so it must be one under which
     /// the file sends to the same destinations. A playbook of the file keeps the consent that it names.
     private func consent(of edited: PlaybookSettings, replacing old: PlaybookSettings?, _ problems: Problems) -> String?
@@ -70,7 +76,7 @@ extension Settings {
         // The channel of any other destination is unknown, so it is safe only if every declared consent is checked.
         let fallback: Set<String?> = usual == nil || schema.fields(of: .consent).count == 1 ? [usual] : []
         let allowed = destinations.map { destinationConsents[$0.value] ?? fallback }
-        let inherited = allowed.first { $0.count == 1 && $0 != [usual] }?.first ?? nil
+        let inherited = destinations.compactMap { self.consent(for: $0.value) }.first { $0 != usual }
         let consent = old?.consent?.value ?? inherited
         for (name, allowed) in zip(destinations, allowed) where !allowed.contains(consent ?? usual) {
             problems.add(
@@ -78,7 +84,7 @@ extension Settings {
                 "'\(name.value)' may need a different consent: choose another destination, or add a playbook with this 'to' and its 'consent' to the configuration file"
             )
         }
-        if let chosen = edited.consent, chosen.value != consent {
+        if let chosen = edited.consent, chosen.value != consent ?? usual {
             problems.add(at: chosen, "only the configuration file can choose a consent: remove this key")
         }
         return consent

@@ -68,6 +68,7 @@ extension LiveConfiguration: RuleFile {
         file.settings.destinations.filter { $0.kind != .postgres }.map { ($0.name.value, $0.kind.rawValue) }
     }
 
+    func consent(for destination: String) -> String? { file.settings.consent(for: destination) }
     func definitions(ofPreset name: String) -> Definitions? { Configuration.definitions(ofPreset: name) }
     func base(of object: Edit.Object) -> Digest? { file.base(of: object) }
     func definition(_ text: String, of object: Edit.Object, expandsVariables: Bool) -> String {

@@ -23,7 +23,7 @@ extension Cockpit {
             let id = route.pathID(in: request.path) ?? request.parameters["id"] ?? ""
             let call = RouteCall(cockpit: self, request: request, transport: transport, principal: principal, id: id)
             let response = try route.handler(call)
-            if route.method != .get && request.path.hasPrefix("/v1/campaigns") {
+            if route.method != .get && request.path.hasPrefix("/v1/campaigns") && request.parameters["preview"] == nil {
                 options.onCampaignChange(principal.name, request.method, request.parameters["name"] ?? id)
             }
             return response

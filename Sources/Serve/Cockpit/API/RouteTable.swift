@@ -231,6 +231,7 @@ enum Parameters {
     static let followUpFile: [String] = followUps + ["excel"]
     static let followUpPage: [String] = followUps + ["page"]
     static let campaignSettings: [String] = ["days", "margin", "cost", "cost_per_order"]
-    static let oneOffCampaign: [String] = filter + campaignSettings + ["name", "holdout", "list", "reason", "due"]
+    static let oneOffCampaign: [String] =
+        filter + campaignSettings + ["name", "holdout", "list", "reason", "due", "preview"]
     static let changes: [String] = ["customer", "ladder", "warning", "from", "to", "limit"]
 }

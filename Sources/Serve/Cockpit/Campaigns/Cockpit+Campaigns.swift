@@ -36,10 +36,10 @@ extension Cockpit {
                 summaries.append(summary)
             }
         } catch { throw .campaignStore(error) }
-        for sent in sentCampaigns {
-            for index in summaries.indices where summaries[index].campaign.name == sent.playbook {
-                (summaries[index].sent, summaries[index].campaign.name) = (sent, sent.name)
-            }
+        let byPlaybook = Dictionary(sentCampaigns.map { ($0.playbook, $0) }) { first, _ in first }
+        for index in summaries.indices {
+            guard let sent = byPlaybook[summaries[index].campaign.name] else { continue }
+            (summaries[index].sent, summaries[index].campaign.name) = (sent, sent.name)
         }
         return summaries.sorted {
             ($1.campaign.lastEntryAt ?? .max, $0.campaign.name) < ($0.campaign.lastEntryAt ?? .max, $1.campaign.name)
@@ -114,17 +114,18 @@ extension Cockpit {
         let draw = OneOffDraw(
             name: identifier, holdout: holdout, criteria: try CustomerQuery(request: request, principal),
             candidates: try sending == nil ? campaignCandidates(request, principal) : candidates(nil),
-            display: try displayFit(), consent: sending?.consent)
+            display: try displayFit(), sending: sending)
         let drawn = try draw.run(shards)
         let heldOut = drawn.members.count { $0.arm == Assignment.holdoutName }
-        if heldOut == drawn.members.count {
+        var revision: Int?
+        if let preview = request.parameters["preview"] {
+            guard preview == "1" else { throw .invalidParameter("preview", preview, "expected 1") }
+        } else if heldOut == drawn.members.count {
             throw Problem(
                 422, "the campaign would have no recipients",
                 "of the selected customers, \(drawn.leftOut) may not be contacted and \(heldOut) would be in the holdout"
             )
-        }
-        var revision: Int?
-        if let sending {
+        } else if let sending {
             let playbook = sending.playbook(
                 draw, label: name, at: drawn.time ?? options.now(), window: changes.window ?? recorder.settings.window)
             do { revision = try applyEdits([playbook], comment: "", by: principal) } catch {
@@ -177,9 +178,7 @@ extension Cockpit {
             throw .invalidParameter("columns", wanted, "expected all or mail")
         }
         let sent = sentCampaign(name)
-        let (name, consent) = (
-            sent?.playbook ?? name, sent.flatMap { options.editor?.file.consent(for: $0.destination) }
-        )
+        let name = sent?.playbook ?? name
         let count: Int?
         do throws(DatabaseFailure) {
             try recorder.applyMerges(shards, now: options.now())
@@ -189,7 +188,7 @@ extension Cockpit {
         guard let count else { throw Problem(404, "there is no one-off campaign named '\(name)'") }
         try shards.query { _ in }.requireCurrentConsents()
         let recipients = try RecipientStream(
-            name, recorder.store, shards, try displayFit(), format, columns, consent: consent)
+            name, recorder.store, shards, try displayFit(), format, columns, sentAs: sent)
         reportExport(request, principal, rows: count)
         return HTTPResponse(
             200, stream(recipients.nextPart), type: format.contentType, headers: Cockpit.headers(format, "recipients"))

@@ -20,7 +20,7 @@ struct OneOffDraw {
     let criteria: CustomerQuery
     let candidates: Candidates
     let display: DisplayFit
-    var consent: String?
+    let sending: OneOffSending?
 
     func run(_ shards: FollowedShards) throws(Problem) -> Outcome {
         let (parts, metadata) = try shards.map(draw)
@@ -31,7 +31,8 @@ struct OneOffDraw {
 
     private func draw(_ shard: ShardView) throws(Problem) -> Outcome {
         let selection = try Selection(criteria, shard, display)
-        let (reader, mayContact) = (selection.reader, CustomerReader(shard.engine).consentCheck(named: consent))
+        let (reader, consents) = (selection.reader, CustomerReader(shard.engine))
+        let mayContact = sending.map { consents.consentCheck(named: $0.consent) } ?? consents.mayContact
         // Members enter 1 ms after the shard's current time, so that an order placed at the current time counts as a
         // pre-campaign order.
         let enteredAt = (shard.asOf ?? 0) + 1
@@ -56,10 +57,11 @@ struct OneOffDraw {
 }
 
 extension CustomerReader {
-    /// Returns `mayContact` for a playbook that names this consent.
+    /// Returns `mayContact` for this consent, or for all consents if it is nil or no longer declared.
     func consentCheck(named name: String?) -> (_ ordinal: Int) -> Bool {
-        let fields = query.rules.contact.consentFields(named: name, in: query.rules.schema) ?? query.rules.consentFields
-        return { self.query.rules.contact.mayContact(respecting: fields, answer: self.portrait(of: $0).flag) }
+        let rules = query.rules
+        let fields = name.flatMap { rules.contact.consentFields(named: $0, in: rules.schema) } ?? rules.consentFields
+        return { rules.contact.mayContact(respecting: fields, answer: self.portrait(of: $0).flag) }
     }
 }
 

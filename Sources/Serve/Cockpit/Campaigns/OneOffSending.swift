@@ -1,6 +1,7 @@
 // Turns a request to send a one-off campaign into a playbook with the trigger `once`, which the daemons then run.
 import Codec
 import HTTPServer
+import Intake
 import Model
 import Rules
 import Worker
@@ -22,7 +23,7 @@ struct OneOffSending {
             let advice = known.isEmpty ? "add one to the configuration" : "use \(known.joined(separator: " or "))"
             throw Problem(422, "no destination named '\(destination)' takes actions", advice, parameter: "to")
         }
-        let accepted = Parameters.campaignSettings + ["name", "holdout", "to", "where", "contactable"]
+        let accepted = Parameters.campaignSettings + ["name", "holdout", "to", "where", "contactable", "preview"]
         if let other = Parameters.oneOffCampaign.first(where: { parameters[$0] != nil && !accepted.contains($0) }) {
             throw Problem(
                 422, "only a selection by a rule can be sent",
@@ -47,6 +48,7 @@ struct OneOffSending {
             json.object("trigger") { json.timestamp("once", time) }
             if let rule = parameters["where"] { json.string("when", rule) }
             json.string("to", parameters["to"])
+            if let consent { json.string("consent", consent) }
             json.object("with") { json.string("label", label) }
             json.decimal("holdout", Int128(draw.holdout), digits: 4)
             for key in ["cost", "cost_per_order"] { copy(key, digits: 6) }
@@ -72,6 +74,11 @@ extension EditState {
     /// Returns when a one-off campaign that the cockpit has sent is over, or nil for any other object.
     func end(ofOneOff object: Edit.Object) -> Int64? {
         guard object.kind == .playbook, file.base(of: object) == nil else { return nil }
-        return inForce.compiled.version.playbooks.first { $0.name == object.name }?.onceEnd
+        if let running = inForce.compiled.version.playbooks.first(where: { $0.name == object.name }) {
+            return running.onceEnd
+        }
+        // A campaign that the file has made unusable may still run in a daemon that has not reloaded.
+        let sent = inForce.edits.first { $0.object == object }.flatMap { SentCampaign($0, Document()) }
+        return sent.flatMap { CivilTime.parse($0.time) }.map { $0 + 4 * CivilTime.millisecondsPerDay }
     }
 }

@@ -12,8 +12,8 @@ final class RecipientStream: @unchecked Sendable {
     enum Columns: String { case all, mail }
 
     private let columns: Columns
-    /// The consent under which the campaign was sent. It is checked in addition to those of every export.
-    private let consentName: String?
+    /// Its consent is checked in addition to those of every export.
+    private let campaign: SentCampaign?
     private let shards: FollowedShards
     private let display: DisplayFit
     private let format: RowFormat
@@ -27,10 +27,10 @@ final class RecipientStream: @unchecked Sendable {
 
     init(
         _ name: String, _ store: CampaignStore, _ shards: FollowedShards, _ display: DisplayFit, _ format: RowFormat,
-        _ columns: Columns = .all, consent: String? = nil
+        _ columns: Columns = .all, sentAs campaign: SentCampaign? = nil
     ) throws(Problem) {
         (self.shards, self.display, self.format, self.columns) = (shards, display, format, columns)
-        consentName = consent
+        self.campaign = campaign
         do throws(DatabaseFailure) {
             sent = try Database(temporary: "sent (id PRIMARY KEY) WITHOUT ROWID")
             try store.forEachCustomer(of: name, arm: PlaybookSource.Arm.defaultName) { [ids] in ids.append($0) }
@@ -63,7 +63,8 @@ final class RecipientStream: @unchecked Sendable {
         let writer = RowWriter(format, reader, showsContacts: true)
         let out = ByteBuffer(capacity: 1_024)
         let ordinals = ids.compactMap(reader.decisions.ordinal(ofAnyID:)).filter(consent.mayContact)
-        let rows = ordinals.filter(consent.consentCheck(named: consentName)).map { ordinal -> Row in
+        let allowed = campaign.map { ordinals.filter(consent.consentCheck(named: $0.consent)) } ?? ordinals
+        let rows = allowed.map { ordinal -> Row in
             out.removeAll()
             if columns == .mail { writer.appendForMail(ordinal, to: out) } else { writer.append(ordinal, to: out) }
             return (reader.decisions.id(of: ordinal), reader.decisions.formerIDs(of: ordinal), out.array)

@@ -3,6 +3,7 @@ import Codec
 import Intake
 import Model
 import Rules
+import Synchronization
 import Worker
 
 struct SentCampaign {
@@ -11,7 +12,8 @@ struct SentCampaign {
     let name: String
     let time: String
     let rule: String
-    let destination: String
+    /// The consent under which it was sent. Nil stands for all consents.
+    let consent: String?
 
     init?(_ edit: Edit, _ document: Document) {
         guard edit.object.kind == .playbook, case .set(let text) = edit.change,
@@ -19,7 +21,7 @@ struct SentCampaign {
             let time = root.member("trigger")?.string("once"), let name = root.member("with")?.string("label")
         else { return nil }
         (playbook, self.name, self.time) = (edit.object.name, name, time)
-        (rule, destination) = (root.string("when") ?? "", root.string("to") ?? "")
+        (rule, consent) = (root.string("when") ?? "", root.string("consent"))
     }
 
     /// Returns an identifier that the events' schemas allow. It depends only on the name, so a retry is recognised.
@@ -31,24 +33,28 @@ struct SentCampaign {
     }
 }
 
+/// The campaigns in a log of edits. Each revision is parsed only once.
+struct SentCampaigns {
+    private(set) var all: [SentCampaign] = []
+    private var lastRead: Digest?
+
+    mutating func update(from revisions: [Revision]) {
+        let start = revisions.lastIndex { $0.nonce == lastRead }.map { $0 + 1 } ?? 0
+        if start == 0 { all = [] }
+        all += revisions[start...].flatMap(\.edits).compactMap { [document = Document()] in SentCampaign($0, document) }
+        lastRead = revisions.last?.nonce
+    }
+}
+
 extension Cockpit {
     var sentCampaigns: [SentCampaign] {
-        let document = Document()
-        return options.editor?.published?.edits.revisions.flatMap(\.edits).compactMap { SentCampaign($0, document) }
-            ?? []
+        sentCampaignCache.withLock { cache in
+            cache.update(from: options.editor?.published?.edits.revisions ?? [])
+            return cache.all
+        }
     }
 
     func sentCampaign(_ name: String) -> SentCampaign? {
         sentCampaigns.first { $0.name == name || $0.playbook == name }
-    }
-}
-
-extension RuleFile {
-    /// Returns the consent that the compiler gives a new playbook to this destination, or nil for the usual ones.
-    func consent(for destination: String) -> String? {
-        let object = Edit.Object(kind: .playbook, name: Digest.zero.short)
-        let sample = Edit(
-            object: object, change: .set("{ trigger: { once: 2026-01-01T00:00:00Z }, to: '\(destination)' }"))
-        return applying([sample]).compiled.version.playbooks.first { $0.name == object.name }?.consent
     }
 }

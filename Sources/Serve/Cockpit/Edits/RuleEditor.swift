@@ -22,6 +22,8 @@ package protocol RuleFile: Sendable {
     var presets: [String] { get }
     /// The destinations that can take actions.
     var destinations: [(name: String, kind: String)] { get }
+    /// Returns the consent of a new playbook to this destination. Nil stands for all consents.
+    func consent(for destination: String) -> String?
     func definitions(ofPreset name: String) -> Definitions?
     func base(of object: Edit.Object) -> Digest?
     /// The log names the file's environment variables in an edit's unchanged values. The page shows their values.

@@ -1,6 +1,6 @@
 // One-off campaigns: creating one from a selection, sending it or downloading its recipients, and deleting it.
 import { names, segments, session, address, ask, href, isFiles, learn, loadSegments, may, renew, url } from './api.js';
-import { h, t, clock, day, icon, note, ownName, pct, playbookName } from './ui.js';
+import { h, t, clock, day, icon, note, ownName, playbookName } from './ui.js';
 import { download, inputField, InvalidField, openDialog, selectField } from './dialog.js';
 import { editButton, loadEdits, mayManage } from './edits.js';
 import { inWords } from './meaning.js';
@@ -64,11 +64,15 @@ function settings(values) {
   };
 }
 
-/** @type {(parameters: Object, words: {done: string, taken: string}) => Promise<void>} */
-async function create(parameters, { done, taken }) {
-  const created = await ask('campaigns', { ...parameters, sort: null }, {}).catch(error => {
+/** @type {(parameters: Object, taken: string) => Promise<{recipients: number, held_out: number, left_out: number}>} */
+const draw = (parameters, taken) =>
+  ask('campaigns', { ...parameters, sort: null }, {}).catch(error => {
     throw error.status === 409 ? new InvalidField('name', t(taken)) : error;
   });
+
+/** @type {(parameters: Object, words: {done: string, taken: string}) => Promise<void>} */
+async function create(parameters, { done, taken }) {
+  const created = await draw(parameters, taken);
   // The names now include the campaign. If they cannot be read, it has still been created.
   await learn().catch(() => {});
   const words = t(done, { a: created.recipients, b: created.held_out, c: created.left_out });
@@ -101,14 +105,14 @@ export const quietNotice = until => until && caution(t('campaign.quiet', { time:
 
 /** @type {(parameters: Object) => Promise<boolean>} Says who would get the campaign, and sends it if the user agrees. */
 async function confirmAndSend(parameters) {
-  const { name, where, to, holdout } = parameters,
-    [all, { total }] = await Promise.all([ask('count', { where }), ask('count', { where, contactable: 1 })]),
+  const { name, where, to } = parameters,
+    { recipients: n, held_out: held, left_out: left } = await draw({ ...parameters, preview: 1 }, 'oneoff.sent.before'),
     quiet = quietNotice((await ask('campaigns')).quiet_until),
-    title = t('oneoff.confirm', { name, n: Math.ceil(total * (1 - holdout)) }),
-    text = t('oneoff.confirm.text', { a: all.total, b: total, c: pct(holdout), to: ownName(to) }),
+    title = t('oneoff.confirm', { name, n }),
+    text = t('oneoff.confirm.text', { a: n + held + left, b: n + held, c: held, to: ownName(to) }),
     // The focus starts on the text, so that a repeated Enter does nothing.
     fields = [h('p', { tabindex: -1, autofocus: true }, where ? inWords(where) : t('audience.all')), quiet];
-  if (!total) throw new InvalidField('', t('oneoff.nobody'));
+  if (!n && !held) throw new InvalidField('', t('oneoff.nobody'));
   let isSent = false;
   const dialog = openDialog({ title, text, action: t(quiet ? 'oneoff.send.later' : 'oneoff.send.now'), fields }, async () => {
     // A failed request may still have taken effect. Only the same name keeps a retry from sending twice.
