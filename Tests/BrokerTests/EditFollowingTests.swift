@@ -13,7 +13,7 @@ private struct EditedShop {
     let daemon: DaemonProcess
     let port: Int
     private var revision = 0
-    private var time = TrustedClock.systemClocks().real
+    private(set) var time = TrustedClock.systemClocks().real
 
     init(_ kinds: [String: String], _ configure: (DeliveryFixture) throws -> Void) throws {
         let topics = try DaemonFixture(
@@ -94,6 +94,27 @@ extension BrokerTests {
             try fixture.awaitSettled("crm", read: 1)
             #expect(try fixture.receivers.taken("crm").flatMap(\.profiles).map(\.tags) == [["big": true]])
             withExtendedLifetime((shop, cockpit, restarted)) {}
+        }
+
+        @Test func aWithdrawnActionLeavesTheRecipientsFile() throws {
+            var shop = try EditedShop(["hook": "webhook"]) { try $0.add("hook", "events: [warnings]") }
+            let cockpit = try DaemonProcess(shop.fixture.yaml, subcommand: "cockpit").awaitReady()
+            let socket = shop.fixture.topics.folder.url("socket").path
+            func awaitFile(_ lines: [Substring]) throws {
+                let url = "http://localhost/v1/campaigns/Sale/recipients?columns=mail"
+                try wait(for: "\(lines)", context: cockpit.log) {
+                    try Command.run("curl", ["-s", "--unix-socket", socket, url]).outputText
+                        .trimmingPrefix("\u{FEFF}").split(whereSeparator: \.isNewline) == lines
+                }
+            }
+            try shop.buy("ann")
+            let trigger = #""trigger":{"once":"\#(CivilTime.text(shop.time - 3_600_000))"}"#
+            try shop.publish(.playbook, "sale", .set(#"{\#(trigger),"holdout":0,"to":"hook","with":{"label":"Sale"}}"#))
+            try shop.buy("ann")
+            try awaitFile(["customer_id", "ann"])
+            try shop.publish(.playbook, "sale", .revert)
+            try awaitFile(["customer_id"])
+            withExtendedLifetime(shop) {}
         }
 
         @Test func anActionGoesWhereTheRulesThatMadeItSay() throws {

@@ -194,36 +194,65 @@ private func tag(_ name: String, _ rule: String = "orders_total > 1") -> String 
         #expect(shop.version.playbooks.map(\.name) == ["back"])
     }
 
-    @Test(arguments: ["spring", "=1+1", "<b>a: b #c/🎉", String(repeating: "长", count: 85)])
-    func aSentCampaignKeepsItsNameAndRecipients(name: String) throws {
+    /// The destination checks `sms` as its own consent, as the usual one, or as one of all. Later it is removed.
+    @Test(
+        arguments: zip(
+            ["spring", "=1+1", "<b>a: b #c/🎉", String(repeating: "长", count: 85)],
+            ["consent: mail", "consent: sms", "", "consent: mail"]))
+    func aSentCampaignKeepsItsNameAndRecipients(name: String, contact: String) throws {
         let (folder, runs) = (try TemporaryFolder(), try BacktestRuns())
         defer { withExtendedLifetime((folder, runs)) {} }
+        let consents = "attributes: { mail: consent, sms: consent }\n"
         let text =
-            EditedShop.text.replacing("to: crm", with: "to: crm, consent: sms")
-            + "attributes: { mail: consent, sms: consent }\ncontact: { consent: mail }\n"
-        let people = ["sent": "", "held": "", "skipped": "", "no_mail": #""mail":false"#, "no_sms": #""sms":false"#]
+            EditedShop.text.replacing("to: crm", with: contact == "consent: mail" ? "to: crm, consent: sms" : "to: crm")
+            + consents + "contact: { \(contact) }\n"
+        let later = EditedShop.text.split(separator: "destinations:")[0] + consents + "contact: { consent: mail }\n"
+        let people = [
+            "sent": "", "held": "", "skipped": "", "withdrawn": "", "erased": "", "no_mail": #""mail":false"#,
+            "no_sms": #""sms":false"#,
+        ]
         let events = people.map {
             #"{"type":"click","event_id":"\#($0)","customer_id":"\#($0)","attributes":{\#($1)},"#
                 + #""occurred_at":"2026-01-01T00:00:00Z"}\#n"#
         }
-        try shop.rewriteFile(text)
-        shop.shards.start([try SavedState.read(runs.state(runs.write(events.joined()), runs.write(text)))])
+        func load(_ text: String) throws {
+            try shop.rewriteFile(text)
+            shop.shards.start([try SavedState.read(runs.state(runs.write(events.joined()), runs.write(text)))])
+        }
+        try load(text)
         func restart() throws {
             try shop.recorder.withLock { $0 = try CampaignRecorder(folder.url("db").path, CampaignSettings()) { _ in } }
         }
         try restart()
         let query = ["name": name, "to": "crm", "holdout": "0", "where": "!has(customer.mail)"]
-        #expect(try shop.send(HTTPRequest("/v1/campaigns", query, post: []))["left_out"] as? Int == 1)
+        for query in [query.merging(["preview": "1"]) { $1 }, query] {
+            #expect(shop.head == 0)
+            let counts = try shop.send(HTTPRequest("/v1/campaigns", query, post: []))
+            #expect(["recipients", "left_out"].map { counts[$0] as? Int } == [5, 1])
+        }
         let playbook = try #require(shop.version.playbooks.last)
         #expect(playbook.name.wholeMatch(of: /[A-Za-z0-9_-]{1,64}/) != nil)
         let record = CampaignRecord(name: playbook.name, kind: .playbook, phase: playbook.phase, window: 1)
-        let entries = ["sent", "held", "no_mail", "no_sms", "unknown"].map {
+        let entries = ["sent", "held", "no_mail", "no_sms", "unknown", "withdrawn", "erased"].map {
             TrialEvent.entered(
                 record, .init(customer: Array($0.utf8), arm: $0 == "held" ? "holdout" : "action", enteredAt: 1))
         }
-        try shop.recorder.withLock { try $0?.record(entries, offsets: [:], of: "trials") }
+        let withdrawals = ["withdrawn": "removed", "sent": "merged"].compactMap { id, reason in
+            let event = """
+                {"id":"1","type":"rfm.action.withdrawn.v1","data":{"customer_id":"\(id)","playbook":"\(playbook.name)",
+                "reason":"\(reason)","decided_at":"2026-01-01T00:00:00Z"}}
+                """
+            return Array(event.utf8).withUnsafeBytes {
+                TrialEventParser().parse(RawRecord(offset: 0, timestamp: nil, key: nil, value: $0, message: nil)) { [] }
+            }
+        }
+        try shop.recorder.withLock { try $0?.record(withdrawals + entries, offsets: [:], of: "trials") }
+        try load(String(later))
+        let end = try shop.cockpit.editState().end(ofOneOff: .init(kind: .playbook, name: playbook.name))
+        #expect(end != nil, "an unusable campaign is retired too")
         try shop.post(change("pause", playbook.name, "{}"))
         try restart()
+        shop.recorder.withLock { $0?.store.exclude { $0 == Array("erased".utf8) ? .init(at: 2, day: 0) : nil } }
         for key in [name, playbook.name] {
             let listed = try #require(shop.send(HTTPRequest("/v1/campaigns", ["name": key])).rows("campaigns").first)
             #expect(listed["name"] as? String == name && listed["playbook"] as? String == playbook.name)
@@ -233,6 +262,21 @@ private func tag(_ name: String, _ rule: String = "orders_total > 1") -> String 
             try shop.send(HTTPRequest("/v1/campaigns", ["name": key], post: []), expecting: 409)
         }
         #expect(shop.logged.withLock { $0 } == ["梅 POST \(name)"])
+    }
+
+    @Test func aRevisionIsSearchedForCampaignsOnlyOnce() {
+        var revisions = ["a", "b", "c"].map { name in
+            let text = #"{"trigger":{"once":"2026-01-01T00:00:00Z"},"with":{"label":"\#(name)"}}"#
+            let edit = Edit(object: .init(kind: .playbook, name: name), change: .set(text))
+            return EditLog(group: "rfmd").next([edit], by: "li", at: 1)
+        }
+        var sent = SentCampaigns()
+        sent.update(from: [revisions[0]])
+        revisions[0].edits = []
+        for _ in 0..<2 { sent.update(from: revisions) }
+        #expect(sent.all.map(\.name) == ["a", "b", "c"])
+        sent.update(from: [revisions[1]])
+        #expect(sent.all.map(\.name) == ["b"], "a replaced log is read again")
     }
 
     @Test func anEditorCanOnlyPauseAndNeedsNoShardForThat() throws {
