@@ -13,8 +13,12 @@ private final class InputCluster: RestoreCluster, LogReader {
     var reader: any LogReader { self }
     private let times: [[Int64]]
     private let start: Int64
+    /// The number of offsets without a record before `start`.
+    private let hole: Int64
 
-    init(_ times: [[Int64]], start: Int64 = 0) { (self.times, self.start) = (times, start) }
+    init(_ times: [[Int64]], start: Int64 = 0, hole: Int64 = 0) {
+        (self.times, self.start, self.hole) = (times, start, hole)
+    }
 
     private func records(_ partition: TopicPartition) -> [RawRecord] {
         zip(start..., times[Int(partition.partition)]).map {
@@ -27,7 +31,7 @@ private final class InputCluster: RestoreCluster, LogReader {
         records(partition).first { $0.timestamp ?? 0 >= time }?.offset
     }
     func range(of partition: TopicPartition) -> (first: Int64, end: Int64) {
-        (start, start + Int64(records(partition).count))
+        (start - hole, start + Int64(records(partition).count))
     }
     func read(
         _ partition: TopicPartition, from: Int64, end: Int64, progress: () throws(TransportFailure) -> Void,
@@ -73,6 +77,13 @@ private final class InputCluster: RestoreCluster, LogReader {
     @Test(arguments: [0, 5] as [Int64]) func requestsThatExpiredAfterAMoveAreReported(start: Int64) throws {
         let plan = try InputCluster([[600]], start: start).plan(requestsFrom: InputCluster([[], [499, 500]]))
         #expect(plan.doubts.contains { $0.contains("'erase'") } == (start > 0))
+    }
+
+    @Test(arguments: [400, 600] as [Int64]) func anOffsetWithoutARecordHidesNoLoss(oldest: Int64) throws {
+        let cluster = InputCluster([[oldest, 700]], start: 5, hole: 1)
+        #expect(try cluster.plan().losses.isEmpty == (oldest < 500))
+        let plan = try cluster.plan(requestsFrom: InputCluster([[], [499, 500]]))
+        #expect(plan.doubts.contains { $0.contains("'erase'") } == (oldest > 500))
     }
 
     @Test func resumingByTimeAllowsForSlowClocksAndUnreadPartitions() throws {

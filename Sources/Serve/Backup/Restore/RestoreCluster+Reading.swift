@@ -128,6 +128,13 @@ extension RestoreCluster {
         try zip(partitions(of: topic), offsets).filter { try range(of: $0).first > $1 }.map(\.0)
     }
 
+    /// Returns the partitions that have deleted records, and keep none from before `time`. Offsets cannot tell, because
+    /// compaction and transactions leave some without a record.
+    func expired(in topic: String, since time: Int64) throws -> [TopicPartition] {
+        try zip(partitions(of: topic), offsets(in: topic, at: time))
+            .filter { try range(of: $0).first > 0 && first(in: $0, end: $1) == nil }.map(\.0)
+    }
+
     /// Waits until everything that was committed can be read. The brokers abort a killed daemon's transactions once
     /// they time out.
     func awaitTransactions(in topics: [String]) throws {

@@ -103,9 +103,9 @@ package struct RestorePlan {
         let ignored = ["events", "dead_letters", "journal", "intake", "relay", "requests"].map { backup.topics[$0] }
         func lacksGap(_ topic: String, continuedIn name: String) throws -> Bool {
             // After an earlier restore from this backup, the gap continues in the restored topic.
-            let since = origin.id == cluster.id && name == topic ? [] : try cluster.offsets(in: name, at: backup.time)
+            let isContinued = origin.id != cluster.id || name != topic
             return try originOffsets[topic].map { try origin.expired(in: topic, from: $0) } != []
-                || cluster.expired(in: name, from: since.map { max(0, $0 - 1) }) != []
+                || isContinued && !cluster.expired(in: name, since: backup.time).isEmpty
         }
         unreadable = try backup.outputs.keys.sorted().filter {
             try !ignored.contains($0) && lacksGap($0, continuedIn: $0)
@@ -180,9 +180,8 @@ package struct RestorePlan {
         if time > needed {
             return doubts.append("\(topic): --from skips any record between \(CivilTime.text(since)) and \(place)")
         }
-        // A partition that has deleted records must still reach back to that time.
-        let before = try same ?? cluster.offsets(in: topic, at: since).map { max(0, $0 - 1) }
-        try noteLoss(in: cluster.expired(in: topic, from: before), since: since)
+        let expired = try same.map { try cluster.expired(in: topic, from: $0) }
+        try noteLoss(in: expired ?? cluster.expired(in: topic, since: since), since: since)
         if (backup.sources[topic] == nil ? replaced.map(\.key) : [topic]).contains(where: { originOffsets[$0] == nil })
         {
             doubts.append("\(topic): records since \(CivilTime.text(since)) that only the former topic received")
