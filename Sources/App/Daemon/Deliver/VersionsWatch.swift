@@ -11,7 +11,7 @@ final class VersionsWatch: Sendable {
     private let known: KnownRefusals
     private let configuration: Mutex<LiveConfiguration>
     /// Nil until the first read has ended or failed.
-    private let published = Mutex<PublishedFits?>(nil)
+    let published = Mutex<PublishedFits?>(nil)
     private let client: ClientOptions
     let partition: TopicPartition
     private let logger: Logger
@@ -83,13 +83,14 @@ final class VersionsWatch: Sendable {
     }
 
     /// Loads the records from `next` on, or all of them if the topic was replaced. Returns the offset after them.
-    private func load(from next: Int64, _ reader: any LogReader) throws(TransportFailure) -> Int64 {
+    func load(from next: Int64, _ reader: any LogReader) throws(TransportFailure) -> Int64 {
         let (start, end) = (clock.now(), try reader.range(of: partition).end)
         let first = end < next ? 0 : next
         var fits = published.withLock { first == 0 ? nil : $0 } ?? PublishedFits(group: client.group)
+        let followsEdits = configuration.withLock { $0.editing != nil }
         func add(_ record: RawRecord) {
             known.load(key: record.key, value: record.value)
-            fits.add(record)
+            if followsEdits { fits.add(record) }
         }
         if first < end { try reader.read(partition, from: first, end: end, progress: {}, body: add) }
         published.withLock { [fits] in $0 = fits }
