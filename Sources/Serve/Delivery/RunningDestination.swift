@@ -16,6 +16,7 @@ package enum DeliveryEvent: Sendable {
     /// The stored offset is beyond the partition's end offset.
     case topicReplaced(TopicPartition)
     case unreadable(String, offset: Int64)
+    case unknownDestination(String)
     /// A table is loaded in full, for this reason.
     case loadsTable(String)
     case rowSkipped(TopicPartition, offset: Int64)

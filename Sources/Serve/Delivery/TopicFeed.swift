@@ -217,6 +217,10 @@ final class TopicFeed {
         if let action = event.action {
             guard partition.topic == topics.actions else { return nil }
             if clock.now() - event.time > ActionHold.lateness { hasLateRecord = true }
+            let known = destination.actions.allRoutes
+            if let name = destination.actions.destination(of: action), !known.isEmpty, known[name] == nil {
+                report(.unknownDestination(name))
+            }
             return DeliveryQueue.Entry(event, action, body: body, for: destination)
         }
         if destination.withholds(event) { return nil }

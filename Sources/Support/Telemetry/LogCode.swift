@@ -149,6 +149,7 @@ package enum LogCode: String, Sendable, CaseIterable {
     case noDestinations = "no_destinations"
     case destinationStarted = "destination_started"
     case destinationRemoved = "destination_removed"
+    case destinationUnknown = "destination_unknown"
     case destinationBeginsTopic = "destination_begins_topic"
     case destinationPaused = "destination_paused"
     case destinationResumed = "destination_resumed"

@@ -122,12 +122,14 @@ package final class DeliveryService: Sendable {
             (slot.configured, slot.isRemoved) = (configured, false)
             new.append(slot)
         }
+        for name in QueueFolder.names(in: folder) where !new.map(\.name).contains(name) {
+            let remedy = "if it was renamed, restore the name to send its queued and unread messages"
+            logger.log(
+                .notice, .destinationRemoved, "a destination was removed, but its queue is kept",
+                [("destination", name), ("file", DeliveryQueue.path(of: name, in: folder)), ("remedy", remedy)],
+                id: name)
+        }
         for var slot in old {
-            if !slot.isRemoved && slot.configured.destination.kind != .postgres {
-                logger.notice(
-                    .destinationRemoved, "a destination was removed, but its queue is kept",
-                    [("destination", slot.name), ("file", DeliveryQueue.path(of: slot.name, in: folder))])
-            }
             slot.restart()
             slot.isRemoved = true
             new.append(slot)

@@ -34,6 +34,11 @@ final class DestinationLog: Sendable {
             logger.log(
                 .warning, .deliveryRecordSkipped, "skipping a record that is not an rfmd event",
                 [destination, ("topic", topic), ("offset", String(offset))], id: "unreadable \(name)")
+        case .unknownDestination(let name):
+            let remedy = "add it and reload; a new one needs 'start: earliest', which also sends its earlier events"
+            logger.log(
+                .warning, .destinationUnknown, "an action's destination is not in the sender's file",
+                [("destination", name), ("remedy", remedy)], id: "unknown \(name)")
         case .loadsTable(let reason):
             logger.notice(.tableLoading, "loading all profiles into a table", [destination, ("reason", reason)])
         case .rowSkipped(let partition, let offset):

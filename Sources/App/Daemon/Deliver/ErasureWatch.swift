@@ -7,7 +7,6 @@ import Intake
 import KafkaTransport
 import Synchronization
 import Telemetry
-import TextIO
 import Worker
 
 final class ErasureWatch: Sendable {
@@ -73,12 +72,8 @@ final class ErasureWatch: Sendable {
         }
     }
 
-    /// Sweeps the idle queues. A queue is recognised by its lock file, because the folder may also hold other
-    /// databases.
     func sweepIdleQueues(_ known: KnownErasures, now: Int64) {
-        let files = Set(Files.names(inFolder: folder) ?? [])
-        for file in files where file.hasSuffix(".db") && files.contains("\(file).lock") {
-            let name = String(file.dropLast(".db".count))
+        for name in QueueFolder.names(in: folder) {
             let path = DeliveryQueue.path(of: name, in: folder)
             do throws(DatabaseFailure) {
                 try running.withLock { names throws(DatabaseFailure) in

@@ -6,6 +6,7 @@ import Glibc
 import History
 import Model
 import Settings
+import TextIO
 
 package struct QueueFolder {
     package let path: String
@@ -25,6 +26,14 @@ package struct QueueFolder {
         _ = setgroups(0, nil)
         guard setgid(owner.st_gid) == 0, setuid(owner.st_uid) == 0 else {
             throw TextFailure(text: "cannot become the owner of \(path): run this command as that user")
+        }
+    }
+
+    /// A queue is recognised by its lock file, because the folder may also hold other databases.
+    static func names(in folder: String) -> [String] {
+        let files = Set(Files.names(inFolder: folder) ?? [])
+        return files.filter { $0.hasSuffix(".db") && files.contains("\($0).lock") }.map {
+            String($0.dropLast(".db".count))
         }
     }
 
