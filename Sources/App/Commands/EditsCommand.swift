@@ -16,8 +16,13 @@ enum EditsCommand {
         let list = list(published, file)
         if invocation.flags.contains("discard") {
             if published.edits.revisions.latestEdits.isEmpty { return printOut("There are no edits.\n") }
-            printError(list.map { $0 + "\n" }.joined())
-            try invocation.confirm("Only the file's rules will apply, and its paused playbooks will run. Discard?")
+            let advice = [
+                "To keep the edits, first move them into the file with 'rfmd edits', and run 'rfmd reload' on every machine.",
+                "Only the file's rules will apply, and its paused playbooks will run. Nothing that is sent can be taken back.",
+                "While editing is on, a manager can undo this in the cockpit's history, unless it ends a one-off campaign.",
+            ]
+            printError((list + advice).map { $0 + "\n" }.joined())
+            try invocation.confirm("Discard?", risk: "this can change the running rules")
             try VersionsTopic(file)?.discard(published.edits, of: file)
             return printOut("Discarded the edits and pauses. They stay in the cockpit's history.\n")
         }

@@ -1,5 +1,6 @@
 // Loads the configuration file given on the command line. If none was given and the default file is missing, explains
 // what to do.
+import Codec
 import Config
 import Daemon
 import Glibc
@@ -31,7 +32,13 @@ extension Invocation {
     /// need no access to Kafka, so a failure is only a warning.
     func addingEdits(to file: Configuration) -> Configuration {
         guard file.settings.cockpit.allowsEditing, value("state") == nil else { return file }
-        do { return file.edited(by: try VersionsTopic.read(Configuration.load(configPath))).configuration } catch {
+        do {
+            let edited = file.edited(by: try VersionsTopic.read(Configuration.load(configPath)))
+            for object in edited.states.filter({ $1 == .overridden }).keys.map({ "\($0.kind) '\($0.name)'" }).sorted() {
+                printError("The file overrides the cockpit's edit of the \(ShellText.escaped(object)).\n")
+            }
+            return edited.configuration
+        } catch {
             let reason = (error as? SettingsProblems)?.problems.first?.message ?? failureText(error)
             printError("rfmd \(command): warning: using the file's rules without the cockpit's edits: \(reason)\n")
             return file

@@ -23,10 +23,10 @@ extension Invocation {
     }
 
     /// Returns only if --yes was given or the user agrees.
-    func confirm(_ question: String) throws {
+    func confirm(_ question: String, risk: String = "this cannot be undone") throws {
         if flags.contains("yes") { return }
         guard let prompt = Prompt() else {
-            throw usageError("this cannot be undone, and there is no terminal for a confirmation prompt: add --yes")
+            throw usageError("\(risk), and there is no terminal for a confirmation prompt: add --yes")
         }
         let answer = prompt.ask("\(question) (yes/no)", suggestion: "no") {
             ["y", "yes", "n", "no"].contains($0.lowercased()) ? nil : "Answer yes or no."
