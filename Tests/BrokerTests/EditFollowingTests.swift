@@ -117,6 +117,64 @@ extension BrokerTests {
             withExtendedLifetime(shop) {}
         }
 
+        @Test func aRenamedDestinationTakesItsActionsOrTheLogSaysWhatToDo() throws {
+            var shop = try EditedShop(["old": "webhook", "new": "webhook"]) { fixture in
+                fixture.baseYAML += """
+
+                    tags: [{ name: big, when: spend_total >= 500 }]
+                    playbooks: [{ name: thanks, trigger: { tag: big }, holdout: 0%, to: old }]
+                    """
+                try fixture.add("old")
+            }
+            let fixture = shop.fixture
+            let first = try fixture.start()
+            try fixture.awaitStatus("old") { $0.lag != nil }
+            try first.stop()
+            try shop.publish(.playbook, "thanks", .remove)
+            try shop.publish(.playbook, "edited", .set("{ trigger: { tag: big }, holdout: 0%, to: old }"))
+            try shop.buy("ann")
+            try shop.publish(.playbook, "thanks", .revert)
+            try shop.publish(.playbook, "edited", .revert)
+            try shop.buy("bo")
+
+            fixture.baseYAML.replace("to: old", with: "to: new")
+            fixture.destinations = [try fixture.receivers.destination("new", "start: earliest")]
+            let sender = try fixture.start()
+            try fixture.awaitSettled("new", read: 3)
+            #expect(try fixture.receivers.events("new").map(\.customer) == ["bo"])
+            #expect(sender.log.contains(/code=destination_unknown.*destination=old/))
+            #expect(sender.log.contains(/code=destination_removed.*restore the name/))
+        }
+
+        /// No cockpit runs.
+        @Test func aMovedEditStaysDeletedAfterAReloadOrARestart() throws {
+            var shop = try EditedShop(["hook": "webhook"]) { try $0.add("hook") }
+            let (yaml, daemon, folder) = (shop.fixture.yaml, shop.daemon, shop.fixture.topics.folder)
+            func rfmd(_ arguments: String...) throws -> String {
+                let result = try Command.run(
+                    try Repository.binary(), arguments + ["--config", try folder.write(yaml, to: "first.yaml")])
+                return result.outputText + result.errorText
+            }
+            func edited() throws -> [Substring] { try rfmd("edits").matches(of: /tag (\w+) .*: in force/).map(\.1) }
+            func file(_ tags: String...) -> String {
+                yaml + "tags:\n" + tags.map { "  - { name: \($0), when: spend_total > 5 }\n" }.joined()
+            }
+            for name in ["one", "two", "kept"] { try shop.publish(.tag, name, .set("when: spend_total > 5")) }
+            #expect(try rfmd("whatif", folder.write(file("one"), to: "next.yaml")).contains("edit of the tag 'one'"))
+            let prompt = try rfmd("edits", "--discard")
+            #expect(prompt.contains("'rfmd reload'") && !prompt.contains("cannot be undone"))
+
+            #expect(try daemon.reload(file("one", "two")) == nil)
+            #expect(try edited() == ["one", "two", "kept"], "a daemon with the first file still needs them")
+            #expect(!daemon.log.contains("is added"))
+            #expect(try daemon.reload(file("two")) == nil)
+            #expect(try edited() == ["two", "kept"])
+            #expect(daemon.log.contains("the tag 'one' is removed"))
+            try daemon.stop()
+            try DaemonProcess(yaml).awaitReady().stop()
+            #expect(try edited() == ["kept"])
+        }
+
         @Test func anActionGoesWhereTheRulesThatMadeItSay() throws {
             var shop = try EditedShop(["hook": "webhook", "other": "webhook"]) { fixture in
                 for name in ["hook", "other"] { try fixture.add(name, "events: [warnings]") }

@@ -150,6 +150,9 @@ package struct DaemonProcess {
             }
         }
         preparation.checkIdentity = { [configuration] in IdentityCheck.problem(existing: $0, configuration, client) }
+        preparation.finish = { [configuration, logger] () throws(TransportFailure) in
+            try OverriddenEdits(file: configuration).retireReturning(FitCatalog(), client, logger)
+        }
         let lookup = TopicLookup(preparation)
         notifier.status("waiting for the brokers at \(client.bootstrap)")
         var nextNotifyAt: Int64 = 0

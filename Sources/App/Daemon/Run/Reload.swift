@@ -127,16 +127,21 @@ final class Reload {
             VersionCompatibility.problem(of: edited, after: service.edited.compiled)
             ?? fits?.problem(of: edited, after: service.fitStatus?.inForce?.fit)
         if let problem { return reject([problem]) }
-        prepareTopics(next, service.environment.client)
+        prepareTopics(next, service.environment.client, service.fits)
     }
 
-    private func prepareTopics(_ next: Configuration, _ client: ClientOptions) {
+    private func prepareTopics(_ next: Configuration, _ client: ClientOptions, _ fits: FitCatalog) {
         let known = running.outputs.eventTopics(of: running.version)
         let addsProfiles = next.version.writesProfiles && !running.version.writesProfiles
-        if !addsProfiles && next.outputs.eventTopics(of: next.version).allSatisfy(known.contains) { return apply(next) }
+        let hasTopics = !addsProfiles && next.outputs.eventTopics(of: next.version).allSatisfy(known.contains)
+        if hasTopics && OverriddenEdits(file: next).saved == nil { return apply(next) }
         do throws(TransportFailure) {
             let admin = try client.admin()
-            attempt = Attempt(next: next, step: .preparingTopics(admin, TopicLookup(TopicPreparation(next, admin))))
+            var preparation = TopicPreparation(next, admin)
+            preparation.finish = { [logger] () throws(TransportFailure) in
+                try OverriddenEdits(file: next).retireReturning(fits, client, logger)
+            }
+            attempt = Attempt(next: next, step: .preparingTopics(admin, TopicLookup(preparation)))
         } catch { reject([error.text]) }
     }
 
@@ -149,9 +154,10 @@ final class Reload {
             MemoryLimit.logBudget(
                 next.version, partitions: Int(target.service.environment.partitions), logger)
         }
+        let before = PortraitNames(target.service.edited.configuration)
         target.service.apply(next)
         target.health.recordReload(next)
-        let changes = PortraitNames(next).changes(since: PortraitNames(running)).map(\.text)
+        let changes = PortraitNames(target.service.edited.configuration).changes(since: before).map(\.text)
         running = next
         saveNames()
         logger.notice(
@@ -163,7 +169,10 @@ final class Reload {
 
     private func saveNames() {
         hasSavedNames = true
-        do throws(TextFailure) { try PortraitNames(running).save(to: running.portraitNamesPath) } catch {
+        do throws(TextFailure) {
+            try OverriddenEdits(file: running).save(target?.service.fits.current?.edits)
+            try PortraitNames(running).save(to: running.portraitNamesPath)
+        } catch {
             logger.warning(
                 .snapshotFolderUnwritable, "'rfmd validate' will not be able to warn before values are deleted",
                 [("reason", error.text)])

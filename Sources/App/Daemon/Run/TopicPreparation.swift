@@ -64,6 +64,8 @@ package struct TopicPreparation: Sendable {
     var checkUpgrade: @Sendable (Int32) -> Problem? = { _ in nil }
     /// Runs before any topic is created. It receives the partition counts of the existing topics.
     package var checkIdentity: @Sendable ([String: Int32]) -> Problem? = { _ in nil }
+    /// Runs last, once the topics exist and every check has passed.
+    var finish: @Sendable () throws(TransportFailure) -> Void = {}
     /// Runs first, with the existing topics. Returns the reason if a restore is unfinished, or is needed.
     var checkRestore: @Sendable ([String: Int32]) throws(TransportFailure) -> String? = { _ in nil }
     var retention: ErasureRetention?
@@ -210,6 +212,7 @@ package struct TopicPreparation: Sendable {
         }
         result.warnings += TopicPreparation.durabilityWarnings(
             requiredTopics.map(\.name), try admin.minReplicaCounts(), configurations)
+        try finish()
         return .success(result)
     }
 
