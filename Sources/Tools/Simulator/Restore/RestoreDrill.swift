@@ -107,7 +107,7 @@ final class RestoreDrill {
         _ name: String, mayFail: @autoclosure () -> Bool = false, _ body: @escaping (SimulatedCommand) throws -> Value
     ) throws(Violation) -> Value? {
         var problem = ""
-        for attempt in 1...16 where world.violations.isEmpty {
+        for attempt in 1...32 where world.violations.isEmpty {
             if attempt == 8 { faults.heal() }
             let process = faults.startCommand(name)
             var value: Value?
