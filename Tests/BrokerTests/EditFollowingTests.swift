@@ -33,13 +33,13 @@ private struct EditedShop {
         daemon = try DaemonProcess(fixture.yaml).awaitReady()
     }
 
-    mutating func publish(_ kind: Edit.Kind, _ name: String, _ change: Edit.Change) throws {
+    mutating func publish(_ kind: Edit.Kind, _ name: String, _ change: Edit.Change, at time: Int64 = 1) throws {
         revision += 1
         let file = try Configuration.load(text: Array(fixture.yaml.utf8), file: "test", isForKafka: false)
         let (nonce, object) = (Digest(high: 0, low: UInt64(revision)), Edit.Object(kind: kind, name: name))
         let edit = Edit(object: object, change: change, base: file.base(of: object))
         let (key, value) = EditLog(group: fixture.topics.group).record(
-            of: Revision(number: revision, nonce: nonce, author: "li", time: 1, edits: [edit]), id: nonce)
+            of: Revision(number: revision, nonce: nonce, author: "li", time: time, edits: [edit]), id: nonce)
         try fixture.topics.producer().send([NewRecord(key: key, value: value)], to: fixture.topics.outputs.versions)
         try daemon.awaitLog("revision=\(revision) author=li")
     }
@@ -159,12 +159,15 @@ extension BrokerTests {
             func file(_ tags: String...) -> String {
                 yaml + "tags:\n" + tags.map { "  - { name: \($0), when: spend_total > 5 }\n" }.joined()
             }
-            for name in ["one", "two", "kept"] { try shop.publish(.tag, name, .set("when: spend_total > 5")) }
+            for name in ["one", "two"] { try shop.publish(.tag, name, .set("when: spend_total > 5")) }
+            // Every file of this test is older than this edit, as on a machine that has missed an update.
+            try shop.publish(
+                .tag, "kept", .set("when: spend_total > 5"), at: TrustedClock.systemClocks().real + 3_600_000)
             #expect(try rfmd("whatif", folder.write(file("one"), to: "next.yaml")).contains("edit of the tag 'one'"))
             let prompt = try rfmd("edits", "--discard")
             #expect(prompt.contains("'rfmd reload'") && !prompt.contains("cannot be undone"))
 
-            #expect(try daemon.reload(file("one", "two")) == nil)
+            #expect(try daemon.reload(file("one", "two", "kept")) == nil)
             #expect(try edited() == ["one", "two", "kept"], "a daemon with the first file still needs them")
             #expect(!daemon.log.contains("is added"))
             #expect(try daemon.reload(file("two")) == nil)

@@ -79,8 +79,6 @@ package final class Cockpit: Sendable {
 
     let shards: FollowedShards
     let options: Options
-    /// Edits that a loaded file has overridden. They wait for the other daemons' reload, unless the file changes back.
-    let lapsedEdits = Mutex<Set<Edit>>([])
     let sentCampaignCache = Mutex(SentCampaigns())
     let fitter: Fitter
     let profiles: ProfileLookup

@@ -170,7 +170,7 @@ final class Reload {
     private func saveNames() {
         hasSavedNames = true
         do throws(TextFailure) {
-            try OverriddenEdits(file: running).save(target?.service.fits.current?.edits)
+            try OverriddenEdits(file: running).save(target?.service.fits.current?.edits, loadedFrom: path)
             try PortraitNames(running).save(to: running.portraitNamesPath)
         } catch {
             logger.warning(

@@ -5,7 +5,6 @@ import Engine
 import HTTPServer
 import Model
 import Rules
-import Synchronization
 import Worker
 
 extension Cockpit {
@@ -133,19 +132,12 @@ extension Cockpit {
     package func retireEdits() {
         guard let state = try? editState() else { return }
         let (file, edits) = (state.file, state.inForce.edits)
-        let overridden = edits.filter { $0.base != file.base(of: $0.object) }
-        let report = overridden.isEmpty ? nil : options.daemonReport?()
-        // If the daemon cannot be asked, the file may never have been loaded. Only a playbook is then safer gone.
-        let loaded = overridden.filter { edit in
-            report?.configurationLoadedAt.map { $0 >= file.changedAt }
-                ?? (edit.object.kind == .playbook && edit.base == nil)
-        }
-        lapsedEdits.withLock { $0 = $0.intersection(edits).union(loaded) }
+        let report = edits.contains { $0.base != file.base(of: $0.object) } ? options.daemonReport?() : nil
         let running = edits.isEmpty ? nil : try? fitter.shards.scanShards { $0.version }
         let retired = edits.filter { edit in
             let (object, base) = (edit.object, file.base(of: edit.object))
             if running != nil, let end = state.end(ofOneOff: object) { return end < shards.query { _ in }.asOf ?? .min }
-            if edit.base == base { return lapsedEdits.withLock { $0.contains(edit) } }
+            if edit.base == base { return false }
             let expected = state.inForce.compiled.version
             guard let running, running.allSatisfy({ $0.agrees(with: expected, on: object) }) else { return false }
             // If the edit was copied into the file, the shards look the same before and after the daemons' reload.
