@@ -41,10 +41,11 @@ final class DemoReceiver {
         self.handler = handler
     }
 
-    /// A YAML entry for `destinations` that sends all warnings to this receiver.
+    /// A YAML entry for `destinations` that sends one warning to this receiver. No playbook template has it as its
+    /// trigger, which would reveal the holdout.
     var destination: String {
         "{ name: demo-receiver, kind: webhook, url: '\(server.address)/', secrets: ['\(handler.secret.revealed())'], "
-            + "events: [warnings], start: earliest, concurrency: 4 }"
+            + "events: [warnings], warnings: [slipping], start: earliest, concurrency: 4 }"
     }
 
     /// Returns the receipts collected since the previous call.
