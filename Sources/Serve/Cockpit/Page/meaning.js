@@ -174,12 +174,14 @@ export function meaning(rule, field, { isSentence = false, isInForce = false } =
     if (node.not) return [h('b', { class: 'joint' }, t('not')), ' ', framed(told(node.not, isFilter))];
     const { joint } = node;
     return (isSentence ? deciding(node) : node.kids).map((kid, i) => {
-      const words = told(kid, isFilter, isFirst && !i);
+      const words = told(kid, isFilter, isFirst && !i),
+        // A list of values is worded with "or" too.
+        isList = isSentence && joint === 'and' && /\bin\s*\[[^\]]*,[^\]]*\]$/.test(masked(kid.text ?? ''));
       return h(
         'span',
         { class: `part ${joint}` },
         i ? (isFilter ? t(`clause.${joint}`) : [' ', h('b', { class: 'joint' }, t(joint)), ' ']) : null,
-        kid.joint === 'or' ? framed(words) : words,
+        kid.joint === 'or' || isList ? framed(words) : words,
       );
     });
   }
