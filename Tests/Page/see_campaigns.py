@@ -61,7 +61,7 @@ def own_campaigns_say_what_pays(place: Place) -> None:
                 " return [range.left, range.right].map(x => Math.sign(x - zero.left)); }"
             )
             expect(drawn == sides, f"the ends of the profit of {selector} lie at {drawn}")
-        expect_text(visit, card("call"), "Too early", "5,200 more customers")
+        expect_text(visit, card("call"), "No verdict yet", "5,200 more customers")
         expect_text(visit, f"{card('win_back')} .audience", 'the warning "Overdue"', "Total spend is at least ¥100")
         expect_text(visit, card("newsletter"), "Who: Recipients chosen in the other system")
         expect_text(visit, card("Autumn gift"), "Who: The selection was not recorded")

@@ -1,6 +1,6 @@
 // Previews, confirms and applies a change to the rules or playbooks.
 import { ask, learn, renew, session, Refusal } from './api.js';
-import { h, t, icon, note, ordered, ownName, rung, tagName } from './ui.js';
+import { h, t, icon, labelled, note, ordered, ownName, rung, tagName } from './ui.js';
 import { openDialog } from './dialog.js';
 import { difference, span } from './difference.js';
 import { caution } from './fit.js';
@@ -67,10 +67,13 @@ export async function apply(draft, onConflict) {
 export const tagChange = ({ tag, entering, leaving }) =>
   h('li', {}, h('span', { class: 'tag persona' }, tagName(tag)), ' ', t('preview.tag', { a: entering, b: leaving }));
 
-/** @type {(move: {ladder: string, from: ?string, to: string, customers: number}) => HTMLElement} */
-function move({ ladder, from, to, customers: n }) {
-  const count = h('b', {}, t('n.customers', { n }));
-  return h('li', { class: 'happening' }, from && rung(ladder, from), icon('right', 12), rung(ladder, to), count);
+/** @type {(move: {ladder: string, from: ?string, to: string, customers: number}, changes: Object[]) => HTMLElement} */
+function move({ ladder, from, to, customers: n }, changes) {
+  const count = h('b', {}, t('n.customers', { n })),
+    drafted = changes.find(({ kind, name }) => kind === 'ladder' && name === ladder)?.after,
+    labels = drafted?.rungs.find(({ name }) => name === to)?.label,
+    target = rung(ladder, to, labels && labelled({ name: to, labels }));
+  return h('li', { class: 'happening' }, from && rung(ladder, from), icon('right', 12), target, count);
 }
 
 /** @type {(change: import('./difference.js').Change, moves: Object[]) => (HTMLElement | false)} */
@@ -80,13 +83,15 @@ function graceCaution({ name, after }, moves) {
   return parseFloat(after?.grace) > 0 && moves.some(isDowngrade) && caution(t('edit.grace', { x: span(after.grace) }));
 }
 
-/** @type {(preview: Object) => Array} Who moves, and which destinations get events. */
-function impact({ changes, moves, moved, customers, tags = [], events }) {
+/** @type {(preview: Object, draft: Draft) => Array} Who moves, and which destinations get events. */
+function impact({ changes, moves, moved, customers, tags = [], events }, { undo }) {
   if (changes.every(({ kind }) => kind === 'playbook' || kind === 'pause') && !moved) return [];
-  const sent = events.filter(({ count }) => count > 0);
+  const sent = events.filter(({ count }) => count > 0),
+    keepsGrace = ({ before, after }) => [before, after].every(ladder => parseFloat(ladder?.grace) > 0);
   return [
     (moved > 0 || !tags.length) && h('h3', {}, t('rules.draft', { n: moved, all: customers })),
-    h('ul', { class: 'moves' }, moves.slice(0, MOST_MOVES).map(move), tags.map(tagChange)),
+    h('ul', { class: 'moves' }, moves.slice(0, MOST_MOVES).map(each => move(each, changes)), tags.map(tagChange)),
+    undo && changes.some(keepsGrace) && h('p', {}, t('edit.grace.undo')),
     changes.map(change => graceCaution(change, moves)),
     sent.map(({ destination: name, count: n }) => caution(t('edit.events', { name: ownName(name), n }))),
     !sent.length && h('p', {}, t('edit.events.none')),
@@ -105,7 +110,9 @@ export async function review(draft, { title, action = t('rule.apply'), body, onC
   const checkbox = h('input', { type: 'checkbox', name: 'confirm', required: true }),
     comment = h('span', { class: 'entry' }, h('input', { name: 'comment', maxlength: 100, autocomplete: 'off' })),
     summary = h('div', { class: 'review', tabindex: 0, autofocus: true }, preview.changes.map(difference));
-  summary.append(h('div', {}, impact(preview), body?.(preview)));
+  summary.append(h('div', {}, impact(preview, draft), body?.(preview)));
+  // A long review scrolls, so its warnings come first.
+  summary.prepend(...summary.querySelectorAll('.warning'));
   summary.prepend(...preview.holdout_seen_by.map(name => caution(t('edit.holdout', { name: ownName(name) }))));
   const confirmation = h('label', { class: 'warning' }, checkbox, t('edit.confirm')),
     commentField = h('label', { class: 'field' }, h('span', {}, t('edit.comment')), comment),

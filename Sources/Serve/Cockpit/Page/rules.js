@@ -269,7 +269,7 @@ function effects(x) {
     { title: t('preview'), note: t('preview.note'), kind: 'draft' },
     p.fit?.private && !x.edits ? caution(t('preview.refit')) : null,
     p.incomplete_customers ? caution(t('incomplete.text', { n: p.incomplete_customers })) : null,
-    ladders.map(sizes),
+    ladders.map(ladder => [sizes(ladder), h('p', { class: 'small' }, delays({ ...ladder, hold: 0 }) || '')]),
     p.moves.length
       ? [h('h3', {}, t('preview.moves')), h('ul', { class: 'moves' }, p.moves.slice(0, 12).map(move))]
       : null,

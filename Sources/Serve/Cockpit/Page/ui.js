@@ -217,8 +217,8 @@ export function colour(ladder, name) {
     isGrey = lost.length ? lost.some(r => r.name === name) : at === all.length - 1 && at > 0;
   return at < 0 || isGrey ? 'rank-last' : `rank-${Math.min(at + 1, 7)}`;
 }
-export const rung = (ladder, name) =>
-  h('span', { class: 'rung' }, mark(ladder, name), h('span', {}, rungName(ladder, name)));
+export const rung = (ladder, name, label = rungName(ladder, name)) =>
+  h('span', { class: 'rung' }, mark(ladder, name), h('span', {}, label));
 // What changed about a customer, or will: a rung, a warning or a tag.
 export function happening(x) {
   if (x.tag)
