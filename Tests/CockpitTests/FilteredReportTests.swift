@@ -30,6 +30,19 @@ import Testing
         #expect(try shop.checkCells(report) > (path == "/v1/revenue" ? 0 : 2))
     }
 
+    @Test func aFilteredMonthlyReportSaysSoAndHasNoSectionAboutTheWholeShop() throws {
+        let shop = try TestShop(["ann": [(100, 10), (1, 311)], "bob": [(1, 477)]], ladders: [PortraitShop.ladder])
+        func report(_ rule: String) -> String {
+            let month = String(dayText(TestShop.now / TestShop.day - 1).prefix(7))
+            let response = shop.cockpit.handle(HTTPRequest("/v1/report", ["month": month, "where": rule]))
+            guard case .whole(let bytes) = response.body else { return "" }
+            return String(decoding: bytes, as: UTF8.self)
+        }
+        let (whole, filtered) = (report(""), report("orders_total < 2"))
+        for text in ["788", "Rules to review"] { #expect(whole.contains(text) && !filtered.contains(text)) }
+        #expect(filtered.contains("477") && filtered.contains("this filter today: orders_total &lt; 2"))
+    }
+
     @Test func aMonthsLinkIncludesTheFilter() throws {
         let shop = try PortraitShop.random()
         let month = try #require(try shop.json("/v1/revenue", Self.filter).objects("months").last)
@@ -43,7 +56,7 @@ import Testing
         #expect(revenue.number("value") == 70 && revenue.number("previous") == 0)
     }
 
-    @Test func theHistoryIsNeitherReadNorWritten() throws {
+    @Test func theStoredTotalsAreNeitherReadNorWritten() throws {
         let shop = try TestShop(["ann": [(100, 10), (3, 10)], "bob": [(3, 70)]], ladders: [PortraitShop.ladder])
         let store = try HistoryStore(":memory:", .init(days: 10_000, bytes: 1 << 30))
         let (today, key) = (TestShop.now / TestShop.day, HistoryQueries.revenueKey("USD"))
@@ -56,7 +69,7 @@ import Testing
         let report = try shop.json("/v1/overview", ["where": "spend_total > 50"])
         #expect(report.objects("kpis").first { $0.string("id") == "value_at_risk" }?["previous"] is NSNull)
         let omitted = report.object("filter")["omitted"] as? [String]
-        #expect(omitted == ["rung_counts", "moves", "value_at_risk", "old_orders", "alerts"])
+        #expect(omitted == ["value_at_risk", "old_orders", "alerts"])
         // The unfiltered scan saves its results in the background, so they may not be stored yet.
         #expect(try store.dailyValues(key, from: today - 3, to: today - 3).values.allSatisfy { $0 == 8_000 })
     }

@@ -116,6 +116,30 @@ import Worker
             .number("value")
     }
 
+    @Test(arguments: [true, false]) func aFiltersPastEqualsThatOfAShopWithOnlyThoseCustomers(isRecorded: Bool) throws {
+        let repeats: [Event] = orders.filter { $0.daysAgo % 3 == 1 }.map {
+            (.purchase, $0.customer, $0.daysAgo / 2 - 6)
+        }
+        let events = orders + repeats + clicks(cookies: 20)
+        func past(_ events: [Event], _ filter: [String: String] = [:]) throws -> [String] {
+            let shop = try Shop(events).cockpit(isRecorded: isRecorded)
+            let (overview, tiers) = (try shop.json("/v1/overview", filter), try shop.json("/v1/tiers", filter))
+            let rows = [
+                overview.objects("kpis").filter { ["best", "churn_rate"].contains($0.string("id")) },
+                overview.objects("ladders")[0].objects("rungs"), tiers.objects("rungs"), tiers.objects("flows"),
+                try shop.json("/v1/trend", filter).objects("points").map { $0.object("customers") },
+            ]
+            let keys = ["value", "previous", "customers", "customers_before", "entered", "left", "active", "lost"]
+            return try rows.joined().map { row in
+                let listed = try (row["moved"] as? [String: String]).map { try shop.json("/v1/count", $0) }
+                return "\(keys.map(row.number) + [listed?.number("total")])"
+            } + shop.json("/v1/changes", filter).objects("rows").compactMap { $0.string("at") }
+        }
+        let filtered = try past(events, ["where": "orders_total > 1"])
+        #expect(try filtered == past(events.filter { repeats.map(\.customer).contains($0.customer) }))
+        #expect(try filtered != past(events))
+    }
+
     @Test(arguments: [true, false]) func tenThousandCookiesChangeNoFigure(isRecorded: Bool) throws {
         let shop = try Shop(orders + clicks(cookies: 10_000)).cockpit(isRecorded: isRecorded)
         #expect(try figures(shop) == figures(Shop(orders).cockpit(isRecorded: isRecorded)))

@@ -256,6 +256,9 @@ private func tag(_ name: String, _ rule: String = "orders_total > 1") -> String 
         for key in [name, playbook.name] {
             let listed = try #require(shop.send(HTTPRequest("/v1/campaigns", ["name": key])).rows("campaigns").first)
             #expect(listed["name"] as? String == name && listed["playbook"] as? String == playbook.name)
+            let filter = ["name": key, "where": "has(customer.mail) || has(customer.sms)"]
+            let filtered = try #require(shop.send(HTTPRequest("/v1/campaigns", filter)).rows("campaigns").first)
+            #expect(filtered["matching"] as? Int == 2 && filtered["entered"] as? Int == listed["entered"] as? Int)
             let request = HTTPRequest("/v1/campaigns/\(key)/recipients", ["columns": "mail"])
             #expect(
                 try lines(of: shop.cockpit.dispatch(request, over: .inProcess)) == ["customer_id,mail,sms", "sent,,"])

@@ -144,6 +144,15 @@ extension CampaignStore {
         }
     }
 
+    /// Counts the customers who have entered each campaign in any phase, among those whom `isCounted` accepts.
+    package func memberCounts(where isCounted: (_ id: [UInt8]) -> Bool) throws(DatabaseFailure) -> [String: Int] {
+        var counts: [String: Int] = [:]
+        try run("SELECT DISTINCT name, customer FROM members JOIN campaigns ON id = campaign WHERE customer > 0") {
+            if isCounted($0.bytes(1)) { counts[$0.text(0), default: 0] += 1 }
+        }
+        return counts
+    }
+
     /// Returns how many times a playbook skipped a customer during `span`, keyed by reason.
     package func skips(of playbook: String, in span: Range<Int64>) throws(DatabaseFailure) -> [String: Int] {
         var counts: [String: Int] = [:]

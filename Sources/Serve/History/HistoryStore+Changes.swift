@@ -4,9 +4,21 @@
 import Synchronization
 
 extension HistoryStore {
+    /// Some of the customers, by their numbers in this store.
+    package typealias Members = Set<Int64>
+
+    package func members(where isMember: (_ id: [UInt8]) -> Bool) throws(DatabaseFailure) -> Members {
+        var members = Members()
+        try run("SELECT id, name FROM customers WHERE name IS NOT NULL") {
+            if isMember($0.bytes(1)) { members.insert($0.number(0)) }
+        }
+        return members
+    }
+
     /// Selects changes. A nil property matches any value.
     package struct Filter: Sendable {
         package var customer: [UInt8]?
+        package var members: Members?
         package var ladder: String?
         package var from: String?
         package var to: String?
@@ -38,6 +50,11 @@ extension HistoryStore {
         }
         if let customer = filter.customer {
             addClause("customer = (SELECT id FROM customers WHERE name = ?)", .bytes(customer))
+        }
+        if let members = filter.members {
+            // The plus sign makes SQLite read the newest changes, instead of sorting all changes of many members.
+            let column = members.count > 10_000 ? "+customer" : "customer"
+            addClause("\(column) IN (SELECT value FROM json_each(?))", .text(members.sorted().description))
         }
         for (column, word) in [("subject", filter.ladder ?? filter.warning), ("from", filter.from), ("to", filter.to)] {
             if let word { addClause("changes.\"\(column)\" = (SELECT id FROM words WHERE word = ?)", .text(word)) }
@@ -107,11 +124,13 @@ extension HistoryStore {
 
     /// Returns how many customers made each move on a ladder in the period (`after`, `until`], in milliseconds.
     package func moves(
-        on ladder: String, after: Int64, until: Int64 = .max
+        on ladder: String, after: Int64, until: Int64 = .max, of members: Members? = nil
     ) throws(DatabaseFailure) -> [Move: Int] {
         try state.withLock { state throws(DatabaseFailure) in
             var counts: [NetMove: Int] = [:]
-            for net in try state.netMoves(ladder, after: after, until: until).values { counts[net, default: 0] += 1 }
+            for (customer, net) in try state.netMoves(ladder, after: after, until: until) {
+                if members?.contains(customer) != false { counts[net, default: 0] += 1 }
+            }
             let names = try state.database.names()
             var moves: [Move: Int] = [:]
             for (net, count) in counts where net.from != net.to {
@@ -200,7 +219,9 @@ extension HistoryStore {
 
     /// Returns how many customers made a crossing in each period. Each change is read once, even if periods overlap.
     /// The lock is held across counting and saving, so the changes cannot be replaced before their count is saved.
-    package func count(_ crossing: Crossing, in periods: [CrossingPeriod]) throws(DatabaseFailure) -> [Int64] {
+    package func count(
+        _ crossing: Crossing, in periods: [CrossingPeriod], of members: Members? = nil
+    ) throws(DatabaseFailure) -> [Int64] {
         var spans: [(after: Int64, until: Int64)] = []
         for period in periods.sorted(by: { $0.after < $1.after }) {
             if let last = spans.last, period.after <= last.until {
@@ -227,6 +248,7 @@ extension HistoryStore {
                     ORDER BY +customer
                     """, .number(span.after), .number(span.until), .number(subject)
                 ) {
+                    if members?.contains($0.number(0)) == false { return }
                     counter.add(
                         customer: $0.number(0), at: $0.number(1), step: $0.number(2), isExempt: $0.number(3) != 0,
                         countedFrom: $0.number(4))

@@ -21,7 +21,8 @@ extension Cockpit {
 
     /// Responds with the number of customers on each rung, at weekly intervals.
     func trend(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
-        let aggregates = try aggregatesCache.current()
+        let daily = try dailyAggregates(request)
+        let aggregates = daily.aggregates
         let index = try ladder(request.parameters["ladder"], aggregates)
         var length: Int64 = 182
         if let text = request.parameters["days"], !text.isEmpty {
@@ -32,17 +33,13 @@ extension Cockpit {
         }
         let ladder = aggregates.rules.ladders[index].source
         let days = stride(from: aggregates.today - length / 7 * 7, through: aggregates.today, by: 7).map { $0 }
-        let history = history
         let (countsByDay, since, versions) = try readHistory { () throws(DatabaseFailure) in
-            var countsByDay = try history?.rungCounts(on: index, aggregates.rules, days) ?? [:]
-            countsByDay[aggregates.today] = aggregates.counts(index)
-            return (
-                countsByDay, try history?.firstCountedDay(on: index, aggregates.rules),
-                try history?.store.versions() ?? []
-            )
+            var countsByDay: [Int64: HistoryStore.Counts] = [:]
+            for day in days { countsByDay[day] = try daily.rungCounts(on: index, day) }
+            return (countsByDay, try daily.firstCountedDay(on: index), try history?.store.versions() ?? [])
         }
         let archived = try readHistory { () throws(DatabaseFailure) in
-            try history?.store.rungCounts(
+            try daily.history?.store.rungCounts(
                 on: aggregates.rules.archive(of: index), days.filter { countsByDay[$0] == nil }) ?? [:]
         }
         let past = try reconstructedPast()
@@ -89,6 +86,7 @@ extension Cockpit {
         (filter.ladder, filter.warning) = (parameter("ladder"), parameter("warning"))
         (filter.from, filter.to) = (parameter("from"), parameter("to"))
         let aggregates = try aggregatesCache.current()
+        if parameter("where") != nil { filter.members = try dailyAggregates(request).selection?.members }
         let (changes, since) = try readHistory { () throws(DatabaseFailure) in
             (try history.store.changes(filter, of: ids, limit: limit), try history.store.oldestChangeTime())
         }

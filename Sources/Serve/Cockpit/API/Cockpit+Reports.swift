@@ -40,19 +40,12 @@ extension Cockpit {
         return query.source.condition == nil ? nil : try aggregatesCache.selection(query, opening: shop.days.opening)
     }
 
-    private func dailyAggregates(_ request: HTTPRequest) throws(Problem) -> DailyAggregates {
+    func dailyAggregates(_ request: HTTPRequest, needsMoves: Bool = true) throws(Problem) -> DailyAggregates {
         let shop = try aggregatesCache.current()
-        let selection = try selection(request, of: shop)
-        return try readHistory { () throws(DatabaseFailure) in
-            let daily = try DailyAggregates(shop, history)
-            return try selection.map(daily.filtered) ?? daily
-        }
-    }
-
-    /// Returns the reconstructed days that a report shows. These days were not recorded at the time, but computed
-    /// afterwards from the orders. A filtered report shows none.
-    private func reconstructedPast(in daily: DailyAggregates) throws(Problem) -> ReconstructedPast {
-        daily.aggregates.filter == nil ? try reconstructedPast() : ReconstructedPast(isRunning: false, stored: nil)
+        let daily = try readHistory { () throws(DatabaseFailure) in try DailyAggregates(shop, history) }
+        guard let selection = try selection(request, of: shop) else { return daily }
+        let past = needsMoves ? try history(of: selection) : nil
+        return try readHistory { () throws(DatabaseFailure) in try daily.filtered(selection, past) }
     }
 
     private func period(_ request: HTTPRequest, _ daily: DailyAggregates) throws(Problem) -> Period {
@@ -70,13 +63,12 @@ extension Cockpit {
             comparison: comparison,
             heldBackRefit: options.heldBackRefit(),
             change: try revenueChange(daily.aggregates, period.days, earlier: period.days(comparedBy: comparison)))
-        let past = try reconstructedPast(in: daily)
+        let past = try reconstructedPast()
         return try readHistory { () throws(DatabaseFailure) in
             try json { json throws(DatabaseFailure) in
                 daily.aggregates.metadata.write(to: json)
                 past.write(to: json)
-                daily.aggregates.writeFilter(
-                    omitting: [.rungCounts, .moves, .valueAtRisk] + daily.omittedOrders + [.alerts], to: json)
+                daily.aggregates.writeFilter(omitting: [.valueAtRisk] + daily.omittedOrders + [.alerts], to: json)
                 try overview.write(to: json)
             }
         }
@@ -104,19 +96,19 @@ extension Cockpit {
         let tiers = TiersReport(
             daily: shown, period: period, ladder: ladder, atStart: try revenueByRung(on: ladder, in: period.days, shown)
         )
-        let past = try reconstructedPast(in: daily)
+        let past = try reconstructedPast()
         return try readHistory { () throws(DatabaseFailure) in
             try json { json throws(DatabaseFailure) in
                 aggregates.metadata.write(to: json)
                 past.write(to: json)
-                aggregates.writeFilter(omitting: [.moves], to: json)
+                aggregates.writeFilter(omitting: [], to: json)
                 try tiers.write(to: json)
             }
         }
     }
 
     func revenue(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
-        let daily = try dailyAggregates(request)
+        let daily = try dailyAggregates(request, needsMoves: false)
         let month = try Period(month: nil, firstDay: daily.firstDay, lastWholeDay: daily.aggregates.lastWholeDay)
         let change = try revenueChange(daily.aggregates, month.days, earlier: month.days(comparedBy: .previous))
         return json { json in

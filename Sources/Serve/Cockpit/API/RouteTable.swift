@@ -64,13 +64,13 @@ extension Route {
         Route(.get, "/v1/portraits", parameters: Parameters.portraits, role: .viewer) {
             call throws(Problem) in try call.cockpit.portraits(call.request, call.principal)
         },
-        Route(.get, "/v1/trend", parameters: ["ladder", "days"], role: .viewer, compatibility: .legacy) {
+        Route(.get, "/v1/trend", parameters: ["ladder", "days", "where"], role: .viewer, compatibility: .legacy) {
             call throws(Problem) in try call.cockpit.trend(call.request)
         },
         Route(.get, "/v1/changes", parameters: Parameters.changes, role: .viewer, compatibility: .legacy) {
             call throws(Problem) in try call.cockpit.changes(call.request, call.principal)
         },
-        Route(.get, "/v1/report", parameters: ["month", "lang", "as"], role: .viewer) {
+        Route(.get, "/v1/report", parameters: ["month", "lang", "as", "where"], role: .viewer) {
             call throws(Problem) in try call.cockpit.monthlyReport(call.request)
         },
 
@@ -135,7 +135,7 @@ extension Route {
         },
 
         // Campaigns.
-        Route(.get, "/v1/campaigns", parameters: ["name"], role: .viewer) {
+        Route(.get, "/v1/campaigns", parameters: ["name", "where"], role: .viewer) {
             call throws(Problem) in try call.cockpit.listCampaigns(call.request)
         },
         Route(.post, "/v1/campaigns", parameters: Parameters.oneOffCampaign, role: .editor) {
@@ -233,5 +233,5 @@ enum Parameters {
     static let campaignSettings: [String] = ["days", "margin", "cost", "cost_per_order"]
     static let oneOffCampaign: [String] =
         filter + campaignSettings + ["name", "holdout", "list", "reason", "due", "preview"]
-    static let changes: [String] = ["customer", "ladder", "warning", "from", "to", "limit"]
+    static let changes: [String] = ["customer", "ladder", "warning", "from", "to", "limit", "where"]
 }

@@ -52,7 +52,7 @@ extension Cockpit {
         let summaries = try campaignSummaries().filter {
             name.isEmpty || [$0.campaign.name, $0.sent?.playbook].contains(name)
         }
-        let metadata = shards.query { _ in }
+        let (metadata, matching) = (shards.query { _ in }, try matchingMembers(request))
         let defaults = campaignRecorder?.settings ?? CampaignSettings()
         func endOfQuiet(_ time: Int64) -> Int64? { version.contact.quiet?.end(after: time, in: version.zone) }
         return json { json in
@@ -66,17 +66,28 @@ extension Cockpit {
                 for summary in summaries {
                     let result = JSONWriter()
                     CampaignResult(summary.campaign).write(to: result, exponent: version.money.exponent)
-                    let sentAt = version.playbooks.first { $0.name == summary.sent?.playbook ?? summary.campaign.name }?
-                        .onceTime
+                    let storedName = summary.sent?.playbook ?? summary.campaign.name
+                    let sentAt = version.playbooks.first { $0.name == storedName }?.onceTime
                     json.object {
                         json.members(result.out.array.dropFirst().dropLast())
                         json.number("unmeasurable", Int64(summary.unmeasurable))
+                        if let matching { json.number("matching", Int64(matching[storedName] ?? 0)) }
                         if let end = sentAt.flatMap(endOfQuiet) { json.timestamp("postponed_until", end) }
                         writeSelection(of: summary, version.playbooks, to: json)
                     }
                 }
             }
         }
+    }
+
+    /// Counts each campaign's members who match `where`. The results are never filtered, because a campaign changes who
+    /// matches, and the holdout would no longer be comparable.
+    private func matchingMembers(_ request: HTTPRequest) throws(Problem) -> [String: Int]? {
+        guard let condition = CustomerQuery(request.parameters).source.condition else { return nil }
+        let ids = try ids(matching: condition)
+        do throws(DatabaseFailure) {
+            return try campaignRecorder?.store.memberCounts { ids.contains(Digest(of: $0)) }
+        } catch { throw .campaignStore(error) }
     }
 
     /// Writes whom a campaign selects. Of a playbook, only the configured phase is known.

@@ -9,25 +9,27 @@ extension Cockpit {
         if let format = request.parameters["as"], format != "text" {
             throw .invalidParameter("as", format, "expected text")
         }
-        let aggregates = try aggregatesCache.current()
+        let daily = try dailyAggregates(request)
+        let (aggregates, isWhole) = (daily.aggregates, daily.aggregates.filter == nil)
         guard aggregates.ordered > 0 else {
-            throw Problem(422, "there is nothing to report", "no order has been counted yet")
+            throw Problem(
+                422, "there is nothing to report",
+                isWhole ? "no order has been counted yet" : "no buyer matches the filter")
         }
-        let daily = try readHistory { () throws(DatabaseFailure) in try DailyAggregates(aggregates, history) }
         let period = try Period(
             month: request.parameters["month"], firstDay: daily.firstDay, lastWholeDay: aggregates.lastWholeDay)
         let past = try reconstructedPast()
         let (report, rungFindings) = try readHistory { () throws(DatabaseFailure) in
             (try MonthlyReport(daily, period, past), try RuleFinding.ofRungs(daily, in: period.days))
         }
-        let accuracy = aggregates.rules.warnings.isEmpty ? nil : try warningAccuracy(for: period.days)
+        let accuracy = aggregates.rules.warnings.isEmpty || !isWhole ? nil : try warningAccuracy(for: period.days)
         let fitFindings = RuleFinding.ofFit(
             try fitter.shards.activeRules().rules, today: aggregates.today, heldBackShare: options.heldBackRefit())
         let words = ReportWording(language, rules: aggregates.rules, currency: aggregates.currency)
         var page = MonthlyReportPage(
             report: report, accuracy: accuracy,
-            campaigns: CampaignsSection(try campaigns(), in: period.days, aggregates.rules.zone, words),
-            findings: rungFindings + RuleFinding.ofWarnings(accuracy) + fitFindings, words: words,
+            campaigns: CampaignsSection(isWhole ? try campaigns() : [], in: period.days, aggregates.rules.zone, words),
+            findings: isWhole ? rungFindings + RuleFinding.ofWarnings(accuracy) + fitFindings : [], words: words,
             change: try revenueChange(aggregates, period.days, earlier: report.previous))
         page.shop = options.shopName
         page.cockpitURL = options.publicURL

@@ -55,13 +55,14 @@ struct MonthlyReportPage {
 
     var html: String {
         let heading = words.pick("Monthly report", "月报")
+        let isWhole = report.aggregates.filter == nil
         let sections: [Markup] = [
             .section(words.pageText("shift"), ChangeSection(change, words)?.content(cockpitURL: cockpitURL) ?? []),
             .section(words.pick("Revenue", "收入"), revenue), .section(words.pick("Key metrics", "关键指标"), metrics),
             .section(words.pick("Tier sizes and moves", "分层与变动"), report.ladders.map(ladder) + nonBuyers),
-            .section(words.pick("Warning accuracy", "预警的准确率"), warnings),
-            .section(words.pick("Campaigns", "营销活动"), campaigns.content),
-            .section(words.pick("Rules to review", "需要检查的规则"), review),
+            .section(words.pick("Warning accuracy", "预警的准确率"), isWhole ? warnings : []),
+            .section(words.pick("Campaigns", "营销活动"), isWhole ? campaigns.content : []),
+            .section(words.pick("Rules to review", "需要检查的规则"), isWhole ? review : []),
             .section(words.pick("About these figures", "指标说明"), definitions),
         ]
         let shopLine: Markup = shop.map { "<p class=\"shop\"><bdi>\($0)</bdi></p>\n" } ?? ""
@@ -96,6 +97,12 @@ struct MonthlyReportPage {
 
     private var cautions: [Markup] {
         var texts: [String] = []
+        if let rule = report.aggregates.filter?.condition {
+            texts.append(
+                words.pick(
+                    "This report covers only the customers who match this filter today: \(rule)",
+                    "本报告只涵盖目前符合此筛选的客户：\(rule)"))
+        }
         if report.isProvisional {
             texts.append(
                 words.pick(

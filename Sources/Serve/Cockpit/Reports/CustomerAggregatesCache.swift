@@ -27,6 +27,7 @@ final class CustomerAggregatesCache: Sendable {
     let portraits = ResultCache<[UInt8]>()
     let changes = ResultCache<RevenueChange?>(keeps: { $0 != nil })
     let revenueByRung = ResultCache<RevenueByRung?>(freshAge: 120_000, keeps: { $0 != nil })
+    let histories = ResultCache<SelectionHistory>(freshAge: 120_000)
     /// The minimum interval between scans, in milliseconds.
     private static let minInterval: Int64 = 1_000
     /// How long a request waits for a new scan if older aggregates are available, in milliseconds.

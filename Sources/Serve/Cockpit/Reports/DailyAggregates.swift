@@ -7,11 +7,13 @@ struct DailyAggregates {
     private(set) var aggregates: CustomerAggregates
     /// The history, or nil if none is stored or the aggregates are filtered.
     let history: HistoryQueries?
+    /// The history of filtered aggregates.
+    private(set) var selection: SelectionHistory?
     /// The revenue of each day from `firstRevenueDay` to today.
     private let revenue: [Int64: Int64]
     /// The first day whose revenue is known, or tomorrow if there is none.
     let firstRevenueDay: Int64
-    let firstRungCountDay: Int64?
+    private(set) var firstRungCountDay: Int64?
     /// The first day for which any shop-wide value is known.
     private(set) var firstDay: Int64
     /// Contains `old_orders` if the filter leaves out revenue that is only in the history. Otherwise it is empty.
@@ -32,17 +34,17 @@ struct DailyAggregates {
         while first < days.opening, stored[first] == 0 { first += 1 }
         revenue = stored.merging(days.revenueByDay) { $1 }
         firstRevenueDay = first
-        firstRungCountDay = try aggregates.rules.ladders.indices.first.flatMap { ladder throws(DatabaseFailure) in
-            try history?.firstCountedDay(on: ladder, aggregates.rules)
-        }
+        firstDay = first
+        firstRungCountDay = try aggregates.ladders.indices.first.flatMap(firstCountedDay)
         firstDay = min(first, max(firstRungCountDay ?? .max, days.opening))
     }
 
-    /// Returns the values for a filtered scan. The result has no history, but offers the same periods as the unfiltered
-    /// values.
-    func filtered(_ selection: CustomerAggregates) throws(DatabaseFailure) -> DailyAggregates {
+    /// Returns the values for a filtered scan. They offer the same periods as the unfiltered values.
+    func filtered(_ selection: CustomerAggregates, _ past: SelectionHistory?) throws(DatabaseFailure) -> DailyAggregates
+    {
         var daily = try DailyAggregates(selection, nil)
-        daily.firstDay = firstDay
+        (daily.firstDay, daily.selection) = (firstDay, past)
+        daily.firstRungCountDay = try selection.ladders.indices.first.flatMap(daily.firstCountedDay)
         if firstRevenueDay < daily.firstRevenueDay { daily.omittedOrders = [.oldOrders] }
         return daily
     }
@@ -62,6 +64,14 @@ struct DailyAggregates {
             }
         }
         return daily
+    }
+
+    /// The stored changes, which a filtered report must limit to its members.
+    var changeLog: HistoryQueries? { history ?? selection?.shop }
+
+    func firstCountedDay(on ladder: Int) throws(DatabaseFailure) -> Int64? {
+        if let selection { return try selection.firstCountedDay(on: ladder) }
+        return try history?.firstCountedDay(on: ladder, aggregates.rules)
     }
 
     private func hasRevenue(_ days: DayRange) -> Bool {
@@ -106,6 +116,7 @@ struct DailyAggregates {
             return try history?.store.rungCounts(on: aggregates.rules.archive(of: ladder), [day])[day]
         }
         if day == aggregates.today { return aggregates.counts(ladder) }
+        if let selection { return try selection.rungCounts(on: ladder, day) }
         return try history?.rungCounts(on: ladder, aggregates.rules, [day])[day]
     }
 
@@ -119,11 +130,12 @@ struct DailyAggregates {
     /// `days`.
     func moves(on index: Int, in days: DayRange) throws(DatabaseFailure) -> [HistoryStore.Move: Int]? {
         let ladder = aggregates.rules.ladders[index].source.name
-        guard let history, !archivedLadders.contains(index), try history.isComparable(on: index, aggregates.rules),
+        guard let history = changeLog, !archivedLadders.contains(index),
+            try history.isComparable(on: index, aggregates.rules),
             try history.hasMoves(on: ladder, in: days)
         else { return nil }
         let (after, until) = aggregates.rules.zone.bounds(of: days)
-        return try history.store.moves(on: ladder, after: after, until: until)
+        return try history.store.moves(on: ladder, after: after, until: until, of: selection?.members)
     }
 
     /// Returns true if a window of this many days that ends on `day` begins before the shop's first order.
@@ -137,7 +149,7 @@ struct DailyAggregates {
         for (bit, window) in aggregates.rules.windows.enumerated() where read >> bit & 1 == 1 {
             if isFilling(window: Int64(window), on: day) { return true }
         }
-        guard let past = try history?.store.reconstruction(), day <= past.lastDay else { return false }
+        guard let past = try changeLog?.store.reconstruction(), day <= past.lastDay else { return false }
         let opening = aggregates.days.opening
         return (day - opening + 1) * 4 < min(aggregates.today - opening, 365)
     }
@@ -153,7 +165,7 @@ struct DailyAggregates {
     /// Returns each period's churn rate: the share of customers who became lost during the period, out of those who
     /// were not lost at its start.
     func churnRates(_ periods: [DayRange]) throws(DatabaseFailure) -> [DayRange: Double] {
-        guard let history, let lost = LostRungs(aggregates.rules) else { return [:] }
+        guard let history = changeLog, let lost = LostRungs(aggregates.rules) else { return [:] }
         var rates: [DayRange: Double] = [:]
         var counts: [DayRange: Int64] = [:]
         let crossing = HistoryStore.Crossing.arrivals(at: lost)
@@ -162,6 +174,8 @@ struct DailyAggregates {
             for days in periods {
                 counts[days] = try stored(basis.archived(crossing.key(days.length)), days.upperBound)
             }
+        } else if let selection {
+            counts = try selection.count(crossing, in: periods)
         } else {
             counts = try history.count(crossing, in: periods, aggregates.rules.zone)
         }
@@ -178,7 +192,7 @@ struct DailyAggregates {
     func link(_ query: MovementQuery) throws(DatabaseFailure) -> Link? {
         guard case .range(let days) = query.span, let ladder = query.ladder else { return query.link }
         if archivedLadders.contains(where: { aggregates.rules.ladders[$0].source.name == ladder }) { return nil }
-        return try history?.hasMoves(on: ladder, in: days) == true ? query.link : nil
+        return try changeLog?.hasMoves(on: ladder, in: days) == true ? aggregates.narrowed(query.link) : nil
     }
 
     /// Returns the request parameters that list the customers who ordered in `days`, or nil if the individual orders

@@ -1,11 +1,9 @@
-// Limits a report to the customers who match a rule. The history holds only totals over all customers, so a filtered
-// report omits the parts that depend on the history and lists those omissions.
+// Limits a report to the customers who match a rule. Some past values are stored only as totals over all customers, so
+// a filtered report omits them and lists those omissions.
 
 struct ReportFilter: Sendable {
     /// A part of a report that cannot be filtered.
     enum Omission: String {
-        case rungCounts = "rung_counts"
-        case moves
         /// The past values of the revenue at risk.
         case valueAtRisk = "value_at_risk"
         /// The values of days whose orders have been rolled up into totals.

@@ -15,7 +15,7 @@ struct TiersReport {
     func write(to json: JSONWriter) throws(DatabaseFailure) {
         let source = aggregates.rules.ladders[ladder].source
         let moves = try daily.moves(on: ladder, in: period.days)
-        let since = try daily.history?.store.firstDayWithRungCounts(on: source.name)
+        let since = try daily.changeLog?.store.firstDayWithRungCounts(on: source.name)
         period.write(firstDay: daily.firstDay, to: json)
         json.string("ladder", source.name)
         json.string("since", since.map(dayText))
@@ -69,7 +69,8 @@ struct TiersReport {
             json.string("to", move.to)
             json.number("customers", Int64(count))
             let from: HistoryStore.Origin = move.from.map { .rung($0) } ?? .noRung
-            json.link(MovementQuery(span: .range(period.days), ladder: ladder, from: from, to: [move.to]).link)
+            let query = MovementQuery(span: .range(period.days), ladder: ladder, from: from, to: [move.to])
+            json.link(aggregates.narrowed(query.link))
         }
     }
 

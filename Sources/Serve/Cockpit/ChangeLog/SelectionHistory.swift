@@ -1,0 +1,82 @@
+// The past of the customers who match a filter today. The stored daily counts cover all customers, so it works
+// backwards from today's counts by undoing these customers' moves.
+import Engine
+import History
+import Model
+import Rules
+import Synchronization
+
+final class SelectionHistory: Sendable {
+    let shop: HistoryQueries
+    let members: HistoryStore.Members
+    private let aggregates: CustomerAggregates
+    /// For each ladder, the counts at the end of yesterday and of the days before it, as far as they were needed.
+    private let counts: Mutex<[[HistoryStore.Counts]]>
+
+    init(_ aggregates: CustomerAggregates, ids: Set<Digest>, _ shop: HistoryQueries) throws(DatabaseFailure) {
+        let members = try shop.store.members { ids.contains(Digest(of: $0)) }
+        let midnight = aggregates.rules.zone.end(of: aggregates.today - 1)
+        var yesterday = aggregates.ladders.indices.map(aggregates.counts)
+        for (index, ladder) in aggregates.rules.ladders.enumerated() {
+            yesterday[index].undo(try shop.store.moves(on: ladder.source.name, after: midnight, of: members))
+        }
+        (self.aggregates, self.members, self.shop) = (aggregates, members, shop)
+        counts = Mutex(yesterday.map { [$0] })
+    }
+
+    /// Counts are unknown before the oldest stored change, and before an import that moved customers without events.
+    func firstCountedDay(on ladder: Int) throws(DatabaseFailure) -> Int64? {
+        guard try shop.isComparable(on: ladder, aggregates.rules),
+            let first = try shop.firstDayWithMoves(on: aggregates.rules.ladders[ladder].source.name)
+        else { return nil }
+        return max(first, try shop.store.lastJumpDay().map { $0 - 1 } ?? .min)
+    }
+
+    func rungCounts(on ladder: Int, _ day: Int64) throws(DatabaseFailure) -> HistoryStore.Counts? {
+        guard day < aggregates.today, try day >= firstCountedDay(on: ladder) ?? .max else { return nil }
+        let (name, age) = (aggregates.rules.ladders[ladder].source.name, Int(aggregates.today - 1 - day))
+        return try counts.withLock { counts throws(DatabaseFailure) in
+            while counts[ladder].count <= age, var earlier = counts[ladder].last {
+                let undone = aggregates.today - Int64(counts[ladder].count)
+                let (after, until) = aggregates.rules.zone.bounds(of: undone...undone)
+                earlier.undo(try shop.store.moves(on: name, after: after, until: until, of: members))
+                counts[ladder].append(earlier)
+            }
+            return counts[ladder][age].mapValues { max(0, $0) }
+        }
+    }
+
+    /// The count of a period that begins before `firstCountedDay` is incomplete.
+    func count(_ crossing: HistoryStore.Crossing, in periods: [DayRange]) throws(DatabaseFailure) -> [DayRange: Int64] {
+        let spans = periods.map(aggregates.rules.zone.bounds).map { HistoryStore.CrossingPeriod(after: $0, until: $1) }
+        return Dictionary(zip(periods, try shop.store.count(crossing, in: spans, of: members))) { $1 }
+    }
+}
+
+extension Cockpit {
+    /// Returns nil without a history. The result is kept for two minutes, because a year of moves is slow to read.
+    func history(of selection: CustomerAggregates) throws(Problem) -> SelectionHistory? {
+        guard let history, let condition = selection.filter?.condition else { return nil }
+        let ladders = selection.rules.ladders.map(\.source)
+        let key = "\(selection.today) \(selection.metadata.respondingShards) \(ladders) \(condition)"
+        func compute() throws(Problem) -> SelectionHistory {
+            let ids = try ids(matching: condition)
+            return try readHistory { () throws(DatabaseFailure) in try SelectionHistory(selection, ids: ids, history) }
+        }
+        return try reconstructor.isRunning
+            ? compute() : aggregatesCache.histories.value(key, requiresFresh: true, compute)
+    }
+
+    /// Returns the digests of the present and former ids of the customers who match.
+    func ids(matching condition: String) throws(Problem) -> Set<Digest> {
+        let (criteria, display) = (CustomerQuery(["where": condition]), try displayFit())
+        let (parts, _) = try shards.map { shard throws(Problem) -> [Digest] in
+            let selection = try Selection(criteria, shard, display)
+            let reader = selection.reader
+            return (0..<reader.customerCount).filter(selection.contains).flatMap {
+                ([reader.id(of: $0)] + reader.formerIDs(of: $0)).map { Digest(of: $0) }
+            }
+        }
+        return Set(parts.joined())
+    }
+}
