@@ -172,20 +172,13 @@ def portrait() -> Answer:
 
 
 def restrict(path: str, body: Answer, where: str) -> None:
-    """Makes a report look like a filtered one, which has no history of tiers."""
-    omitted = {"overview": ["rung_counts", "moves", "value_at_risk", "alerts"], "tiers": ["moves"]}.get(path, [])
-    body.update(filter={"where": where, "customers": 40, "omitted": omitted}, reconstruction=None)
+    """Makes a report look like a filtered one."""
+    omitted = ["value_at_risk", "alerts"] if path == "overview" else []
+    body.update(filter={"where": where, "customers": 40, "omitted": omitted})
     for rung in body.get("rungs", []):
-        rung.update(entered=None, left=None, where=f"({where}) && {rung['where']}")
-    if path == "tiers":
-        body.update(flows=None, since=None)
+        rung.update(where=f"({where}) && {rung['where']}")
     if path == "overview":
         body.update(alerts=[])
-        for kpi in body["kpis"]:
-            if kpi["id"] not in ("revenue", "repeat_rate"):
-                kpi.update(previous=None, series=[], value=None if kpi["id"] == "churn_rate" else kpi["value"])
-        for rung in (rung for ladder in body["ladders"] for rung in ladder["rungs"]):
-            rung.update(customers_before=None)
 
 
 def declare(page: Page, regions: list[str]) -> dict[str, str | None]:
@@ -222,6 +215,6 @@ def declare(page: Page, regions: list[str]) -> dict[str, str | None]:
             ]
         route.fulfill(json=body)
 
-    paths = "names|portraits|customers?|follow-up|rules|overview|tiers|revenue|cohorts"
+    paths = "names|portraits|customers?|follow-up|rules|overview|tiers|revenue|cohorts|trend|changes|campaigns"
     page.route(re.compile(rf"/v1/({paths})(\?.*)?$"), handle)
     return sent

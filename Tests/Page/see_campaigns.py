@@ -178,6 +178,27 @@ def own_campaigns_from_a_selection(place: Place) -> None:
         visit.quiet(isRefused=True)
 
 
+def own_campaigns_follow_the_filter(place: Place) -> None:
+    """Campaigns without a matching customer are hidden, and a new one goes to the whole filter."""
+    edits = {"settled": True, "destinations": [{"name": "crm", "kind": "webhook"}], "objects": [], "history": []}
+    holdout = group("holdout", 10)
+    arms = [arm(group("action", 40), holdout)]
+    answer = listed("") | {"campaigns": [campaign(f"c{n}", "one_off", holdout, arms, matching=n) for n in (0, 7)]}
+    with Visit(place) as visit:
+        page = visit.page
+        alter(visit, "names", lambda names: names.update(tags=[{"name": "fan"}]))
+        page.route("**/v1/campaigns?*", lambda route: route.fulfill(json=answer | DRAWN))
+        page.route("**/v1/edits", lambda route: route.fulfill(json=edits))
+        open_segment(visit, QUIET, editing=True, can_manage=True)
+        visit.open(f"campaigns?segment={QUIET['name']}&tagged=fan", ".launch")
+        expect_text(visit, "main", "The filter hides 1 campaign", "7 of its customers match")
+        expect(page.locator(".campaign h2").all_inner_texts() == ["c7"], "other campaigns are listed")
+        page.click("#send-campaign")
+        with page.expect_request("**/v1/campaigns?*to=crm*") as request:
+            page.click("dialog .primary")
+        expect(parameters(request.value.url)["where"] == f'tagged("fan") && ({QUIET["where"]})', request.value.url)
+
+
 def own_campaigns_sent_to_a_segment(place: Place) -> None:
     """The card appears at once, stays first, and follows the sending without a reload."""
     now = time.time()
@@ -209,7 +230,7 @@ def own_campaigns_sent_to_a_segment(place: Place) -> None:
         page.get_by_label("Campaign name").fill("Sale")
         page.click("dialog .primary")
         expect_text(visit, "dialog .problem", "Choose a segment")
-        page.get_by_label("Segment").select_option(label="Quiet ones")
+        page.locator("dialog").get_by_label("Segment").select_option(label="Quiet ones")
         sound(visit, "campaigns-send")
         page.click("dialog .primary")
         page.wait_for_selector("dialog:has-text('about 40'):has-text('Of 57 selected, 50 may be contacted, and 10 of')")

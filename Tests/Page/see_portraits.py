@@ -129,7 +129,7 @@ def own_portraits_by_keyboard(place: Place) -> None:
 
 
 def own_portraits_filter_carries_across_views(place: Place) -> None:
-    """Every view and export sends the filter, and a chart without history says so."""
+    """Every view and export sends the filter."""
     with Visit(place) as visit:
         sent = declare(visit.page, PROVINCES)
         visit.open("overview", ".alerts")
@@ -140,9 +140,9 @@ def own_portraits_filter_carries_across_views(place: Place) -> None:
             visit.answered(key)
         wanted = "years(customer.born) >= 25 && years(customer.born) < 35 && "
         wanted += f"customer.customer_type in [{quoted(MARKUP)}]"
-        expect_text(visit, ".no-history", "no history for this filter")
+        expect(sent["trend"] == sent["changes"] == wanted, "the history is not filtered")
         sound(visit, "overview-filtered")
-        for view in ("tiers", "revenue", "portraits", "customers", "follow-up"):
+        for view in ("tiers", "revenue", "portraits", "campaigns", "customers", "follow-up"):
             nav(visit, view)
             expect(sent[view] == wanted, f"{view} is filtered by {sent[view]}")
             if view in ("customers", "follow-up"):
@@ -306,7 +306,7 @@ def demo_portraits_filter_reaches_the_export(place: Place) -> None:
         visit.page.get_by_text("Filter by attribute or tag").click()
         region = visit.page.get_by_label("Region", exact=True).select_option(index=1)[0]
         visit.answered("is.region")
-        expect_text(visit, ".no-history", "no history for this filter")
+        visit.page.wait_for_selector(".card.trend")
         for view in ("tiers", "revenue", "follow-up", "portraits", "customers"):
             nav(visit, view)
             expect_text(visit, ".scope .chip", "Region")

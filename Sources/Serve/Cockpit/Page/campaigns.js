@@ -1,5 +1,5 @@
 // The Campaigns view: which playbooks and campaigns pay. It also has the card of a customer's playbooks.
-import { names, ask, href, isFiles, Refusal } from './api.js';
+import { names, ask, href, isFiles, scope, Refusal } from './api.js';
 import { h, t, about, icon, card, table, num, pct, money, day, clock, playbookName } from './ui.js';
 import { audience } from './audience.js';
 import { cardsOf, isChanging, statusNotes } from './campaign-status.js';
@@ -147,7 +147,7 @@ function reach(name, version) {
 /** @type {(content: import('./campaign-status.js').Card, answer: Object) => HTMLElement} */
 function campaignCard(content, { rules_version: version, quiet_until: quietUntil, edits }) {
   const { id, phases: [current, ...earlier], selection, status } = content,
-    { name = id, kind = 'playbook', entered, measured } = current ?? {},
+    { name = id, kind = 'playbook', entered, measured, matching } = current ?? {},
     isInUse = status === 'running' || playbooksOf(edits).some(each => each.name === id),
     isSentOnce = Boolean(selection?.trigger?.once);
   const tags = [
@@ -167,6 +167,7 @@ function campaignCard(content, { rules_version: version, quiet_until: quietUntil
       more: h('span', { class: 'tags' }, tags),
     },
     audience({ kind, selection }),
+    matching > 0 && h('p', { class: 'matching' }, t('campaign.matching', { n: matching })),
     statusNotes(content, quietUntil),
     current && results(current, name, true),
     status === 'running' && !measured && reach(name, version),
@@ -217,25 +218,30 @@ export function playbooksCard({ playbooks = [], playbooks_ahead: ahead = [] }) {
 
 export default {
   every: 60000,
-  async load() {
-    const [edits, answer] = [await loadEdits(), await ask('campaigns')],
+  async load({ q }) {
+    const [edits, answer] = [await loadEdits(), await ask('campaigns', { where: scope(q) })],
       cards = cardsOf(answer, edits);
     return { ...answer, edits, cards, isChanging: cards.some(isChanging) };
   },
   figures: () => true,
-  render(answer) {
+  render(answer, { q }) {
     const { campaigns, cards, edits } = answer,
+      // The form offers only segments, so it would ignore a filter by attribute or tag.
+      selection = scope({ ...q, segment: null }) ? () => ({ where: scope(q) }) : undefined,
       buttons = mayManage() && [
         editNotices(edits, 'playbook'),
-        h('div', { class: 'buttons launch' }, sendButton(), startButton(edits, campaigns)),
+        h('div', { class: 'buttons launch' }, sendButton(selection), startButton(edits, campaigns)),
       ];
     if (!cards.length) return howToStart(buttons ? null : examplePlaybook(), buttons);
+    const shown = cards.filter(({ phases }) => !phases.some(({ entered, matching }) => entered && matching === 0)),
+      hidden = cards.length - shown.length;
     return h(
       'div',
       { class: 'stack' },
       headline(cards.flatMap(({ phases }) => phases.slice(0, 1))),
       buttons,
-      cards.map(each => campaignCard(each, answer)),
+      hidden > 0 && h('p', { class: 'small' }, t('campaign.hidden', { n: hidden })),
+      shown.map(each => campaignCard(each, answer)),
       about(t('campaign.method'), campaigns.map(assumptions)),
     );
   },

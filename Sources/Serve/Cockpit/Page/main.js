@@ -22,7 +22,7 @@ const VIEWS = { overview, 'follow-up': followUp, tiers, customers, revenue, port
 // The views of the keys 1 to 9, which do not follow the order of the menu.
 const SHORTCUTS = [...Object.keys(VIEWS).filter(view => view !== 'campaigns'), 'campaigns'];
 // These views follow the filter by attribute and tag.
-const FILTERED = [overview, followUp, tiers, customers, revenue, portraits];
+const FILTERED = [overview, followUp, tiers, customers, revenue, portraits, campaigns];
 // On a phone the others are behind a button.
 const FIRST = 4;
 const app = document.getElementById('app'),

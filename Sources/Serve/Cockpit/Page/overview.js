@@ -26,7 +26,6 @@ import { reason, stake } from './follow-up.js';
 import { during, period, periodBar, periodName } from './periods.js';
 import { beginsWithData, originDetails, originOf, originTag, runningNotice } from './reconstruction.js';
 import { shiftCard, shiftNotes, shiftSentence } from './shift.js';
-import { noHistoryCard } from './selection.js';
 import { hasNonBuyers, nonBuyersNote } from './prospects.js';
 import { ring } from './ring.js';
 
@@ -77,7 +76,7 @@ function figures(x, q) {
           ? [change(k), h('span', {}, t(was, { x: worth(k.previous, k.unit) }))]
           : !isComparable
             ? null
-            : x.filter && (!isOfOrders(k) || x.filter.omitted.includes('old_orders'))
+            : x.filter && (k.id === 'expected_loss' || (isOfOrders(k) && x.filter.omitted.includes('old_orders')))
               ? t('scope.no.history')
               : k.value === null || (!k.at && since > x.period.from)
                 ? begun(since)
@@ -239,13 +238,14 @@ function trendParts({ ladder, points, versions, reconstruction }) {
 
 // The past changes slowly, so it is not asked for as often as the rest, unless it is being reconstructed.
 const kept = { at: 0 };
-async function past(reconstruction) {
+async function past(reconstruction, where) {
   const ladder = names.ladders[0]?.name,
+    key = `${ladder} ${where}`,
     isChanging =
       reconstruction?.running || JSON.stringify(reconstruction) !== JSON.stringify(kept.answer?.reconstruction);
   if (!ladder || !session.history) return null;
-  if (isChanging || Date.now() - kept.at > 600000 || kept.ladder !== ladder || kept.names !== names)
-    Object.assign(kept, { answer: await ask('trend', { ladder, days: 400 }), at: Date.now(), ladder, names });
+  if (isChanging || Date.now() - kept.at > 600000 || kept.key !== key || kept.names !== names)
+    Object.assign(kept, { answer: await ask('trend', { ladder, days: 400, where }), at: Date.now(), key, names });
   return kept.answer;
 }
 
@@ -281,10 +281,10 @@ export default {
     const [x, queue, newest] = await Promise.all([
       ask('overview', { period: period(q), compare: q.compare === 'year' ? 'year' : null, where }),
       ask('follow-up', { limit: 3, where }),
-      session.history && !where ? ask('changes', { limit: 30 }) : null,
+      session.history ? ask('changes', { limit: 30, where }) : null,
     ]);
     const { rows, incomplete_customers } = queue;
-    const trend = where ? null : await past(x.reconstruction);
+    const trend = await past(x.reconstruction, where);
     return { ...x, queue, rows, incomplete_customers, trend, changes: newest };
   },
   figures: x => hasNonBuyers(x) || x.ladders.some(l => sum(l.rungs, 'customers')),
@@ -308,7 +308,6 @@ export default {
       shiftCard(x.change),
       x.alerts.length ? alerts(x, q) : null,
       cards('half', [x.rows.length ? queue(x) : null, main && tierShares(main, x)]),
-      x.filter && main && session.history ? noHistoryCard(t('scope.trend')) : null,
       cards('even', [chart, x.changes && changes(x.changes, x.as_of, { title: t('changes'), most: 3 })]),
       nonBuyersNote(x),
       about(shiftNotes(x.change), x.kpis.some(k => k.withheld) && t('was.withheld.note'), meanings(x), notes),

@@ -1,5 +1,5 @@
 // Starts a playbook from a template, and pauses, resumes or ends it.
-import { may } from './api.js';
+import { address, may, scope } from './api.js';
 import { h, t, bestName, num, pct, playbookName, rich, topTier } from './ui.js';
 import { inputField, InvalidField, openDialog, selectField } from './dialog.js';
 import { apply, editButton, mayManage, review } from './edits.js';
@@ -85,6 +85,7 @@ export const startButton = (edits, campaigns) =>
     const fields = [
       choice,
       description,
+      scope(address().q) && h('p', { class: 'warning' }, t('playbook.unfiltered')),
       destinationField(edits, ['', t('playbook.topic')]),
       holdoutField(),
       inputField('code', t('playbook.code'), { maxlength: 100 }),

@@ -1,5 +1,5 @@
 // The Revenue view: revenue by month, and how many customers order again after their first month.
-import { ask, behind, scope, url } from './api.js';
+import { address, ask, behind, scope, url } from './api.js';
 import { h, s, t, about, icon, card, table, num, pct, money, shortMoney, roundMoney, monthName, zh } from './ui.js';
 import { asTable, explain, plot, round, scrolling, text, wide } from './charts.js';
 import { download, openDialog, selectField } from './dialog.js';
@@ -222,7 +222,7 @@ function reportButton(months) {
       selectField('lang', t('monthly.language'), languages, zh() ? 'zh' : 'en'),
     ];
     openDialog({ title: t('monthly.title'), text: t('monthly.text'), action: t('monthly.download'), fields }, values =>
-      download(url('report', values)),
+      download(url('report', { ...values, where: scope(address().q) })),
     );
   };
   return h('button', { type: 'button', class: 'button', onclick }, icon('file', 14), t('monthly.open'));

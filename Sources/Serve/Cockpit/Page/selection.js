@@ -1,6 +1,6 @@
 // The filter by attribute and tag, which stands above every view that follows it.
 import { names, ask, href, change, scope, scopeKeys, unscoped, spellings, Refusal } from './api.js';
-import { h, t, icon, card, tagName, zh } from './ui.js';
+import { h, t, icon, tagName, zh } from './ui.js';
 import { groupingName, groupName } from './labels.js';
 import { grouped } from './regions.js';
 
@@ -141,10 +141,6 @@ export function scopeBar({ view, q }, report) {
     report && h('p', { class: 'small' }, t('scope.count', { n: report.customers }), omitted),
   );
 }
-
-/** @type {(title: string) => HTMLElement} Stands in for a chart whose history cannot be filtered. */
-export const noHistoryCard = title =>
-  card({ title, kind: 'no-history' }, h('p', { class: 'quiet-text' }, t('scope.no.history.note')));
 
 /** @type {() => HTMLElement} Stands in for a view whose filter matches nobody. */
 export const nobody = () => h('header', {}, h('h1', {}, t('customers.none')));

@@ -28,7 +28,6 @@ import { begun } from './changes.js';
 import { mayManage } from './edits.js';
 import { period, periodBar, periodName } from './periods.js';
 import { hasOnlyProspects, nonBuyersNote } from './prospects.js';
-import { noHistoryCard } from './selection.js';
 import { bounds, originDetails, originOn, originTag, runningNotice } from './reconstruction.js';
 
 const sum = (rows, key) => rows.reduce((all, row) => all + (row[key] ?? 0), 0);
@@ -65,7 +64,7 @@ function headline(x, days) {
         })
       : t('overview.now', { tier, n: best.customers, all: people, day: day(x.as_of) }),
     best.left === null
-      ? (x.filter ? t('scope.no.moves') : begun(x.since)) + t('full.stop')
+      ? begun(x.since) + t('full.stop')
       : x.filling
         ? t('tiers.filling')
         : rich('tiers.moved', {
@@ -151,7 +150,6 @@ function rungs(x, days) {
 
 function moves(x, days) {
   const title = t('flows');
-  if (x.filter && !x.flows) return noHistoryCard(title);
   if (!x.flows?.length) return null;
   const rows = [...x.flows].sort((a, b) => b.customers - a.customers),
     end = name => (name === null ? t('newcomers') : rung(x.ladder, name));
