@@ -40,6 +40,19 @@ import Testing
         #expect(!engine.playbookStates.hasState(1))
     }
 
+    @Test(arguments: [false, true])
+    func onlyACapStopsASecondCampaign(hasCap: Bool) throws {
+        var (contact, playbooks, events) = (ContactPolicy(), [PlaybookSource](), [String]())
+        if hasCap { contact.cap = .init(times: 1, period: Merging.day) }
+        let engine = try shop()
+        for name in ["sale1", "sale2"] {
+            playbooks.append(PlaybookSource(name: name, trigger: .once(try #require(engine.clock))))
+            events = try run(engine, Merging.rules(playbooks: playbooks, contact: contact), for: 240_000)
+        }
+        #expect(events.contains("a trialSkipped sale2 cap") == hasCap)
+        #expect(events.contains("a actionDue sale2 action") != hasCap)
+    }
+
     @Test func anOldOneIsNotSent() throws {
         #expect(try run(shop(), rules(at: time(ofDay: 12) - 3_600_000)) == [])
     }

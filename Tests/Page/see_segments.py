@@ -27,6 +27,16 @@ def own_segment_that_is_broken(place: Place) -> None:
         expect(visit.page.input_value("[name=value-0]") == 'club == "gold"', "the rule is lost")
 
 
+def own_segment_with_many_conditions(place: Place) -> None:
+    """Its sentence has one reading, and a phone shows the builder's buttons without scrolling."""
+    with Visit(place, width=390) as visit:
+        open_segment(visit, QUIET | {"where": 'tier in ["high_value", "potential"]' + " && spend_total >= 300" * 5})
+        expect("High value or Potential) and" in visit.text(".segments .in-words"), "the list has no parentheses")
+        visit.page.click("text=Edit segment")
+        form, save = (visit.page.locator(each).bounding_box() for each in ("dialog", "dialog .primary"))
+        expect(form and save and save["y"] + save["height"] <= form["y"] + form["height"], "Save is clipped")
+
+
 def own_segment_of_a_viewer(place: Place) -> None:
     """A viewer can build and compare, but not save."""
     with Visit(place) as visit:

@@ -200,6 +200,7 @@ def win_back(shop: ManagedShop, users: list[Manager]) -> None:
         user.preview_playbook("win_back")
         if user is not users[0]:
             expect(user.dialog).to_contain_text(user.words("playbook.twin", name=user.words("template.win_back")))
+        expect(user.dialog.locator(".review .warning").last).to_be_in_viewport()
         user.inspect("reach")
         user.confirm()
     shop.agreed_rules()
