@@ -117,7 +117,7 @@ extension BrokerTests {
             withExtendedLifetime(shop) {}
         }
 
-        @Test func aRenamedDestinationTakesItsActionsOrTheLogSaysWhatToDo() throws {
+        @Test func theLogSaysHowToSendARenamedDestinationsActions() throws {
             var shop = try EditedShop(["old": "webhook", "new": "webhook"]) { fixture in
                 fixture.baseYAML += """
 
@@ -137,13 +137,21 @@ extension BrokerTests {
             try shop.publish(.playbook, "edited", .revert)
             try shop.buy("bo")
 
+            let (baseYAML, destinations) = (fixture.baseYAML, fixture.destinations)
             fixture.baseYAML.replace("to: old", with: "to: new")
             fixture.destinations = [try fixture.receivers.destination("new", "start: earliest")]
             let sender = try fixture.start()
             try fixture.awaitSettled("new", read: 3)
-            #expect(try fixture.receivers.events("new").map(\.customer) == ["bo"])
+            #expect(try fixture.receivers.events("new").isEmpty)
             #expect(sender.log.contains(/code=destination_unknown.*destination=old/))
             #expect(sender.log.contains(/code=destination_removed.*restore the name/))
+
+            try sender.stop()
+            (fixture.baseYAML, fixture.destinations) = (baseYAML, destinations)
+            let restored = try fixture.start()
+            try fixture.awaitSettled("old", read: 3)
+            #expect(try fixture.receivers.events("old").count { $0.customer == "bo" } == 1)
+            try restored.stop()
         }
 
         /// No cockpit runs.

@@ -84,17 +84,6 @@ extension SenderSimulation {
         #expect(try simulation.sent == [4] && simulation.states() == ["done": 1, "skipped": 3])
     }
 
-    @Test func theFileRoutesOnlyAnUnknownNameWithTheSameConsent() throws {
-        let simulation = try SenderSimulation.forActions()
-        let destination = simulation.destination
-        simulation.destination.actions.allRoutes = [destination.name: destination.actions.routes, "other": []]
-        try simulation.due(1, route: #""to":"former","consent":null"#)
-        try simulation.due(2, route: #""to":"former","consent":"sms""#)
-        try simulation.due(3, route: #""to":"other","consent":null"#)
-        try simulation.run(for: 1_000)
-        #expect(simulation.sent == [1])
-    }
-
     @Test func onlyTheRoutedArmIsSentAndCounted() throws {
         let simulation = try SenderSimulation.forActions()
         for trial in [1, 2, 2] { try simulation.due(trial) }

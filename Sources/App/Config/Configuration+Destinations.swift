@@ -125,8 +125,8 @@ extension Configuration {
         let getsActions = takesActions(written)
         if getsActions { (destination.actions.quiet, destination.actions.zone) = (version.contact.quiet, version.zone) }
         destination.actions.routes = ChosenEvents(written, settings).routes
-        for each in settings.destinations where settings.cockpit.allowsEditing && getsActions {
-            destination.actions.allRoutes[each.name.value] = ChosenEvents(each, settings).routes
+        if settings.cockpit.allowsEditing && getsActions {
+            destination.actions.knownDestinations = Set(settings.destinations.map(\.name.value))
         }
         for playbook in settings.playbooks where getsActions {
             destination.actions.consents[playbook.name.value] = playbook.consent?.value

@@ -93,8 +93,9 @@ extension Destination {
         kind.isMarketing && (!policy.mayContact(event.consents) || event.mayCloseFormerID && contact == nil)
     }
 
+    /// The sender's file decides only for an action that does not state its destination.
     func receives(_ action: OutputEvent.Action) -> Bool {
-        action.stated == nil ? actions.routes.contains(action.route) : actions.destination(of: action) == name
+        action.stated.map { $0.destination == name } ?? actions.routes.contains(action.route)
     }
 
     /// Applies the contact policy. An action follows its playbook's consent.

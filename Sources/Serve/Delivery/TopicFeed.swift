@@ -217,8 +217,8 @@ final class TopicFeed {
         if let action = event.action {
             guard partition.topic == topics.actions else { return nil }
             if clock.now() - event.time > ActionHold.lateness { hasLateRecord = true }
-            let known = destination.actions.allRoutes
-            if let name = destination.actions.destination(of: action), !known.isEmpty, known[name] == nil {
+            let known = destination.actions.knownDestinations
+            if let name = action.stated?.destination, !known.isEmpty, !known.contains(name) {
                 report(.unknownDestination(name))
             }
             return DeliveryQueue.Entry(event, action, body: body, for: destination)

@@ -14,22 +14,14 @@ package struct ActionPolicy: Sendable, Equatable {
     }
 
     package var routes: Set<Route> = []
-    /// The routes of every destination in the sender's file, by name. It is empty unless editing is on.
-    package var allRoutes: [String: Set<Route>] = [:]
+    /// The names of all destinations in the sender's file. It is empty unless editing is on.
+    package var knownDestinations: Set<String> = []
     /// The consent of each playbook that names its own.
     package var consents: [String: String] = [:]
     package var quiet: ContactPolicy.QuietHours?
     package var zone = ZoneTable.utc
 
     package init() {}
-
-    /// The destination that an action states. If the file lacks that name, as after a rename, the file's own route
-    /// replaces it, provided that it needs the same consent.
-    func destination(of action: OutputEvent.Action) -> String? {
-        guard let name = action.stated?.destination else { return nil }
-        guard allRoutes[name] == nil, action.stated?.consent == consents[action.route.playbook] else { return name }
-        return allRoutes.first { $1.contains(action.route) }?.key ?? name
-    }
 
     func endOfQuiet(at now: Int64) -> Int64? { quiet?.end(after: now, in: zone) }
 }
