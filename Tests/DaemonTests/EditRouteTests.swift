@@ -264,6 +264,8 @@ private func tag(_ name: String, _ rule: String = "orders_total > 1") -> String 
                 try lines(of: shop.cockpit.dispatch(request, over: .inProcess)) == ["customer_id,mail,sms", "sent,,"])
             try shop.send(HTTPRequest("/v1/campaigns", ["name": key], post: []), expecting: 409)
         }
+        shop.recorder.withLock { $0?.isCatchingUp = true }
+        try shop.send(HTTPRequest("/v1/campaigns/\(name)/recipients"), expecting: 503)
         #expect(shop.logged.withLock { $0 } == ["梅 POST \(name)"])
     }
 

@@ -97,6 +97,10 @@ package final class CampaignStore: StatementRunner, Sendable {
         return offsets
     }
 
+    package func forgetOffsets(of topic: String) throws(DatabaseFailure) {
+        try run("DELETE FROM positions WHERE topic = ?", .text(topic)) { _ in }
+    }
+
     /// Stores events together with the next offsets to read. Duplicate events have no effect. Feedback can create an
     /// external campaign, whose orders are then measured for `window` ms after each entry. That does not happen if the
     /// campaign name is in `playbooks` or already belongs to another kind of campaign.

@@ -151,7 +151,10 @@ package final class CockpitService {
         if trialFeeds.isEmpty, starter.hasStarted, let trials, trials.isNeeded {
             trialFeeds = trials.start(eraser?.erased)
         }
-        if trialsCaughtUpAt == nil, trialFeeds.first?.isCaughtUp == true { trialsCaughtUpAt = TrustedClock.monotonic() }
+        if trialsCaughtUpAt == nil, !trialFeeds.isEmpty, trialFeeds.allSatisfy(\.isCaughtUp) {
+            trialsCaughtUpAt = TrustedClock.monotonic()
+            stores.campaigns?.isCatchingUp = false
+        }
         if TrustedClock.monotonic() < nextMaintenanceAt { return }
         nextMaintenanceAt = TrustedClock.monotonic() + 1_000
         listeners?.poll()

@@ -22,8 +22,12 @@ struct TrialFeedSetup {
         (self.configuration, self.logger, self.recorder) = (configuration, logger, recorder)
         let (version, topic) = (configuration.version, configuration.outputs.trials)
         wasInUse =
-            !version.playbooks.isEmpty || version.contact.readsFeedback
+            !version.playbooks.isEmpty || version.contact.readsFeedback || configuration.settings.cockpit.allowsEditing
             || (try? recorder.store.offsets(of: topic))?.isEmpty == false
+        recorder.isCatchingUp = true
+        if configuration.settings.cockpit.allowsEditing { return }
+        // A move to another cluster would copy all actions since this position.
+        try? recorder.store.forgetOffsets(of: configuration.outputs.actions)
     }
 
     /// Whether the daemon writes, or has written, to the topic.
@@ -37,9 +41,12 @@ struct TrialFeedSetup {
     }
 
     private func start(_ name: String, _ topic: String, _ erased: ErasedIDs?) -> TrialFeed {
-        TrialFeed(
+        let mayStartLate = topic == configuration.outputs.actions
+        return TrialFeed(
             topic: topic, FeedPorts(configuration, cockpitFeed: name, logger), recorder, erased: erased,
-            reportLoss: { [logger] partition, count in
+            reportLoss: { [logger, recorder] partition, count in
+                // No campaign was sent before editing was turned on, so older withdrawals do not matter.
+                if mayStartLate && (try? recorder.store.offsets(of: topic))?[partition.partition] == nil { return }
                 logger.log(
                     .warning, .campaignEventsLost, "campaign events were deleted before the cockpit read them",
                     [("topic", topic), ("partition", String(partition.partition)), ("records", String(count))],

@@ -19,6 +19,7 @@ package final class CampaignRecorder: Sendable {
         var nextMergeAt = Int64.min
         var lastCompleteUpdate: Int64?
         var expectsEvents = false
+        var isCatchingUp = false
     }
 
     private struct Cache {
@@ -59,6 +60,12 @@ package final class CampaignRecorder: Sendable {
     /// Whether the daemon's running rules have a playbook or read campaign feedback, such as opens and clicks. This can
     /// change when the daemon reloads.
     package var expectsEvents: Bool { state.withLock { $0.expectsEvents } }
+
+    /// Whether the store may lack events from before the cockpit started.
+    package var isCatchingUp: Bool {
+        get { state.withLock { $0.isCatchingUp } }
+        set { state.withLock { $0.isCatchingUp = newValue } }
+    }
 
     /// Returns true if an update that started after `time` has measured every member who was due. `time` is on the
     /// monotonic clock.

@@ -189,6 +189,9 @@ extension Cockpit {
             throw .invalidParameter("columns", wanted, "expected all or mail")
         }
         let sent = sentCampaign(name)
+        if sent != nil && recorder.isCatchingUp {
+            throw Problem(503, "the campaign's events are still being read", "try again, or see the cockpit's log")
+        }
         let name = sent?.playbook ?? name
         let count: Int?
         do throws(DatabaseFailure) {
