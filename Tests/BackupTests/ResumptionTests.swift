@@ -86,6 +86,13 @@ private final class InputCluster: RestoreCluster, LogReader {
         #expect(plan.doubts.contains { $0.contains("'erase'") } == (oldest > 500))
     }
 
+    /// The second partition has the backup's last record, or lacks it.
+    @Test(arguments: [0, 5] as [Int64], [500, 501] as [Int64])
+    func deletedRecordsOfAnUnreadPartitionAreReported(start: Int64, last: Int64) throws {
+        let plan = try InputCluster([[100], [499, last]], start: start).plan()
+        #expect(plan.doubts.contains { $0.contains("had not read") } == (start > 0))
+    }
+
     @Test func resumingByTimeAllowsForSlowClocksAndUnreadPartitions() throws {
         #expect(try InputCluster([[100, 501], [300, 497, 502], [300, 500]]).plan().offsets["shop"] == [0, 1, 1])
     }

@@ -152,17 +152,23 @@ package struct RestorePlan {
         let exact = options.isRecount ? nil : try same ?? cluster.offsets(inMirror: topic, of: positions)
         let isUnchanged = exact?.starts(with: positions.map(\.afterPrevious)) ?? (isOnOrigin && positions.isEmpty)
         if same == nil && !isUnchanged { renumbered.insert(topic) }
+        let first = try cluster.offsets(in: topic, at: .min)
+        // Without a last record, no time tells what the backup lacks.
+        if same == nil, !options.isRecount,
+            zip(first, backup.sources[topic] ?? []).contains(where: { $1.previous == nil && $0 > $1.offset })
+        {
+            doubts.append("\(topic): the deleted records of a partition that the backup had not read")
+        }
         if from == nil, let exact {
             let expired = try cluster.expired(in: topic, from: exact)
             let affected = expired.compactMap { positions.dropFirst(Int($0.partition)).first }
             try noteLoss(in: expired, since: lastRead(affected) ?? backup.time)
-            offsets[topic] = zip(exact, try cluster.offsets(in: topic, at: .min)).map(max)
+            offsets[topic] = zip(exact, first).map(max)
             return resumptions.append(
                 "\(topic): \(expired.isEmpty ? "exactly where the backup ends" : "at its oldest record")")
         }
         // Producers' clocks differ, so a record that was not read may be a little older than one that was.
         let (needed, time) = (lastRead(positions) ?? .min, from ?? lastRead(positions).map { $0 - 60_000 } ?? .min)
-        let first = try cluster.offsets(in: topic, at: .min)
         offsets[topic] = try cluster.offsets(in: topic, at: time)
         for (index, position) in zip(first.indices, positions) where from == nil && position.offset == 0 {
             offsets[topic]?[index] = first[index]
