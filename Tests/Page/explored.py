@@ -102,6 +102,11 @@ def check_segments(visit: Visit, orders: Orders) -> None:
         with page.expect_request(re.compile(f"/v1/{view}.*where=.*orders_total")):
             page.click(f".side [data-view={view}]")
         visit.answered(view)
+    page.click(".side [data-view=tiers]")
+    visit.answered("tiers")
+    links = page.locator("main a[href*='moved=']").evaluate_all("all => all.map(a => a.getAttribute('href'))")
+    expect(links and all("segment=" in link for link in links), f"a list of movers loses the segment: {links}")
+    page.click(".side [data-view=customers]")
     page.click(".segments >> text=Delete")
     page.click("dialog .primary")
     visit.answered("segment=", isGone=True)

@@ -12,6 +12,7 @@ final class SelectionHistory: Sendable {
     private let aggregates: CustomerAggregates
     /// For each ladder, the counts at the end of yesterday and of the days before it, as far as they were needed.
     private let counts: Mutex<[[HistoryStore.Counts]]>
+    private let crossings = ResultCache<[Int64]>()
 
     init(_ aggregates: CustomerAggregates, ids: Set<Digest>, _ shop: HistoryQueries) throws(DatabaseFailure) {
         let members = try shop.store.members { ids.contains(Digest(of: $0)) }
@@ -49,7 +50,10 @@ final class SelectionHistory: Sendable {
     /// The count of a period that begins before `firstCountedDay` is incomplete.
     func count(_ crossing: HistoryStore.Crossing, in periods: [DayRange]) throws(DatabaseFailure) -> [DayRange: Int64] {
         let spans = periods.map(aggregates.rules.zone.bounds).map { HistoryStore.CrossingPeriod(after: $0, until: $1) }
-        return Dictionary(zip(periods, try shop.store.count(crossing, in: spans, of: members))) { $1 }
+        let found = try crossings.value("\(crossing) \(periods)", requiresFresh: false) { () throws(DatabaseFailure) in
+            try shop.store.count(crossing, in: spans, of: members)
+        }
+        return Dictionary(zip(periods, found)) { $1 }
     }
 }
 
@@ -57,8 +61,8 @@ extension Cockpit {
     /// Returns nil without a history. The result is kept for two minutes, because a year of moves is slow to read.
     func history(of selection: CustomerAggregates) throws(Problem) -> SelectionHistory? {
         guard let history, let condition = selection.filter?.condition else { return nil }
-        let ladders = selection.rules.ladders.map(\.source)
-        let key = "\(selection.today) \(selection.metadata.respondingShards) \(ladders) \(condition)"
+        let (ladders, metadata) = (selection.rules.ladders.map(\.source.name), selection.metadata)
+        let key = "\(selection.today) \(metadata.respondingShards) \(metadata.appliedVersions) \(ladders) \(condition)"
         func compute() throws(Problem) -> SelectionHistory {
             let ids = try ids(matching: condition)
             return try readHistory { () throws(DatabaseFailure) in try SelectionHistory(selection, ids: ids, history) }

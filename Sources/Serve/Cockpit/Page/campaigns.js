@@ -238,7 +238,7 @@ export default {
     return h(
       'div',
       { class: 'stack' },
-      headline(cards.flatMap(({ phases }) => phases.slice(0, 1))),
+      headline(shown.flatMap(({ phases }) => phases.slice(0, 1))),
       buttons,
       hidden > 0 && h('p', { class: 'small' }, t('campaign.hidden', { n: hidden })),
       shown.map(each => campaignCard(each, answer)),

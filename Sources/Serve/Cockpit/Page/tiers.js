@@ -34,7 +34,7 @@ const sum = (rows, key) => rows.reduce((all, row) => all + (row[key] ?? 0), 0);
 const to = (link, words) => (link ? h('a', { href: link }, words) : words);
 
 // Links to those who moved in the period. The server names the days, as it counted them, in each flow.
-const movers = (x, by) => behind({ moved: { moved: x.flows[0].moved.moved, on: x.ladder, ...by } });
+const movers = (x, by) => behind({ moved: { moved: x.flows[0].moved.moved, on: x.ladder, where: x.filter?.where, ...by } });
 const origin = x => (x.flows ? originOn(x.reconstruction, bounds(x.period)) : null);
 
 // Which way is up is known for the main ladder, and for any other that declares its ranks.
