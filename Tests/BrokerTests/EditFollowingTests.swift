@@ -3,6 +3,7 @@ import Codec
 import Config
 import Foundation
 import Model
+import Settings
 import TestSupport
 import Testing
 import Worker
@@ -35,7 +36,8 @@ private struct EditedShop {
 
     mutating func publish(_ kind: Edit.Kind, _ name: String, _ change: Edit.Change, at time: Int64 = 1) throws {
         revision += 1
-        let file = try Configuration.load(text: Array(fixture.yaml.utf8), file: "test", isForKafka: false)
+        let file = try Configuration.load(
+            text: Array(fixture.yaml.utf8), file: "test", origin: .operatorFile, isForKafka: false)
         let (nonce, object) = (Digest(high: 0, low: UInt64(revision)), Edit.Object(kind: kind, name: name))
         let edit = Edit(object: object, change: change, base: file.base(of: object))
         let (key, value) = EditLog(group: fixture.topics.group).record(

@@ -8,6 +8,7 @@ import History
 import Model
 import Offline
 import Rules
+import Settings
 import Synchronization
 import TestSupport
 import Testing
@@ -48,7 +49,8 @@ final class EditedShop: RuleEditor {
     }
 
     private static func load(_ text: String) throws -> LiveConfiguration {
-        let configuration = try Configuration.load(text: Array(text.utf8), file: "f", isForKafka: false)
+        let configuration = try Configuration.load(
+            text: Array(text.utf8), file: "f", origin: .operatorFile, isForKafka: false)
         return LiveConfiguration(configuration, changedAt: TrustedClock.systemClocks().real)
     }
 

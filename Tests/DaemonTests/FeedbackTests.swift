@@ -47,8 +47,10 @@ import Worker
     }
 
     private func version(_ text: String) throws -> Version {
-        try Configuration.load(text: Array((Self.declarations + text).utf8), file: "rfmd.yaml", isForKafka: false)
-            .version
+        try Configuration.load(
+            text: Array((Self.declarations + text).utf8), file: "rfmd.yaml", origin: .operatorFile, isForKafka: false
+        )
+        .version
     }
 
     @Test(arguments: ["intake: false", "intake: true"]) func validateShowsTheFieldsAndTheirPaths(input: String) throws {
@@ -169,7 +171,9 @@ import Worker
 
     @Test func theMappingIsStoredOnlyWhileFeedbackIsRead() throws {
         let named = "inputs: [{ topic: t, format: segment, kind: { feedback: [mail] }, fields: { arm: /a } }]\n"
-        let withoutConsents = try Configuration.load(text: Array(named.utf8), file: "test", isForKafka: false).version
+        let withoutConsents = try Configuration.load(
+            text: Array(named.utf8), file: "test", origin: .operatorFile, isForKafka: false
+        ).version
         #expect(withoutConsents.mappings[0].feedback.isEmpty)
         #expect(try version(named).mappings == version(Self.enabled + named).mappings)
         let enabled = try version(Self.enabled + named)

@@ -14,7 +14,8 @@ import Worker
 @Suite struct IdentityConfigurationTests {
     private func load(_ text: String, input: String = "") throws -> Configuration {
         let whole = "kafka: { bootstrap: b }\ninputs: [{ topic: t\(input) }]\n\(text)"
-        return try Configuration.load(text: Array(whole.utf8), file: "rfmd.yaml", isForKafka: false)
+        return try Configuration.load(
+            text: Array(whole.utf8), file: "rfmd.yaml", origin: .operatorFile, isForKafka: false)
     }
 
     @Test(arguments: ["identity:", "identity: {}", "erasure:"])

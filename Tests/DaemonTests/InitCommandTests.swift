@@ -105,7 +105,8 @@ import Testing
     }
 
     @Test func standardOutputHoldsOnlyTheConfigurationOrTheSchema() throws {
-        let configuration = try Configuration.load(text: try rfmd("init", "-").outputText, file: "-")
+        let configuration = try Configuration.load(
+            text: try rfmd("init", "-").outputText, file: "-", origin: .operatorFile)
         #expect(configuration.inputTopics == ["shop.events"])
         #expect(try rfmd("init", "--schema").outputText == Repository.text("Config/rfmd.schema.json"))
     }

@@ -1,6 +1,7 @@
 // Tests how `rfmd erase` and `rfmd merge` interpret the response when they look up a customer in the cockpit.
 import Foundation
 import HTTPServer
+import Settings
 import TestSupport
 import Testing
 
@@ -18,7 +19,8 @@ import Testing
         }
         defer { withExtendedLifetime((server, folder)) {} }
         let text = "kafka: { bootstrap: b }\ninputs: [{ topic: t }]\ncockpit: { socket: \(socket) }\n"
-        let cockpit = CockpitClient(try Configuration.load(text: Array(text.utf8), file: "test", isForKafka: false))
+        let cockpit = CockpitClient(
+            try Configuration.load(text: Array(text.utf8), file: "test", origin: .operatorFile, isForKafka: false))
         #expect(LiveCustomer.find("bo", cockpit) == .absent(similar: nil))
         #expect(
             LiveCustomer.find("ann", cockpit) == .unknown(reason: "the cockpit cannot read all shards at the moment"))

@@ -7,6 +7,7 @@ import HTTPServer
 import Model
 import Options
 import Rules
+import Settings
 import Synchronization
 import TestSupport
 import Testing
@@ -41,7 +42,8 @@ import Worker
 
     private func state(customers: Int, fit: Fit? = nil) throws -> StaticShard {
         var configuration = try Configuration.load(
-            text: Array("kafka: { bootstrap: b }\ninputs: [{ topic: t }]".utf8), file: "c", isForKafka: false)
+            text: Array("kafka: { bootstrap: b }\ninputs: [{ topic: t }]".utf8), file: "c", origin: .operatorFile,
+            isForKafka: false)
         if let fit { configuration.use(fit) }
         let folder = try TemporaryFolder()
         defer { withExtendedLifetime(folder) {} }

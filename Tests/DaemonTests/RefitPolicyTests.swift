@@ -4,6 +4,7 @@
 import Codec
 import Model
 import Rules
+import Settings
 import TestSupport
 import Testing
 
@@ -44,7 +45,8 @@ import Testing
                 }
             }
         }
-        let configuration = try Configuration.load(text: Array(text.utf8), file: "test", isForKafka: false)
+        let configuration = try Configuration.load(
+            text: Array(text.utf8), file: "test", origin: .operatorFile, isForKafka: false)
         return RefitPolicy(configuration: configuration, fits: fits, now: Self.now)
     }
 

@@ -31,7 +31,9 @@ import Worker
             try #require(text.contains(old), "\(old)")
             text = text.replacingOccurrences(of: old, with: new)
         }
-        do throws(SettingsProblems) { return try Configuration.load(text: text, file: "test") } catch {
+        do throws(SettingsProblems) {
+            return try Configuration.load(text: text, file: "test", origin: .operatorFile)
+        } catch {
             throw UnmetExpectation(error.problems.map(\.description).joined(separator: "\n"))
         }
     }

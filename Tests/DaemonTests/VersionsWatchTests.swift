@@ -29,7 +29,8 @@ import Worker
     @Test(arguments: [false, true]) func editsAreKeptOnlyWithEditing(isOn: Bool) throws {
         let text =
             "kafka: { bootstrap: 'unused.invalid:9092', group: shop }\ninputs: [{ topic: orders }]\ncockpit: { editing: \(isOn) }"
-        let file = try Configuration.load(text: Array(text.utf8), file: "test", isForKafka: false)
+        let file = try Configuration.load(
+            text: Array(text.utf8), file: "test", origin: .operatorFile, isForKafka: false)
         let watch = VersionsWatch(file, ClientOptions(file, instance: "test"), Logger(format: .text))
         _ = try watch.load(from: 0, OneRevision())
         let head = watch.published.withLock { $0?.edits.head }

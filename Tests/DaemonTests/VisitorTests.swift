@@ -3,6 +3,7 @@ import Codec
 import Engine
 import Foundation
 import Model
+import Settings
 import TestSupport
 import Testing
 import Worker
@@ -150,7 +151,8 @@ private let declarations = """
         private var applier: RecordApplier
 
         init(_ yaml: String) throws {
-            let configuration = try Configuration.load(text: Array(yaml.utf8), file: "test", isForKafka: false)
+            let configuration = try Configuration.load(
+                text: Array(yaml.utf8), file: "test", origin: .operatorFile, isForKafka: false)
             engine = Engine(rules: configuration.rules, limits: configuration.version.limits, hashKey: 1)
             applier = RecordApplier(engine: engine, version: configuration.version)
         }

@@ -16,7 +16,8 @@ import Worker
 
     private func load(_ text: String) throws(SettingsProblems) -> Configuration {
         let base = "kafka: { bootstrap: b }\ninputs: [{ topic: t }]\npreset: four-tier\n"
-        return try Configuration.load(text: Array((base + text).utf8), file: "f", isForKafka: false)
+        return try Configuration.load(
+            text: Array((base + text).utf8), file: "f", origin: .operatorFile, isForKafka: false)
     }
 
     /// Returns the errors from loading the configuration or, if it loads, from reading its secrets.

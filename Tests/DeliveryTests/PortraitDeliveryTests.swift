@@ -23,7 +23,8 @@ import Testing
 
     private func load(_ text: String) throws(SettingsProblems) -> Configuration {
         let base = "kafka: { bootstrap: b }\ninputs: [{ topic: t }]\npreset: four-tier\n"
-        return try Configuration.load(text: Array((base + text).utf8), file: "f", isForKafka: false)
+        return try Configuration.load(
+            text: Array((base + text).utf8), file: "f", origin: .operatorFile, isForKafka: false)
     }
 
     private func problems(_ text: String) -> [String] {

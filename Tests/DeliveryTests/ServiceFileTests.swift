@@ -38,7 +38,8 @@ import Worker
               - { name: erp, kind: webhook, url: { credential: a }, secrets: [{ credential: b }] }
               - { name: chat, kind: slack, url: { credential: c } }
             """
-        configuration = try Configuration.load(text: Array(text.utf8), file: "f", isForKafka: false)
+        configuration = try Configuration.load(
+            text: Array(text.utf8), file: "f", origin: .operatorFile, isForKafka: false)
         mkdir("\(root)/data", 0o700)
     }
 

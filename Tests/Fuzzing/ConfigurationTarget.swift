@@ -54,14 +54,15 @@ struct ConfigurationCheck {
     func run() throws(Finding) {
         let configuration: Configuration
         do throws(SettingsProblems) {
-            configuration = try Configuration.load(text: bytes, file: "rfmd.yaml", isForKafka: false)
+            configuration = try Configuration.load(
+                text: bytes, file: "rfmd.yaml", origin: .operatorFile, isForKafka: false)
         } catch {
             return try check(error)
         }
         try VersionCheck.checkUsable(configuration.version)
         let reloaded: Configuration
         do throws(SettingsProblems) {
-            reloaded = try Configuration.load(text: bytes, file: "rfmd.yaml", isForKafka: false)
+            reloaded = try Configuration.load(text: bytes, file: "rfmd.yaml", origin: .operatorFile, isForKafka: false)
         } catch { throw Finding("rejected on the second load: \(error)") }
         try Finding.require(
             reloaded.version == configuration.version, "the second load gives a different rules version")
@@ -70,7 +71,9 @@ struct ConfigurationCheck {
     /// Loads the fixed rules of another target.
     static func loaded(_ rules: String) -> Configuration {
         let text = Array("kafka: { bootstrap: b }\ninputs: [{ topic: t }]\n\(rules)".utf8)
-        do { return try Configuration.load(text: text, file: "rfmd.yaml", isForKafka: false) } catch {
+        do {
+            return try Configuration.load(text: text, file: "rfmd.yaml", origin: .operatorFile, isForKafka: false)
+        } catch {
             preconditionFailure("the configuration is rejected: \(error)")
         }
     }

@@ -62,7 +62,9 @@ private struct MappingCheck {
         let money = "money: { currency: EUR, rates: { USD: \"0.9\", JPY: \"0.006\" } }"
         let text = "kafka: { bootstrap: \"localhost:9092\" }\n\(money)\ninputs:\n\(input)\n"
         do throws(SettingsProblems) {
-            return try Configuration.load(text: Array(text.utf8), file: "fuzz", isForKafka: false).sources
+            return try Configuration.load(
+                text: Array(text.utf8), file: "fuzz", origin: .operatorFile, isForKafka: false
+            ).sources
         } catch {
             preconditionFailure("\(error.problems.map(\.description))")
         }

@@ -48,7 +48,8 @@ package struct ShardView {
             \(settings)
             """
         do throws(SettingsProblems) {
-            return try Configuration.load(text: Array(text.utf8), file: "fuzz", isForKafka: false)
+            return try Configuration.load(
+                text: Array(text.utf8), file: "fuzz", origin: .operatorFile, isForKafka: false)
         } catch { preconditionFailure("\(error.problems.map(\.description))") }
     }
 

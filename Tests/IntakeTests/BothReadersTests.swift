@@ -3,6 +3,7 @@
 import Codec
 import Intake
 import Model
+import Settings
 import Testing
 
 @testable import Config
@@ -23,7 +24,8 @@ import Testing
                 campaigns: { feedback: true }
                 \(setting)
                 """
-            let configuration = try Configuration.load(text: Array(text.utf8), file: "test", isForKafka: false)
+            let configuration = try Configuration.load(
+                text: Array(text.utf8), file: "test", origin: .operatorFile, isForKafka: false)
             let version = configuration.version
             decoder = RecordDecoder(
                 version.mappings[0], money: version.money, schema: version.schema, contact: version.contact)

@@ -46,7 +46,7 @@ import Worker
             brokers: "localhost:9092", topic: "shop", zone: "Europe/Berlin", chosenCurrency: currency,
             detection: try FormatDetection(sample, currency: currency ?? "USD", zone: "Europe/Berlin"),
             isCompacted: sample.isCompacted)
-        return (draft, try Configuration.load(text: draft.text, file: "rfmd.yaml"))
+        return (draft, try Configuration.load(text: draft.text, file: "rfmd.yaml", origin: .operatorFile))
     }
 
     @Test(arguments: BuiltInFormats.names) func aChosenFormatIsWrittenWhateverTheTopicHolds(format: String) throws {
@@ -54,7 +54,7 @@ import Worker
             let draft = ConfigurationDraft(
                 brokers: "b", topic: "shop", zone: "UTC", chosenFormat: format,
                 detection: try FormatDetection(sample, currency: "USD", zone: "UTC", format: format))
-            let settings = try Configuration.load(text: draft.text, file: "rfmd.yaml").settings
+            let settings = try Configuration.load(text: draft.text, file: "rfmd.yaml", origin: .operatorFile).settings
             #expect(draft.text.contains("\n    format: \(format)\n") && settings.erasure != nil)
             #expect(settings.visitors != nil && (format != "segment" || settings.identity?.linksAccounts == false))
             #expect(draft.findings[0].contains("cannot read") != sample.records.isEmpty)
@@ -142,7 +142,7 @@ import Worker
         let (draft, _) = try draft(sample([record]))
         #expect(draft.needsMapping)
         let text = draft.text.replacing("    # Uncomment", with: "#").replacing("    # ", with: "    ")
-        let configuration = try Configuration.load(text: text, file: "rfmd.yaml")
+        let configuration = try Configuration.load(text: text, file: "rfmd.yaml", origin: .operatorFile)
         let inspector = RecordInspector(configuration, try #require(configuration.input("shop")))
         var categories: [String] = []
         try sample([record]).forEachRecord { record throws(TextFailure) in

@@ -1,6 +1,7 @@
 // Tests that records which a restore reads again, knowing the later erasures, have the result of their first reading.
 import Codec
 import Model
+import Settings
 import Testing
 
 @testable import Config
@@ -38,7 +39,8 @@ private struct Input {
             erasure: { within: 30d, max_per_hour: \(perHour) }
             inputs: [{ topic: shop, intake: true }]
             """
-        let configuration = try Configuration.load(text: Array(text.utf8), file: "test", isForKafka: false)
+        let configuration = try Configuration.load(
+            text: Array(text.utf8), file: "test", origin: .operatorFile, isForKafka: false)
         var options = IntakeOptions(
             sources: configuration.sources, group: "g", directInputs: [], maxFuture: 86_400_000,
             topics: OutputTopics(ladders: [:], warnings: "w", deadLetters: "d", journal: "j", versions: "v"),

@@ -9,7 +9,8 @@ import Settings
 enum SettingsMapping {
     static func read(_ text: [UInt8]) throws -> SourceMapping {
         var mapping: SourceMapping?
-        _ = try SettingsLoader.load(text: text, file: "test.yaml", secrets: .none) { settings, problems in
+        _ = try SettingsLoader.load(text: text, file: "test.yaml", origin: .operatorFile, secrets: .none) {
+            settings, problems in
             guard let input = settings.inputs.first, let intake = input.intake else { return }
             var money = MoneyRules(currency: settings.money.currency.value, exponent: 2)
             for (code, rate) in settings.money.rates {

@@ -1,5 +1,6 @@
 // Tests a shop whose orders and refunds arrive in separate topics.
 import Intake
+import Settings
 import Testing
 
 @testable import Config
@@ -35,7 +36,8 @@ import Testing
     }
 
     @Test func refundIsAttributedThroughAnOrderInAnotherTopic() throws {
-        let configuration = try Configuration.load(text: Array(ShopTests.text.utf8), file: "test", isForKafka: false)
+        let configuration = try Configuration.load(
+            text: Array(ShopTests.text.utf8), file: "test", origin: .operatorFile, isForKafka: false)
         #expect(configuration.sources.map(\.tracksOwners) == [true, true, false])
         let owners = TestOwners()
         let mappers = configuration.sources.map { RecordMapper($0, owners: owners) }

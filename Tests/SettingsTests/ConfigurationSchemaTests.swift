@@ -60,7 +60,7 @@ import Testing
     private func problems(_ document: Any) throws -> [SettingsProblem] {
         let text = Array(try json(document))
         do throws(SettingsProblems) {
-            _ = try Configuration.load(text: text, file: "test", isForKafka: false)
+            _ = try Configuration.load(text: text, file: "test", origin: .operatorFile, isForKafka: false)
             return []
         } catch { return error.problems }
     }
@@ -124,7 +124,7 @@ import Testing
 
     private func value(yaml: String) throws -> Any {
         let bytes = TextNormaliser.normalise(Array(yaml.utf8))
-        return value(try YAMLReader.read(bytes, SourceText(String(decoding: bytes, as: UTF8.self))))
+        return value(try YAMLReader.read(bytes, SourceText(String(decoding: bytes, as: UTF8.self)), from: .verbatim))
     }
 
     /// Returns the validator's errors for each document.
@@ -188,6 +188,8 @@ import Testing
     }
 
     @Test func theCockpitKeepsFourHundredDaysByDefault() throws {
-        #expect(try Configuration.load(text: [], file: "", isForKafka: false).settings.cockpit.historyDays == 400)
+        #expect(
+            try Configuration.load(text: [], file: "", origin: .operatorFile, isForKafka: false).settings.cockpit
+                .historyDays == 400)
     }
 }

@@ -403,17 +403,21 @@ private let minimalConfiguration = "kafka: { bootstrap: \"localhost:9092\" }\nin
         let bytes = Array(text.utf8)
         for length in stride(from: 0, to: bytes.count, by: 11) {
             do throws(SettingsProblems) {
-                _ = try SettingsLoader.load(text: Array(bytes[..<length]), file: "f") { _, _ in }
+                _ = try SettingsLoader.load(text: Array(bytes[..<length]), file: "f", origin: .operatorFile) { _, _ in }
             } catch {
                 #expect(!error.problems.isEmpty)
             }
         }
-        #expect(throws: SettingsProblems.self) { try SettingsLoader.load(text: [0xFF, 0xFE], file: "f") { _, _ in } }
+        #expect(throws: SettingsProblems.self) {
+            try SettingsLoader.load(text: [0xFF, 0xFE], file: "f", origin: .operatorFile) { _, _ in }
+        }
         let deep = String(repeating: "[", count: 5_000)
         #expect(throws: SettingsProblems.self) {
-            try SettingsLoader.load(text: Array(deep.utf8), file: "f") { _, _ in }
+            try SettingsLoader.load(text: Array(deep.utf8), file: "f", origin: .operatorFile) { _, _ in }
         }
         let large = [UInt8](repeating: 0x23, count: 2 << 20)
-        #expect(throws: SettingsProblems.self) { try SettingsLoader.load(text: large, file: "f") { _, _ in } }
+        #expect(throws: SettingsProblems.self) {
+            try SettingsLoader.load(text: large, file: "f", origin: .operatorFile) { _, _ in }
+        }
     }
 }

@@ -14,7 +14,7 @@ import Testing
 
     private func errorText(kafka: String = "bootstrap: b", _ rest: String = "inputs: [{ topic: t }]\n") -> String {
         do throws(SettingsProblems) {
-            _ = try Configuration.load(text: "kafka: { \(kafka) }\n\(rest)", file: "f")
+            _ = try Configuration.load(text: "kafka: { \(kafka) }\n\(rest)", file: "f", origin: .operatorFile)
         } catch { return error.problems.map { "\($0.key): \($0.message)" }.joined(separator: "\n") }
         return ""
     }
@@ -83,7 +83,8 @@ import Testing
                 == "snapshots.folder: '\(file)' is not a folder")
         func warnings(_ folder: String) throws -> [String] {
             try Configuration.load(
-                text: "kafka: { bootstrap: b }\ninputs: [{ topic: t }]\nsnapshots: { folder: \(folder) }\n", file: "f"
+                text: "kafka: { bootstrap: b }\ninputs: [{ topic: t }]\nsnapshots: { folder: \(folder) }\n", file: "f",
+                origin: .operatorFile
             ).validationWarnings.map(\.message)
         }
         #expect(try warnings(folder.url("new/deeper").path) == [])

@@ -5,6 +5,7 @@ import Codec
 import Engine
 import Model
 import Rules
+import Settings
 
 @testable import Config
 
@@ -29,7 +30,7 @@ struct PresetShop {
         _ settings: String, fit: Fit? = nil, _ events: [Event], today: Int64, onEffect: (Effect) -> Void = { _ in }
     ) throws {
         let text = "kafka: { bootstrap: b }\ninputs: [{ topic: t }]\n" + settings
-        rules = try Configuration.load(text: text, file: "test").version.ruleset(with: fit)
+        rules = try Configuration.load(text: text, file: "test", origin: .operatorFile).version.ruleset(with: fit)
         let engine = Engine(rules: rules, hashKey: 1)
         self.engine = engine
         func settle(at time: Int64) throws {

@@ -15,7 +15,7 @@ import Testing
     private static let minimal = "kafka: { bootstrap: \"localhost:9092\" }\ninputs: [ { topic: shop.events } ]\n"
 
     private func load(_ text: String) throws -> Configuration {
-        try Configuration.load(text: PresetTests.minimal + text, file: "test")
+        try Configuration.load(text: PresetTests.minimal + text, file: "test", origin: .operatorFile)
     }
 
     private func rfmd(_ arguments: String...) throws -> Command { try Command.run(try Repository.binary(), arguments) }

@@ -11,14 +11,16 @@ import Testing
 
     private func problems(_ bytes: [UInt8]) throws -> [SettingsProblem] {
         do throws(SettingsProblems) {
-            _ = try SettingsLoader.load(text: bytes, file: "f") { settings, problems in _ = (settings, problems) }
+            _ = try SettingsLoader.load(text: bytes, file: "f", origin: .operatorFile) { settings, problems in
+                _ = (settings, problems)
+            }
         } catch { return error.problems }
         return []
     }
 
     /// Loads a whole configuration, including its rules, and returns the error messages.
     private func errorText(_ text: String) throws -> String {
-        do throws(SettingsProblems) { _ = try Configuration.load(text: text, file: "f") } catch {
+        do throws(SettingsProblems) { _ = try Configuration.load(text: text, file: "f", origin: .operatorFile) } catch {
             return error.problems.map(\.description).joined(separator: "\n")
         }
         return ""
@@ -132,7 +134,7 @@ import Testing
     ])
     func errorIsLocatedInsideAMultilineString(rule: String, line: Int, column: Int) throws {
         let text = SnippetTests.minimalConfiguration + "warnings:\n  - name: w\n    when: \(rule)"
-        do throws(SettingsProblems) { _ = try Configuration.load(text: text, file: "f") } catch {
+        do throws(SettingsProblems) { _ = try Configuration.load(text: text, file: "f", origin: .operatorFile) } catch {
             #expect(
                 error.problems.map(\.location) == [FileLocation(line: line + 1, column: column)],
                 "\(error.problems.map(\.description))")

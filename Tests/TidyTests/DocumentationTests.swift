@@ -51,7 +51,9 @@ import Testing
     /// Returns the keys that the loader accepts in one section. The list is taken from the loader's unknown-key error.
     private func knownKeys(_ section: String, _ text: String) throws -> [String] {
         var message: String?
-        do throws(SettingsProblems) { _ = try Configuration.load(text: text, file: "test") } catch {
+        do throws(SettingsProblems) {
+            _ = try Configuration.load(text: text, file: "test", origin: .operatorFile)
+        } catch {
             message = error.problems.map(\.description).first { $0.contains("there is no such key") }
         }
         let keyList = try #require(message?.split(separator: "valid keys: ").last, "\(section)")

@@ -61,7 +61,10 @@ extension ScoreSettings {
 extension Configuration {
     /// A built-in configuration that reads native events, uses the `adaptive` preset and has no brokers.
     package static var adaptive: Configuration {
-        guard let configuration = try? load(text: Array("preset: adaptive".utf8), file: "", isForKafka: false) else {
+        guard
+            let configuration = try? load(
+                text: Array("preset: adaptive".utf8), file: "", origin: .operatorFile, isForKafka: false)
+        else {
             preconditionFailure("the built-in configuration is invalid")
         }
         return configuration

@@ -32,7 +32,7 @@ package struct Configuration: Sendable {
     /// The time from which events are emitted, in milliseconds. It is `.min` for `earliest` and nil for `first-start`.
     package var emitFrom: Int64?
 
-    /// Loads and validates the file at `path`. Commands that use neither brokers nor snapshots pass false for
+    /// Loads and validates the operator's file at `path`. Commands that use neither brokers nor snapshots pass false for
     /// `isForKafka`, which skips reading secrets and checking the broker and snapshot settings. The file may then omit
     /// `kafka` and `inputs`. `adjust` runs before validation and can fill in settings that the file omits.
     package static func load(
@@ -40,20 +40,24 @@ package struct Configuration: Sendable {
         adjusting adjust: (Settings) -> Settings = { $0 }
     ) throws(SettingsProblems) -> Configuration {
         let text = try SettingsLoader.contents(of: path)
-        return try load(text: text, file: path, isForKafka: isForKafka, secrets: secrets, adjusting: adjust)
+        return try load(
+            text: text, file: path, origin: .operatorFile, isForKafka: isForKafka, secrets: secrets, adjusting: adjust)
     }
 
-    package static func load(text: String, file: String) throws(SettingsProblems) -> Configuration {
-        try load(text: Array(text.utf8), file: file)
+    package static func load(text: String, file: String, origin: TextOrigin) throws(SettingsProblems) -> Configuration {
+        try load(text: Array(text.utf8), file: file, origin: origin)
     }
 
+    /// `origin` deliberately has no default, so that every caller has to say whose text this is.
     package static func load(
-        text: [UInt8], file: String, isForKafka: Bool = true, secrets: SecretReading = .all,
+        text: [UInt8], file: String, origin: TextOrigin, isForKafka: Bool = true, secrets: SecretReading = .all,
         adjusting adjust: (Settings) -> Settings = { $0 }
     ) throws(SettingsProblems) -> Configuration {
         var configuration: Configuration?
+        // The checks for Kafka look at files and create a client, which only the operator may cause.
+        let isForKafka = isForKafka && origin == .operatorFile
         let secrets = isForKafka ? secrets : .none
-        _ = try SettingsLoader.load(text: text, file: file, secrets: secrets, needsKafka: isForKafka) {
+        _ = try SettingsLoader.load(text: text, file: file, origin: origin, secrets: secrets, needsKafka: isForKafka) {
             configuration = Configuration(adjust($0), $1, isForKafka: isForKafka)
         }
         guard let configuration else { preconditionFailure("loading produced neither a configuration nor a problem") }

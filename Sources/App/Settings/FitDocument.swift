@@ -25,7 +25,7 @@ package struct FitDocument {
         path: String, text: [UInt8]?, convert: (FitDocument, Problems) -> Result
     ) throws(SettingsProblems) -> Result {
         let text = if let text { text } else { try SettingsLoader.contents(of: path) }
-        return try SettingsLoader.loadMapping(text: text, file: path) { root in
+        return try SettingsLoader.loadMapping(text: text, file: path, origin: .operatorFile) { root in
             convert(FitDocument(&root), root.problems)
         }
     }

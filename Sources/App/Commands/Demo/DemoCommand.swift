@@ -189,7 +189,9 @@ final class DemoCommand {
             cockpit: { folder: '\(escapedFolder)/cockpit', editing: \(page != nil) }
             \(delivery ?? "")
             """
-        do throws(SettingsProblems) { return try Configuration.load(text: text, file: "demo") } catch {
+        do throws(SettingsProblems) {
+            return try Configuration.load(text: text, file: "demo", origin: .operatorFile)
+        } catch {
             throw TextFailure(text: error.problems.map(\.description).joined(separator: "\n"))
         }
     }

@@ -103,7 +103,7 @@ struct ExploredFiles {
         }
         let text = "preset: adaptive\n" + (linksIDs ? "identity: {}\n" : "")
         return try Configuration.load(
-            text: Array(text.utf8), file: "the built-in configuration", isForKafka: false,
+            text: Array(text.utf8), file: "the built-in configuration", origin: .operatorFile, isForKafka: false,
             adjusting: adjust)
     }
 

@@ -38,7 +38,8 @@ struct FormatTrial {
                 preset: none
                 """
             do throws(SettingsProblems) {
-                return try Configuration.load(text: Array(text.utf8), file: "format \(format)", isForKafka: false)
+                return try Configuration.load(
+                    text: Array(text.utf8), file: "format \(format)", origin: .operatorFile, isForKafka: false)
             } catch { throw TextFailure(text: error.problems.map(\.description).joined(separator: "\n")) }
         }
     }

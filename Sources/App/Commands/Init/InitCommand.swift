@@ -86,7 +86,8 @@ enum InitCommand {
             "money.currency": "--currency",
         ]
         do throws(SettingsProblems) {
-            return try Configuration.load(text: Array(draft.text.utf8), file: "", isForKafka: false)
+            return try Configuration.load(
+                text: Array(draft.text.utf8), file: "", origin: .operatorFile, isForKafka: false)
         } catch {
             let lines = error.problems.map { problem in
                 ShellText.escaped((options[problem.key].map { "\($0): " } ?? "") + problem.message)

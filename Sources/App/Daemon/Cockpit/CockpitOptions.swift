@@ -33,7 +33,7 @@ extension Cockpit.Options {
                     return .success((version, rules))
                 }
                 do throws(SettingsProblems) {
-                    let loaded = try Configuration.load(text: file, file: "the configuration", isForKafka: false)
+                    let loaded = try Configuration.load(text: file, file: "the configuration", origin: .request)
                     return .success((loaded.version, loaded.rules))
                 } catch {
                     return .failure(.init(text: error.problems.map(\.description).joined(separator: "\n")))

@@ -16,11 +16,12 @@ package struct DeferredSecret: Sendable {
     private let source: Source
     /// The secret, file path or credential name as written, before environment variables are expanded.
     private let written: String
+    private let origin: TextOrigin
     package let location: FileLocation
     package let key: String
 
     init?(_ node: YAMLNode, key: String, _ problems: Problems) {
-        (location, self.key) = (node.location, key)
+        (location, origin, self.key) = (node.location, node.origin, key)
         var found: [(source: Source, node: YAMLNode)] = [(.string, node)]
         if case .mapping = node.content {
             var section = Section(node.withoutStraySecrets(path: key, problems), path: key, problems: problems)
@@ -43,11 +44,14 @@ package struct DeferredSecret: Sendable {
 
     /// Returns the secret, stripped of any byte order mark and surrounding whitespace.
     package func read() throws(Failure) -> String {
+        do throws(TextFailure) { try origin.requireAccess(to: "a secret") } catch { throw Failure(message: error.text) }
         var text = try expanded()
         if source != .string {
             let path = source == .file ? text : SecretFile.credentialsDirectory.map { "\($0)/\(text)" }
             do throws(TextFailure) {
-                text = source == .file ? try SecretFile.read(text) : try SecretFile.credential(text)
+                text =
+                    source == .file
+                    ? try SecretFile.read(text, for: origin) : try SecretFile.credential(text, for: origin)
             } catch {
                 throw Failure(message: error.text, isUnavailable: path.map { access($0, R_OK) != 0 } ?? true)
             }
@@ -65,7 +69,7 @@ package struct DeferredSecret: Sendable {
 
     private func expanded() throws(Failure) -> String {
         let text = written
-        do throws(TextFailure) { return try Environment.expand(text) } catch {
+        do throws(TextFailure) { return try Environment.expand(text, from: origin) } catch {
             // The original message quotes the text after a dollar sign, which may be part of the secret. So show that
             // message only for a path, a credential name or a value that is a single variable.
             let isSafe = source != .string || text.wholeMatch(of: /\$[A-Z_]+|\$\{\w+(:?\?[^}]*)?\}/) != nil

@@ -17,7 +17,10 @@ package enum SecretReading: Sendable {
 enum SecretFile {
     /// Returns the contents of a secret file without the trailing newline. `forbiddenBits` are the permission bits that
     /// must not be set.
-    static func read(_ path: String, forbiddenBits: mode_t = 0o077) throws(TextFailure) -> String {
+    static func read(_ path: String, for origin: TextOrigin, forbiddenBits: mode_t = 0o077) throws(TextFailure)
+        -> String
+    {
+        try origin.requireAccess(to: "the file '\(path)'")
         // Without O_NONBLOCK, opening a named pipe would block until it has a writer.
         let descriptor = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
         guard descriptor >= 0 else {
@@ -64,7 +67,8 @@ enum SecretFile {
 
     static var hasCredentials: Bool { credentialsDirectory != nil }
 
-    static func credential(_ name: String) throws(TextFailure) -> String {
+    static func credential(_ name: String, for origin: TextOrigin) throws(TextFailure) -> String {
+        try origin.requireAccess(to: "the credential '\(name)'")
         guard !name.contains("/"), let folder = credentialsDirectory else {
             throw TextFailure(
                 text:
@@ -73,6 +77,6 @@ enum SecretFile {
         }
         // Since version 254, systemd gives the service's user access through an ACL, which shows up as group read
         // permission.
-        return try read("\(folder)/\(name)", forbiddenBits: 0o037)
+        return try read("\(folder)/\(name)", for: origin, forbiddenBits: 0o037)
     }
 }

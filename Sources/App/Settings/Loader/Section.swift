@@ -42,6 +42,7 @@ package final class Problems {
 struct Section {
     let path: String
     let location: FileLocation
+    let origin: TextOrigin
     let problems: Problems
     private var pairs: [String: (location: FileLocation, value: YAMLNode)] = [:]
     private var orderedKeys: [String] = []
@@ -53,6 +54,7 @@ struct Section {
         self.path = path
         self.problems = problems
         location = node?.location ?? FileLocation(line: 1, column: 1)
+        origin = node?.origin ?? .verbatim
         guard let node else { return }
         guard case .mapping(let pairs) = node.content else {
             problems.add(node.location, path, "expected a mapping (key: value), found \(node.kind)")
@@ -94,7 +96,7 @@ struct Section {
 
     mutating func node(_ key: String) -> YAMLNode? {
         knownKeys.insert(key)
-        guard let node = pairs[key]?.value else { return nil }
+        guard let node = pairs[key]?.value, !origin.ignores(fullKey(key)) else { return nil }
         // A key with nothing after its colon selects the default.
         if case .scalar("", isPlain: true) = node.content { return nil }
         return node
@@ -139,11 +141,8 @@ struct Section {
             problems.add(node.location, key, "expected a string, found \(node.kind)")
             return nil
         }
-        // Variables are not expanded in format files. Such files are meant to be shared, and their author cannot know
-        // this machine's variables. Nor are they in edits, whose author must not read them.
-        if node.location.file != 0 { return Located(raw, location: node.location, locations: node.locations, key: key) }
         do {
-            let text = try Environment.expand(raw, keepsUnsetVariables: keepsUnsetVariables)
+            let text = try Environment.expand(raw, from: node.origin, keepsUnsetVariables: keepsUnsetVariables)
             return Located(text, location: node.location, locations: text == raw ? node.locations : [], key: key)
         } catch {
             problems.add(node.location, key, error.text)

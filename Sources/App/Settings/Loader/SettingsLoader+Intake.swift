@@ -1,7 +1,6 @@
 // Decides which inputs go through the intake, and loads the format files that describe their records. The intake is the
 // stage that converts records to rfmd's own format and repartitions them. An input that bypasses it is called a direct
 // input.
-import Glibc
 import Model
 
 extension SettingsLoader {
@@ -62,7 +61,7 @@ extension SettingsLoader {
     /// events.
     static func nativeInput(_ topic: String, _ root: Section, _ settings: Settings) -> InputSettings {
         var input = InputSettings(topic: Located(topic, location: root.location, key: "inputs"))
-        let node = YAMLNode(content: .mapping([]), location: root.location)
+        let node = YAMLNode(content: .mapping([]), location: root.location, origin: root.origin)
         var section = Section(node, path: "inputs", problems: root.problems)
         input.intake = intake(&section, node, settings)
         input.hasDirectMapping = input.intake != nil
@@ -91,7 +90,7 @@ extension SettingsLoader {
     /// cannot be expanded is returned as written, because the problem is reported when the value is read.
     private static func expandedText(_ node: YAMLNode) -> String? {
         guard case .scalar(let text, _) = node.content else { return nil }
-        return (try? Environment.expand(text, keepsUnsetVariables: true)) ?? text
+        return (try? Environment.expand(text, from: node.origin, keepsUnsetVariables: true)) ?? text
     }
 
     /// Returns the first key that requires the intake, either by its presence or because of its value.
@@ -166,11 +165,12 @@ extension SettingsLoader {
         let folder = problems.file.lastIndex(of: "/").map { problems.file[...$0] } ?? ""
         let name = String(format.value.hasPrefix("./") ? format.value.dropFirst(2) : format.value[...])
         let path = name.hasPrefix("/") ? name : folder + name
-        guard let bytes = readFile(path) else {
-            problems.add(at: format, "'\(path)' cannot be read: \(String(cString: strerror(errno)))")
+        do throws(TextFailure) {
+            return read(try contents(of: path, for: section.origin), path, problems, schema, isBuiltIn: false)
+        } catch {
+            problems.add(at: format, error.text)
             return nil
         }
-        return read(bytes, path, problems, schema, isBuiltIn: false)
     }
 
     private static func read(
@@ -192,7 +192,8 @@ extension SettingsLoader {
         } else {
             do throws(YAMLReader.Failure) {
                 var section = Section(
-                    try YAMLReader.read(bytes, source)?.inFile(fileIndex), path: "", problems: problems)
+                    try YAMLReader.read(bytes, source, from: .verbatim)?.inFile(fileIndex), path: "", problems: problems
+                )
                 let mapping = MappingReader.read(&section, schema, isBuiltIn: isBuiltIn)
                 section.finish()
                 return mapping

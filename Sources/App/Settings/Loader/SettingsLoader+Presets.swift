@@ -25,7 +25,7 @@ extension SettingsLoader {
         guard let bytes = PresetFiles.file(name) else { preconditionFailure("the preset '\(name)' has no file") }
         let source = SourceText(String(decoding: bytes, as: UTF8.self))
         let file = problems.addFile("preset \(name)", source)
-        guard let node = try? YAMLReader.read(bytes, source)?.inFile(file) else {
+        guard let node = try? YAMLReader.read(bytes, source, from: .verbatim)?.inFile(file) else {
             preconditionFailure("the preset '\(name)' is not valid YAML")
         }
         var preset = Section(node, path: "", problems: problems)

@@ -9,7 +9,14 @@ package enum SettingsLoader {
         throw SettingsProblems(problems: [SettingsProblem(file: path, location: nil, key: "", message: message)])
     }
 
-    static func readFile(_ path: String) -> [UInt8]? {
+    /// Reads a file that a text names.
+    static func contents(of path: String, for origin: TextOrigin) throws(TextFailure) -> [UInt8] {
+        try origin.requireAccess(to: "the file '\(path)'")
+        if let text = readFile(path) { return text }
+        throw TextFailure(text: "'\(path)' cannot be read: \(String(cString: strerror(errno)))")
+    }
+
+    private static func readFile(_ path: String) -> [UInt8]? {
         guard let file = fopen(path, "re") else { return nil }
         defer { fclose(file) }
         var bytes: [UInt8] = []
@@ -27,10 +34,11 @@ package enum SettingsLoader {
     ///
     /// The brokers and the inputs are required only if `needsKafka` is set.
     package static func load(
-        text file: [UInt8], file name: String, secrets: SecretReading = .all, needsKafka: Bool = true,
+        text file: [UInt8], file name: String, origin: TextOrigin, secrets: SecretReading = .all,
+        needsKafka: Bool = true,
         check: (Settings, Problems) -> Void
     ) throws(SettingsProblems) -> Settings {
-        try loadMapping(text: file, file: name) { root in
+        try loadMapping(text: file, file: name, origin: origin) { root in
             let settings = read(&root, secrets, needsKafka: needsKafka)
             check(settings, root.problems)
             return settings
@@ -39,7 +47,7 @@ package enum SettingsLoader {
 
     /// Parses a YAML file whose top level is a mapping, and returns the result of `read`. Throws if there are problems.
     static func loadMapping<Result>(
-        text file: [UInt8], file name: String, read: (inout Section) -> Result
+        text file: [UInt8], file name: String, origin: TextOrigin, read: (inout Section) -> Result
     ) throws(SettingsProblems) -> Result {
         let bytes = TextNormaliser.normalise(file)
         let text = String(decoding: bytes.prefix(Limits.configurationBytes), as: UTF8.self)
@@ -52,7 +60,7 @@ package enum SettingsLoader {
             problems.add(SourceText.location(ofByte: offset, in: bytes), "", TextNormaliser.notUTF8)
         } else {
             do throws(YAMLReader.Failure) {
-                let node = try YAMLReader.read(bytes, source)
+                let node = try YAMLReader.read(bytes, source, from: origin)
                 var root = Section(node, path: "", problems: problems)
                 if node?.kind ?? "a mapping" == "a mapping" { result = read(&root) }
             } catch {
@@ -184,8 +192,8 @@ package enum SettingsLoader {
             return nil
         }
         do throws(TextFailure) {
-            if let file { return try SecretFile.read(file.value) }
-            if let credential { return try SecretFile.credential(credential.value) }
+            if let file { return try SecretFile.read(file.value, for: node.origin) }
+            if let credential { return try SecretFile.credential(credential.value, for: node.origin) }
             parent.problems.add(node.location, section.path, "expected a string, {file: path} or {credential: name}")
         } catch {
             parent.problems.add(node.location, section.path, error.text)

@@ -5,8 +5,10 @@ import Model
 enum Environment {
     /// Expands `$V`, `${V}`, `${V:-default}`, `${V-default}`, `${V:?error}`, `${V?error}` and `$$`. An unset variable
     /// is an error. With `keepsUnsetVariables`, an unset `$V` is left as it is.
-    static func expand(_ text: String, keepsUnsetVariables: Bool = false) throws(TextFailure) -> String {
-        guard text.contains("$") else { return text }
+    static func expand(_ text: String, from origin: TextOrigin, keepsUnsetVariables: Bool = false)
+        throws(TextFailure) -> String
+    {
+        guard origin != .verbatim, text.contains("$") else { return text }
         var result = ""
         var rest = Substring(text)
         while let dollar = rest.firstIndex(of: "$") {
@@ -19,11 +21,11 @@ enum Environment {
                 guard let end = rest.firstIndex(of: "}") else {
                     throw TextFailure(text: "'${' has no closing '}'; write '$$' for a literal dollar sign")
                 }
-                result += try expandBraced(rest[rest.index(after: rest.startIndex)..<end])
+                result += try expandBraced(rest[rest.index(after: rest.startIndex)..<end], origin)
                 rest = rest[rest.index(after: end)...]
             } else {
                 let name = rest.prefix(while: isNameCharacter)
-                if keepsUnsetVariables && variable(name) == nil {
+                if keepsUnsetVariables, try variable(name, origin) == nil {
                     result += "$"
                     continue
                 }
@@ -31,7 +33,7 @@ enum Environment {
                     throw TextFailure(
                         text: "'$' is not followed by a variable name; write '$$' for a literal dollar sign")
                 }
-                guard let value = variable(name) else {
+                guard let value = try variable(name, origin) else {
                     throw TextFailure(text: "the environment variable '\(name)' is not set")
                 }
                 result += value
@@ -45,13 +47,16 @@ enum Environment {
         character.isASCII && (character.isLetter || character.isNumber || character == "_")
     }
 
-    private static func variable(_ name: Substring) -> String? { getenv(String(name)).map { String(cString: $0) } }
+    private static func variable(_ name: Substring, _ origin: TextOrigin) throws(TextFailure) -> String? {
+        try origin.requireAccess(to: "the environment variable '\(name)'")
+        return getenv(String(name)).map { String(cString: $0) }
+    }
 
-    private static func expandBraced(_ inner: Substring) throws(TextFailure) -> String {
+    private static func expandBraced(_ inner: Substring, _ origin: TextOrigin) throws(TextFailure) -> String {
         let name = inner.prefix(while: isNameCharacter)
         guard !name.isEmpty else { throw TextFailure(text: "'${\(inner)}' has no variable name") }
         var rest = inner.dropFirst(name.count)
-        let value = variable(name)
+        let value = try variable(name, origin)
         let requiresNonEmpty = rest.first == ":"
         if requiresNonEmpty { rest = rest.dropFirst() }
         let usable = requiresNonEmpty ? value.flatMap { $0.isEmpty ? nil : $0 } : value

@@ -113,7 +113,7 @@ extension YAMLNode {
             problems.add(stray, "\(path).\(name)", "expected a name or a number: is a comma or a colon missing?")
             return false
         }
-        return YAMLNode(content: .mapping(kept), location: location)
+        return YAMLNode(content: .mapping(kept), location: location, origin: origin)
     }
 
     /// The location of the first suspicious text in this value: a URL, a signing secret or several unquoted words.

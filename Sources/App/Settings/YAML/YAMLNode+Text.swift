@@ -10,7 +10,7 @@ extension YAMLNode {
             return units.isEmpty ? String(match.0) : String(decoding: units, as: UTF16.self)
         }
         let yaml = joined.unicodeScalars.map { $0 < " " ? String($0) : escaped($0) }.joined()
-        return try YAMLReader.read(Array(yaml.utf8), SourceText(yaml))?.inFile(FileLocation.edit)
+        return try YAMLReader.read(Array(yaml.utf8), SourceText(yaml), from: .verbatim)?.inFile(FileLocation.edit)
             .replacingScalars { if case .scalar("null", isPlain: true) = $1.content { nil } else { $1 } }
     }
 
@@ -21,12 +21,12 @@ extension YAMLNode {
         case .scalar: return change(path, self)
         case .sequence(let items):
             let items = items.map { $0.replacingScalars(at: path + [$0.name], change) ?? $0 }
-            return YAMLNode(content: .sequence(items), location: location)
+            return YAMLNode(content: .sequence(items), location: location, origin: origin)
         case .mapping(let pairs):
             let kept = pairs.compactMap { key, value in
                 value.replacingScalars(at: (key.raw == "with" ? [] : path) + [key.raw], change).map { (key, $0) }
             }
-            return YAMLNode(content: .mapping(kept), location: location)
+            return YAMLNode(content: .mapping(kept), location: location, origin: origin)
         }
     }
 
@@ -42,7 +42,9 @@ extension YAMLNode {
     /// Adds `key` to a mapping that lacks it.
     mutating func setDefault(_ key: String, _ value: String?) {
         guard let value, case .mapping(let pairs) = content, !entries.contains(where: { $0.key == key }) else { return }
-        let nodes = [key, value].map { YAMLNode(content: .scalar($0, isPlain: false), location: location) }
+        let nodes = [key, value].map {
+            YAMLNode(content: .scalar($0, isPlain: false), location: location, origin: .verbatim)
+        }
         content = .mapping([(nodes[0], nodes[1])] + pairs)
     }
 
@@ -50,7 +52,8 @@ extension YAMLNode {
     /// edit cannot choose. Variables are expanded, except in `with`, where they may hold secrets.
     package var json: String {
         guard case .mapping(let pairs) = content else { return "null" }
-        let editable = YAMLNode(content: .mapping(pairs.filter { $0.key.raw != "consent" }), location: location)
+        let editable = YAMLNode(
+            content: .mapping(pairs.filter { $0.key.raw != "consent" }), location: location, origin: origin)
         return editable.json(path: [], sortsKeys: false) { node, path in
             if path.dropLast().last == "with" { return Self.quoted(node.unexpanded) }
             let text = node.expanded
@@ -63,8 +66,8 @@ extension YAMLNode {
     }
 
     private var raw: String { if case .scalar(let text, _) = content { text } else { "" } }
-    private var unexpanded: String { location.file == 0 ? raw.replacing("$$", with: "$") : raw }
-    private var expanded: String { (location.file == 0 ? try? Environment.expand(raw) : nil) ?? raw }
+    private var unexpanded: String { origin == .verbatim ? raw : raw.replacing("$$", with: "$") }
+    private var expanded: String { (try? Environment.expand(raw, from: origin)) ?? raw }
     private var name: String { entries.first { $0.key == "name" }?.value.expanded ?? "" }
 
     /// The editable scalars that read the environment.
@@ -127,7 +130,7 @@ extension YAMLNode {
     private var yaml: String {
         func word(_ text: String) -> String { PortraitSchema.isName(text) ? text : Self.quoted(text) }
         return switch content {
-        case .scalar(let text, _): word(location.file == 0 ? text : text.replacing("$", with: "$$"))
+        case .scalar(let text, _): word(origin == .verbatim ? text.replacing("$", with: "$$") : text)
         case .sequence(let items): "[\(items.map(\.yaml).joined(separator: ", "))]"
         case .mapping: "{ \(entries.map { "\(word($0)): \($1.yaml)" }.joined(separator: ", ")) }"
         }

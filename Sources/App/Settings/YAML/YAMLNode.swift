@@ -14,6 +14,7 @@ package struct YAMLNode: Sendable {
     /// For a scalar node, the location of each Unicode scalar in its text, followed by the end location. Empty if the
     /// file spells the text differently, for example with escapes.
     package var locations: [FileLocation] = []
+    var origin: TextOrigin
 
     /// Returns a copy whose locations refer to the file at `fileIndex` instead of the configuration file.
     func inFile(_ fileIndex: Int) -> YAMLNode {
@@ -52,16 +53,18 @@ struct YAMLReader {
     private var nodeCount = 0
     private let bytes: [UInt8]
     private let source: SourceText
+    private let origin: TextOrigin
 
     /// Parses `bytes`, which must be valid UTF-8. `source` is the same text, decoded.
-    static func read(_ bytes: [UInt8], _ source: SourceText) throws(Failure) -> YAMLNode? {
-        var reader = YAMLReader(bytes, source)
+    static func read(_ bytes: [UInt8], _ source: SourceText, from origin: TextOrigin) throws(Failure) -> YAMLNode? {
+        var reader = YAMLReader(bytes, source, origin)
         return try reader.document()
     }
 
-    private init(_ bytes: [UInt8], _ source: SourceText) {
+    private init(_ bytes: [UInt8], _ source: SourceText, _ origin: TextOrigin) {
         self.bytes = bytes
         self.source = source
+        self.origin = origin
     }
 
     private mutating func document() throws(Failure) -> YAMLNode? {
@@ -144,11 +147,11 @@ struct YAMLReader {
         case YAML_SEQUENCE_START_EVENT:
             var items: [YAMLNode] = []
             while let item = try element(depth + 1) { items.append(item) }
-            return YAMLNode(content: .sequence(items), location: location)
+            return YAMLNode(content: .sequence(items), location: location, origin: origin)
         case YAML_MAPPING_START_EVENT:
             var pairs: [(key: YAMLNode, value: YAMLNode)] = []
             while let key = try element(depth + 1) { pairs.append((key, try node(depth: depth + 1))) }
-            return YAMLNode(content: .mapping(pairs), location: location)
+            return YAMLNode(content: .mapping(pairs), location: location, origin: origin)
         case YAML_ALIAS_EVENT:
             throw Failure(location: location, message: "aliases (*name) are not supported: write out the value in full")
         default: return nil
@@ -177,7 +180,7 @@ struct YAMLReader {
         let locations = locations(of: text, from: start)
         return YAMLNode(
             content: .scalar(text, isPlain: scalar.style == YAML_PLAIN_SCALAR_STYLE),
-            location: locations.isEmpty || isBlock ? location : start, locations: locations)
+            location: locations.isEmpty || isBlock ? location : start, locations: locations, origin: origin)
     }
 
     /// Locates each Unicode scalar of `text` in the file. The file may fold and indent the text, so spaces and line
