@@ -35,8 +35,6 @@ package final class CockpitService {
     private var trialFeeds: [TrialFeed] = []
     /// Removes erased customers from the cockpit's files. This is nil unless erasure is configured.
     private let eraser: StoreEraser?
-    /// The time at which the trial feed first caught up, on the monotonic clock.
-    private var trialsCaughtUpAt: Int64?
     private var nextMaintenanceAt: Int64 = 0
 
     /// The folder for replay mismatch reports. Under systemd it is the unit's state directory.
@@ -120,7 +118,7 @@ package final class CockpitService {
     /// Whether the trial feed has caught up, and all due campaign results have since been computed.
     package var hasCampaignResults: Bool {
         guard let campaigns = stores.campaigns, trials?.isNeeded == true else { return true }
-        return trialsCaughtUpAt.map(campaigns.hasUpdated) ?? false
+        return campaigns.hasResults
     }
 
     func apply(_ configuration: Configuration, changedAt: Int64) {
@@ -151,8 +149,7 @@ package final class CockpitService {
         if trialFeeds.isEmpty, starter.hasStarted, let trials, trials.isNeeded {
             trialFeeds = trials.start(eraser?.erased)
         }
-        if trialsCaughtUpAt == nil, !trialFeeds.isEmpty, trialFeeds.allSatisfy(\.isCaughtUp) {
-            trialsCaughtUpAt = TrustedClock.monotonic()
+        if stores.campaigns?.isCatchingUp == true, !trialFeeds.isEmpty, trialFeeds.allSatisfy(\.isCaughtUp) {
             stores.campaigns?.isCatchingUp = false
         }
         if TrustedClock.monotonic() < nextMaintenanceAt { return }

@@ -19,7 +19,8 @@ package final class CampaignRecorder: Sendable {
         var nextMergeAt = Int64.min
         var lastCompleteUpdate: Int64?
         var expectsEvents = false
-        var isCatchingUp = false
+        /// Nil while the store is catching up with the trials topic.
+        var caughtUpAt: Int64? = .min
     }
 
     private struct Cache {
@@ -63,13 +64,17 @@ package final class CampaignRecorder: Sendable {
 
     /// Whether the store may lack events from before the cockpit started.
     package var isCatchingUp: Bool {
-        get { state.withLock { $0.isCatchingUp } }
-        set { state.withLock { $0.isCatchingUp = newValue } }
+        get { state.withLock { $0.caughtUpAt == nil } }
+        set { state.withLock { $0.caughtUpAt = newValue ? nil : TrustedClock.monotonic() } }
     }
 
-    /// Returns true if an update that started after `time` has measured every member who was due. `time` is on the
-    /// monotonic clock.
-    package func hasUpdated(after time: Int64) -> Bool { state.withLock { $0.lastCompleteUpdate ?? .min > time } }
+    /// Whether an update that started after the store caught up has measured every member who was due.
+    package var hasResults: Bool {
+        state.withLock { state in
+            guard let caughtUpAt = state.caughtUpAt, let updatedAt = state.lastCompleteUpdate else { return false }
+            return updatedAt > caughtUpAt
+        }
+    }
 
     func report(_ failure: DatabaseFailure) { reportProblem("\(store.path): \(failure.text)") }
 
