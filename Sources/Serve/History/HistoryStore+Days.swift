@@ -8,24 +8,14 @@ extension HistoryStore {
     package typealias Counts = [String: Int64]
 
     /// Fills in the rung counts of each missing day from `first` up to the day before `today`. It starts from `counts`,
-    /// the counts at the start of `today`, and works backwards by undoing each day's moves.
+    /// the counts at the start of `today`.
     package func fillInRungCounts(
         _ ladder: String, backTo first: Int64, from today: Int64, _ counts: Counts, endOf: (_ day: Int64) -> Int64
     ) throws(DatabaseFailure) {
         guard first < today else { return }
         let stored = try rungCounts(on: ladder, Array(first..<today))
-        var (counts, filled, hasJumped) = (counts, [Int64: Counts](), false)
-        for day in (first..<today).reversed() {
-            if let known = stored[day] {
-                if filled[day + 1] != nil && known.differsWidely(from: counts) { hasJumped = true }
-                counts = known
-            } else {
-                filled[day] = counts
-            }
-            if day > first, stored[day] == nil || stored[day - 1] == nil {
-                counts.undo(try moves(on: ladder, after: endOf(day - 1), until: endOf(day)))
-            }
-        }
+        let (filled, hasJumped) = try missingRungCounts(
+            on: ladder, in: first..<today, from: counts, known: stored, endOf: endOf)
         if hasJumped { try setMetadataValue("jump", today) }
         try transaction { state throws(DatabaseFailure) in
             for (day, counts) in filled {
@@ -37,6 +27,28 @@ extension HistoryStore {
                 }
             }
         }
+    }
+
+    /// Returns the rung counts at the end of each of `days` that is not `known`. It starts from `counts`, those at the
+    /// end of the last day, and works backwards by undoing each day's moves. `hasJumped` is true if that led to counts
+    /// that differ widely from a known day's.
+    package func missingRungCounts(
+        on ladder: String, in days: Range<Int64>, from counts: Counts, known: [Int64: Counts],
+        of members: Members? = nil, endOf: (_ day: Int64) -> Int64
+    ) throws(DatabaseFailure) -> (counts: [Int64: Counts], hasJumped: Bool) {
+        var (counts, filled, hasJumped) = (counts, [Int64: Counts](), false)
+        for day in days.reversed() {
+            if let knownCounts = known[day] {
+                if filled[day + 1] != nil && knownCounts.differsWidely(from: counts) { hasJumped = true }
+                counts = knownCounts
+            } else {
+                filled[day] = counts
+            }
+            if day > days.lowerBound, known[day] == nil || known[day - 1] == nil {
+                counts.undo(try moves(on: ladder, after: endOf(day - 1), until: endOf(day), of: members))
+            }
+        }
+        return (filled, hasJumped)
     }
 
     /// Returns the last day on which the rung counts were found to have changed without events, as after an import.

@@ -10,8 +10,10 @@ final class SelectionHistory: Sendable {
     let shop: HistoryQueries
     let members: HistoryStore.Members
     private let aggregates: CustomerAggregates
-    /// For each ladder, the counts at the end of yesterday and of the days before it, as far as they were needed.
-    private let counts: Mutex<[[HistoryStore.Counts]]>
+    /// For each ladder, the counts at the end of yesterday.
+    private let yesterday: [HistoryStore.Counts]
+    /// For each ladder, the counts at the end of each day, as far back as they were needed.
+    private let counts: Mutex<[[Int64: HistoryStore.Counts]]>
     private let crossings = ResultCache<[Int64]>()
 
     init(_ aggregates: CustomerAggregates, ids: Set<Digest>, _ shop: HistoryQueries) throws(DatabaseFailure) {
@@ -21,8 +23,8 @@ final class SelectionHistory: Sendable {
         for (index, ladder) in aggregates.rules.ladders.enumerated() {
             yesterday[index].undo(try shop.store.moves(on: ladder.source.name, after: midnight, of: members))
         }
-        (self.aggregates, self.members, self.shop) = (aggregates, members, shop)
-        counts = Mutex(yesterday.map { [$0] })
+        (self.aggregates, self.members, self.shop, self.yesterday) = (aggregates, members, shop, yesterday)
+        counts = Mutex(yesterday.map { _ in [:] })
     }
 
     /// Counts are unknown before the oldest stored change, and before an import that moved customers without events.
@@ -35,15 +37,15 @@ final class SelectionHistory: Sendable {
 
     func rungCounts(on ladder: Int, _ day: Int64) throws(DatabaseFailure) -> HistoryStore.Counts? {
         guard day < aggregates.today, try day >= firstCountedDay(on: ladder) ?? .max else { return nil }
-        let (name, age) = (aggregates.rules.ladders[ladder].source.name, Int(aggregates.today - 1 - day))
+        let name = aggregates.rules.ladders[ladder].source.name
         return try counts.withLock { counts throws(DatabaseFailure) in
-            while counts[ladder].count <= age, var earlier = counts[ladder].last {
-                let undone = aggregates.today - Int64(counts[ladder].count)
-                let (after, until) = aggregates.rules.zone.bounds(of: undone...undone)
-                earlier.undo(try shop.store.moves(on: name, after: after, until: until, of: members))
-                counts[ladder].append(earlier)
+            if counts[ladder][day] == nil {
+                let missing = try shop.store.missingRungCounts(
+                    on: name, in: day..<aggregates.today, from: yesterday[ladder], known: counts[ladder], of: members,
+                    endOf: aggregates.rules.zone.end)
+                counts[ladder].merge(missing.counts) { known, _ in known }
             }
-            return counts[ladder][age].mapValues { max(0, $0) }
+            return counts[ladder][day]?.mapValues { max(0, $0) }
         }
     }
 
