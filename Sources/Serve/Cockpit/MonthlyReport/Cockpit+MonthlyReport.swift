@@ -19,17 +19,13 @@ extension Cockpit {
         let period = try Period(
             month: request.parameters["month"], firstDay: daily.firstDay, lastWholeDay: aggregates.lastWholeDay)
         let past = try reconstructedPast()
-        let (report, rungFindings) = try readHistory { () throws(DatabaseFailure) in
-            (try MonthlyReport(daily, period, past), try RuleFinding.ofRungs(daily, in: period.days))
-        }
+        let report = try readHistory { () throws(DatabaseFailure) in try MonthlyReport(daily, period, past) }
         let accuracy = aggregates.rules.warnings.isEmpty || !isWhole ? nil : try warningAccuracy(for: period.days)
-        let fitFindings = RuleFinding.ofFit(
-            try fitter.shards.activeRules().rules, today: aggregates.today, heldBackShare: options.heldBackRefit())
         let words = ReportWording(language, rules: aggregates.rules, currency: aggregates.currency)
         var page = MonthlyReportPage(
             report: report, accuracy: accuracy,
             campaigns: CampaignsSection(isWhole ? try campaigns() : [], in: period.days, aggregates.rules.zone, words),
-            findings: isWhole ? rungFindings + RuleFinding.ofWarnings(accuracy) + fitFindings : [], words: words,
+            findings: isWhole ? try ruleFindings(daily, in: period.days, accuracy) : [], words: words,
             change: try revenueChange(aggregates, period.days, earlier: report.previous))
         page.shop = options.shopName
         page.cockpitURL = options.publicURL
@@ -49,6 +45,17 @@ extension Cockpit {
 
     /// Returns the report's file name for a month such as `2026-11`.
     package static func reportFileName(_ month: String) -> String { "rfmd-report-\(month).html" }
+
+    /// Returns the findings about the rules, which only a report on all customers has.
+    private func ruleFindings(_ daily: DailyAggregates, in days: DayRange, _ accuracy: WarningAccuracy?)
+        throws(Problem) -> [RuleFinding]
+    {
+        let ofRungs = try readHistory { () throws(DatabaseFailure) in try RuleFinding.ofRungs(daily, in: days) }
+        let ofFit = RuleFinding.ofFit(
+            try fitter.shards.activeRules().rules, today: daily.aggregates.today,
+            heldBackShare: options.heldBackRefit())
+        return ofRungs + RuleFinding.ofWarnings(accuracy) + ofFit
+    }
 
     /// Returns the accuracy of the churn warnings, as measured by a backtest that replays past orders. If all of the
     /// month's warnings are old enough to be judged, it uses a backtest that starts at the beginning of the month.
