@@ -264,7 +264,7 @@ let package = Package(
             "BrokerTests",
             [
                 "CRDKafka", "Model", "Rules", "Engine", "Codec", "Intake", "Worker", "KafkaTransport", "SnapshotStore",
-                "Bench", "Config", "Settings", "PortContract", "TestSupport",
+                "Bench", "Config", "Settings", "Cockpit", "PortContract", "TestSupport",
             ]),
     ],
     cxxLanguageStandard: .cxx17

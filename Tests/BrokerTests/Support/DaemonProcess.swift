@@ -12,17 +12,17 @@ final class DaemonProcess {
     let configuration: String
 
     /// Starts `rfmd run`, or another command, with the configuration `yaml`. `host` selects a host in a test network,
-    /// and `fault` injects a fault into the process.
+    /// `fault` injects a fault into the process, and `variables` are added to its environment.
     init(
         _ yaml: String, subcommand: String = "run", arguments: [String] = [],
         on host: (network: TestNetwork, name: String)? = nil,
-        fault: PlannedFault? = nil
+        fault: PlannedFault? = nil, variables: [String: String] = [:]
     ) throws {
         folder = try TemporaryFolder()
         logFile = folder.url("log")
         configuration = try folder.write(yaml, to: "rfmd.yaml")
         manager = try ServiceManager(folder.url("notify").path)
-        var environment = ProcessInfo.processInfo.environment
+        var environment = ProcessInfo.processInfo.environment.merging(variables) { $1 }
         for name in ["JOURNAL_STREAM", "INVOCATION_ID"] { environment[name] = nil }
         environment["NOTIFY_SOCKET"] = manager.path
         if let fault { environment.merge(try fault.environment) { $1 } }
