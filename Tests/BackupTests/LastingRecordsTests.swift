@@ -49,8 +49,8 @@ import Worker
         if isReversed { copies.reverse() }
         var united = copies[0]
         for _ in 1...2 { united.unite(with: copies[1]) }
-        let revisions = united.fits.edits.revisions
-        #expect(revisions.starts(with: copies[0].fits.edits.revisions) && revisions.map(\.number) == Array(1...6))
+        let revisions = united.published.edits.revisions
+        #expect(revisions.starts(with: copies[0].published.edits.revisions) && revisions.map(\.number) == Array(1...6))
         #expect(revisions.latestEdits.map(\.change) == [.set("4"), .set("5"), .set("6")])
     }
 
@@ -66,7 +66,7 @@ import Worker
             let history = ContactHistory(statements: [.init(consent, at: 1, isRefusal: true)])
             let refusal = id.withUnsafeBytes { ContactLedger(group: "old").add(history, for: $0, writer: "0") }
             let counters = [("paused", pauses), ("resumed", "1")].map {
-                (ContactLedger.key(group: "old", $0), Array($1.utf8))
+                (Array("contacts:old:\($0)".utf8), Array($1.utf8))
             }
             var copy = LastingRecords(group: "new")
             for (key, value) in try [#require(refusal)] + counters {
@@ -77,6 +77,6 @@ import Worker
         if isReversed { copies.reverse() }
         copies[0].unite(with: copies[1])
         #expect(copies[0].ledger[id]?.statements.map(\.consent).sorted() == ["mail", "sms"])
-        #expect(copies[0].fits.pause.isPaused)
+        #expect(copies[0].published.pause.isPaused)
     }
 }

@@ -145,7 +145,7 @@ extension BrokerTests {
             old.statistics = old.statistics.mapValues { _ in Model.Decimal(coefficient: 1, scale: 0) }
             let record = FitRecord(old, publishedAt: wallClockMilliseconds() - 31 * CivilTime.millisecondsPerDay)
             try fixture.producer().send(
-                [NewRecord(key: Array(record.key(group: fixture.group).utf8), value: record.encoded)],
+                [NewRecord(key: Array("fit:\(fixture.group):\(record.fit.id)".utf8), value: record.encoded)],
                 to: fixture.outputs.versions)
             try awaitFit(old.id, fixture, collector)
             #expect(try run(fixture, yaml, "fit", "--scheduled").outputText.contains("This refit is held back"))

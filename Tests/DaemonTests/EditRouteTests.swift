@@ -31,8 +31,7 @@ final class EditedShop: RuleEditor {
         """
     private static let shard = Result { try replay(text) }
 
-    let group = "rfmd"
-    private let log = Mutex(PublishedFits(group: "rfmd"))
+    private let log = Mutex(PublishedState(group: "rfmd"))
     private let loaded: Mutex<LiveConfiguration>
     /// Runs between the check of the next draft and its publication.
     let rival = Mutex<(@Sendable () throws -> Void)?>(nil)
@@ -64,7 +63,7 @@ final class EditedShop: RuleEditor {
     func rewriteFile(_ text: String) throws { try loaded.withLock { $0 = try Self.load(text) } }
 
     var file: any RuleFile { loaded.withLock { $0 } }
-    var published: PublishedFits? { log.withLock { $0 } }
+    var published: PublishedState? { log.withLock { $0 } }
     var head: Int { log.withLock { $0.edits.head } }
     var version: Version { file.inForce(log.withLock { $0 }).compiled.version }
     var threshold: String? { version.ladders.first { $0.name == "tier" }?.rungs[0].rule }
@@ -381,14 +380,14 @@ private func tag(_ name: String, _ rule: String = "orders_total > 1") -> String 
 
     @Test func aNewStatisticIsAddedToTheFitInForce() throws {
         try shop.post(tag("a", "spend_total > percentile(spend_total, 71)"))
-        var fit = try #require(shop.published?.records.first?.fit)
+        var fit = try #require(shop.published?.fits.records.first?.fit)
         fit.statistics["percentile(spend_total, 71)"] = .init(coefficient: 1, scale: 0)
         #expect(
             try shop.publish(
                 shop.cockpit.editState().published.edits.next([], by: "fit", at: fit.asOf),
                 after: FitRecord(fit, publishedAt: fit.asOf)))
         try shop.post(tag("b", "spend_total > percentile(spend_total, 72)"))
-        let record = try #require(shop.published?.records.first)
+        let record = try #require(shop.published?.fits.records.first)
         #expect(record.fit.statistics.filter { $0.key != "percentile(spend_total, 72)" } == fit.statistics)
         #expect(record.publishedAt == fit.asOf && shop.version.tags.count == 2)
     }
@@ -397,7 +396,7 @@ private func tag(_ name: String, _ rule: String = "orders_total > 1") -> String 
         try shop.rewriteFile(String(EditedShop.text.split(separator: "destinations:")[0]))
         let original = shop.version
         try shop.post(#""preset":"adaptive","confirm":true"#)
-        #expect(shop.version.ladders != original.ladders && shop.published?.records.count == 1)
+        #expect(shop.version.ladders != original.ladders && shop.published?.fits.records.count == 1)
         try shop.post(#""undo":1"#)
         #expect(shop.version == original)
     }

@@ -38,13 +38,7 @@ import Testing
             fit: { every: 10d, max_moved: 25% }
             """
         var fits = PublishedFits(group: "g")
-        for record in records {
-            Array(record.key(group: "g").utf8).withUnsafeBytes { key in
-                record.encoded.withUnsafeBytes {
-                    fits.add(RawRecord(offset: 0, timestamp: nil, key: key, value: $0, message: nil))
-                }
-            }
-        }
+        for record in records { fits.add(VersionsRecord(record)) }
         let configuration = try Configuration.load(
             text: Array(text.utf8), file: "test", origin: .operatorFile, isForKafka: false)
         return RefitPolicy(configuration: configuration, fits: fits, now: Self.now)

@@ -31,8 +31,8 @@ import Worker
             "kafka: { bootstrap: 'unused.invalid:9092', group: shop }\ninputs: [{ topic: orders }]\ncockpit: { editing: \(isOn) }"
         let file = try Configuration.load(
             text: Array(text.utf8), file: "test", origin: .operatorFile, isForKafka: false)
-        let watch = VersionsWatch(file, ClientOptions(file, instance: "test"), Logger(format: .text))
-        _ = try watch.load(from: 0, OneRevision())
+        let watch = VersionsWatch(file, Logger(format: .text)) { OneRevision() }
+        try watch.catchUp(needsLedger: true)
         let head = watch.published.withLock { $0?.edits.head }
         #expect(head == (isOn ? 1 : 0))
     }

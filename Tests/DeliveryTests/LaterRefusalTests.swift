@@ -1,4 +1,5 @@
 // Tests that a queued message respects a refusal that reaches the contact ledger afterwards.
+import Codec
 import HTTPClient
 import Intake
 import Model
@@ -18,7 +19,7 @@ extension KnownRefusals {
             guard let record = Array(id.utf8).withUnsafeBytes({ ledger.add(history, for: $0, writer: "0") }) else {
                 continue
             }
-            record.key.withUnsafeBytes { key in record.value.withUnsafeBytes { load(key: key, value: $0) } }
+            VersionsRecord(key: record.key, value: record.value, group: "").map(load)
         }
     }
 }
@@ -49,7 +50,7 @@ extension SenderSimulation {
         let begun = isRestore ? pause.beginAfterRestore() : pause.begin()
         try simulation.add(0..<4, customers: 4)
         for (record, done) in [(begun, isRestore && kind.isMarketing ? 0 : 4), (pause.confirmation, 4)] {
-            record.key.withUnsafeBytes { key in record.value.withUnsafeBytes { known.load(key: key, value: $0) } }
+            VersionsRecord(key: record.key, value: record.value, group: "").map(known.load)
             try simulation.runReadingRefusals(seconds: 4)
             #expect(try simulation.queue.counts().done == done)
         }

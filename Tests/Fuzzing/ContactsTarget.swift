@@ -1,5 +1,6 @@
 // Fuzzes the contact ledger. It must report every unreadable history, and each consent must end at its latest
 // statement, in whatever order and however often the records are read.
+import Codec
 import Intake
 import Model
 
@@ -22,7 +23,7 @@ extension FuzzTarget {
             for order in [values, values.reversed() + values] {
                 let ledger = ContactLedger()
                 for value in order {
-                    first.key.withUnsafeBytes { key in value.withUnsafeBytes { ledger.load(key: key, value: $0) } }
+                    VersionsRecord(key: first.key, value: value, group: "").map(ledger.load)
                 }
                 let sum = ledger[id] ?? ContactHistory()
                 try Finding.require(ledger.isDamaged != isIntact, "the ledger is wrong about its damage")

@@ -1,4 +1,5 @@
 // Fuzzes what rfmd reads back from Kafka: the intake's state, erased ids, the pause of actions, and segment files.
+import Codec
 import Glibc
 import Intake
 import KafkaTransport
@@ -69,7 +70,7 @@ private enum RecordCheck {
     static func pause(_ records: [Record]) throws(Finding) -> Bool {
         func loaded(_ records: [Record]) -> ActionPause {
             records.reduce(into: ActionPause(group: "g")) { pause, record in
-                reading(record) { pause.add(RawRecord(offset: 0, timestamp: nil, key: $0, value: $1, message: nil)) }
+                if let record = VersionsRecord(key: record.key, value: record.value, group: "g") { pause.add(record) }
             }
         }
         var pause = loaded(records)

@@ -56,7 +56,7 @@ import Testing
             body: (RawRecord) throws(TransportFailure) -> Void
         ) throws(TransportFailure) {
             let key = ByteBuffer()
-            key.append(text: "\(Version.kind):\(version.digest)")
+            key.append(text: "rules:\(version.digest)")
             for (offset, value) in (partition.topic == "journal" ? journal : [version.encoded]).enumerated() {
                 let bytes = ByteBuffer()
                 bytes.append(contentsOf: value)

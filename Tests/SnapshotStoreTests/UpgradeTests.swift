@@ -50,7 +50,7 @@ import Testing
 
         private func publish(_ version: Version) {
             log.append(
-                version.encoded, key: "\(Version.kind):\(version.digest)", to: TopicPartition(topic: "v", partition: 0))
+                version.encoded, key: "rules:\(version.digest)", to: TopicPartition(topic: "v", partition: 0))
         }
 
         /// Commits a batch with a new customer's purchase. If `differently` is true, the batch has no output event for

@@ -30,10 +30,10 @@ import Testing
 
     private let topic = Topic()
 
-    private func published() throws -> PublishedFits {
-        var fits = PublishedFits(group: "g")
-        try fits.read("versions", topic)
-        return fits
+    private func published() throws -> PublishedState {
+        var state = PublishedState(group: "g")
+        try state.read("versions", topic)
+        return state
     }
 
     private func revision(_ number: Int, _ name: String, _ change: Edit.Change = .remove) -> Revision {
@@ -51,7 +51,7 @@ import Testing
             asOf: 1_796_000_000_000, customers: 1, historyDays: 1, currency: "EUR", model: nil,
             statistics: [statistic: Decimal(coefficient: 5, scale: 0)])
         let record = FitRecord(fit, publishedAt: fit.asOf)
-        topic.records.append((Array(record.key(group: "g").utf8), record.encoded))
+        topic.records.append(VersionsRecord(record).encoded(group: "g"))
     }
 
     private func publish(_ revision: Revision, rival: Revision? = nil, timesOut: Bool = false) throws -> Bool {
@@ -133,10 +133,10 @@ import Testing
         ["mean(recency)", "mean(spend_total)"].forEach(appendFit)
         let unedited = try published()
         append(revision(1, "file", .revert))
-        let fits = try published()
-        let next = try editable("recency > mean(recency)").inForce(fits).compiled
-        #expect(fits.problem(of: next, after: fits.records[0].fit) == nil)
-        #expect(unedited.problem(of: next, after: fits.records[0].fit) != nil)
+        let state = try published()
+        let next = try editable("recency > mean(recency)").inForce(state).compiled
+        #expect(state.problem(of: next, after: state.fits.records[0].fit) == nil)
+        #expect(unedited.problem(of: next, after: state.fits.records[0].fit) != nil)
     }
 
     @Test func removingALongWindowCanBeUndone() throws {

@@ -32,20 +32,14 @@ import Testing
         return (version, try version.ruleset())
     }
 
-    private func add(key: String, value: [UInt8], to fits: inout PublishedFits) {
-        Array(key.utf8).withUnsafeBytes { key in
-            value.withUnsafeBytes {
-                fits.add(RawRecord(offset: fits.end, timestamp: nil, key: key, value: $0, message: nil))
-            }
-        }
-        fits.end += 1
+    private func state(_ records: [FitRecord]) -> PublishedState {
+        var state = PublishedState(group: "g")
+        for record in records { state.add(VersionsRecord(record)) }
+        state.end = Int64(records.count)
+        return state
     }
 
-    private func published(_ records: FitRecord..., group: String = "g") -> PublishedFits {
-        var fits = PublishedFits(group: "g")
-        for record in records { add(key: record.key(group: group), value: record.encoded, to: &fits) }
-        return fits
-    }
+    private func published(_ records: FitRecord...) -> PublishedFits { state(records).fits }
 
     @Test(arguments: [false, true]) func aRecordIsReadBackOnlyIfItIsIntact(heldBack: Bool) {
         let record = record(1, heldBack: heldBack)
@@ -66,14 +60,12 @@ import Testing
             #expect(fits.ignored(by: rules)?.reason.hasPrefix(reason) == true)
         }
         #expect(try published(record(1)).inForce(for: self.rules("spend_total > 1")) == nil)
-        for group in ["h", "g:h", "gh"] { #expect(published(record(1), group: group).records.isEmpty) }
-        #expect(published(record(1), group: "g:h").ignored(by: rules) == nil)
     }
 
     @Test func anUnreadableFitIsIgnoredAndReported() throws {
         let rules = try rules("spend_total > \(Self.spend)")
         var fits = published(record(1))
-        add(key: record(2).key(group: "g"), value: [2] + record(2).encoded.dropFirst(), to: &fits)
+        fits.add(VersionsRecord(.fit(name: record(2).fit.id), [2] + record(2).encoded.dropFirst()))
         #expect(fits.inForce(for: rules) == record(1))
         #expect(fits.ignored(by: rules)?.reason.contains("a later release") == true)
     }
@@ -88,20 +80,18 @@ import Testing
 
     @Test func newRulesNeedAFitAtLeastAsNewAsTheCurrentOne() throws {
         let (next, old, current) = (try rules("orders_total > \(Self.orders)"), record(1, [Self.orders]), record(2))
-        for fits in [
-            published(current), published(old, current), published(current, record(3, [Self.orders], heldBack: true)),
-        ] {
-            #expect(fits.problem(of: next, after: current.fit)?.contains("rfmd fit --apply --config") == true)
+        for records in [[current], [old, current], [current, record(3, [Self.orders], heldBack: true)]] {
+            #expect(state(records).problem(of: next, after: current.fit)?.contains("rfmd fit --apply --config") == true)
         }
-        #expect(published(current, old).problem(of: next, after: current.fit) == nil)
-        #expect(published().problem(of: next, after: nil) == nil)
-        #expect(try published(current).problem(of: rules("spend_total > 1"), after: current.fit) == nil)
+        #expect(state([current, old]).problem(of: next, after: current.fit) == nil)
+        #expect(state([]).problem(of: next, after: nil) == nil)
+        #expect(try state([current]).problem(of: rules("spend_total > 1"), after: current.fit) == nil)
     }
 
     @Test func aSlowReaderCannotBringBackAnOlderFit() {
         let catalog = FitCatalog()
-        catalog.updateIfNewer(published(record(1), record(2)))
-        catalog.updateIfNewer(published(record(1)))
-        #expect(catalog.current?.records.first == record(2))
+        catalog.updateIfNewer(state([record(1), record(2)]))
+        catalog.updateIfNewer(state([record(1)]))
+        #expect(catalog.current?.fits.records.first == record(2))
     }
 }

@@ -45,7 +45,7 @@ enum EditsCommand {
     }
 
     /// Describes each object's latest edit in one line. Returns no lines if there are no edits.
-    static func list(_ published: PublishedFits, _ file: Configuration) -> [String] {
+    static func list(_ published: PublishedState, _ file: Configuration) -> [String] {
         let revisions = published.edits.revisions
         guard let outcome = file.editableRules?.inForce(published) else { return [] }
         let edited = file.applying(outcome.edits)

@@ -20,21 +20,21 @@ struct VersionsTopic {
         (self.client, self.name) = (client, name)
     }
 
-    func read() throws(TextFailure) -> PublishedFits {
-        var fits = PublishedFits(group: client.group)
-        _ = try client.ask(fits.read(name, client.reader()))
-        return fits
+    func read() throws(TextFailure) -> PublishedState {
+        var published = PublishedState(group: client.group)
+        _ = try client.ask(published.read(name, client.reader()))
+        return published
     }
 
     /// Reads the topic, which counts as empty if it does not exist.
-    static func read(_ configuration: Configuration) throws(TextFailure) -> PublishedFits {
-        try VersionsTopic(configuration)?.read() ?? PublishedFits(group: configuration.settings.kafka.group)
+    static func read(_ configuration: Configuration) throws(TextFailure) -> PublishedState {
+        try VersionsTopic(configuration)?.read() ?? PublishedState(group: configuration.settings.kafka.group)
     }
 
     /// Publishes a fit, and returns once the brokers have stored it.
     func publish(_ fit: Fit, heldBackShare: UInt16? = nil) throws(TextFailure) {
         let record = FitRecord(fit, publishedAt: TrustedClock.systemClocks().real, heldBackShare: heldBackShare)
-        try write([record.keyed(group: client.group)])
+        try write([VersionsRecord(record).encoded(group: client.group)])
     }
 
     /// Reverts all edits and pauses.
@@ -68,7 +68,7 @@ struct VersionsTopic {
     }
 
     /// Returns once the brokers have stored the records.
-    func write(_ records: [(key: [UInt8], value: [UInt8])]) throws(TextFailure) {
+    func write(_ records: [VersionsRecord.Encoded]) throws(TextFailure) {
         try client.ask(client.write(records, to: name))
     }
 }

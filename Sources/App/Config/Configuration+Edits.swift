@@ -80,7 +80,7 @@ extension Configuration {
     }
 
     /// Returns the configuration that the daemons run, without its fit.
-    package func edited(by published: PublishedFits) -> EditedConfiguration {
+    package func edited(by published: PublishedState) -> EditedConfiguration {
         applying(editableRules?.inForce(published).edits ?? [])
     }
 

@@ -26,7 +26,7 @@ final class OlderEngineWorker {
         _ fixture: DaemonFixture, instance: String = "a", decidesDifferently: Bool = false, edition: Edition = .current
     ) throws {
         let stored = try fixture.read(fixture.outputs.versions, partitions: 1).last {
-            $0.key?.starts(with: Version.kind.utf8) == true
+            $0.key?.starts(with: "rules:".utf8) == true
         }?.value
         guard var version = stored?.withUnsafeBytes({ Version(encoded: $0) }) else {
             throw UnmetExpectation("no stored rules version")

@@ -129,7 +129,7 @@ final class KeptOrders {
 
     private func writeShards(from reader: BackupReader, to writer: BackupWriter) throws(TextFailure) {
         // Installing the fit later would emit events.
-        let fit = try VersionsTopic(configuration)?.read().inForce(for: configuration.compiled)?.fit
+        let fit = try VersionsTopic(configuration)?.read().fits.inForce(for: configuration.compiled)?.fit
         let (version, erased) = (configuration.version.with(fit), try live.erased())
         while let section = try reader.next() {
             guard case .shard(let shard) = section else { continue }

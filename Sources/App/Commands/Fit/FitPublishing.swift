@@ -59,7 +59,7 @@ struct FitPublishing {
         }
         let publishing = FitPublishing(configuration: configuration, topic: topic)
         if action == "list" {
-            let list = FitList(try topic.read(), configuration)
+            let list = FitList(try topic.read().fits, configuration)
             printOut(invocation.flags.contains("json") ? list.json : list.text)
             return NextStep("see what a new fit would change", invocation.suggestedCommand(["fit"]))
         }
@@ -117,7 +117,7 @@ struct FitPublishing {
     }
 
     private func restore(_ id: String) throws(TextFailure) {
-        guard let record = try topic.read().records.first(where: { $0.fit.id == id }) else {
+        guard let record = try topic.read().fits.records.first(where: { $0.fit.id == id }) else {
             throw TextFailure(
                 text: "there is no fit '\(ShellText.escaped(id))': 'rfmd fit --list' shows the published fits")
         }
@@ -137,7 +137,7 @@ struct FitPublishing {
 
     private func refitIfDue() throws(TextFailure) {
         let policy = RefitPolicy(
-            configuration: configuration, fits: try topic.read(), now: TrustedClock.systemClocks().real)
+            configuration: configuration, fits: try topic.read().fits, now: TrustedClock.systemClocks().real)
         if let reason = policy.reasonToWait { return FitPublishing.printNothingToDo(reason) }
         if let partition = try BacklogCheck.partition(configuration) {
             return FitPublishing.printNothingToDo("the daemon has not processed the backlog in \(partition) yet")
@@ -145,7 +145,7 @@ struct FitPublishing {
         // The configuration file may hold rules that were never reloaded, so count the customers who would move under
         // the running rules.
         let report = try CustomerQueryRunner(configuration).fit(configuration, keepsRunningRules: true)
-        if try topic.read().records != policy.fits.records {
+        if try topic.read().fits.records != policy.fits.records {
             return FitPublishing.printNothingToDo("another fit was published in the meantime")
         }
         let share = report.moves.largestShare

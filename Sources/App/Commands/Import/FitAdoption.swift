@@ -78,12 +78,8 @@ struct FitAdoption {
             }
         }
         var fitted: Set<Digest> = []
-        let versions = TopicPartition(topic: topics.versions, partition: 0)
-        try reader.read(versions, from: 0, end: reader.range(of: versions).end, progress: progress) { record in
-            guard record.key?.starts(with: "\(Version.kind):".utf8) == true, let value = record.value,
-                Version(encoded: value)?.fit != nil
-            else { return }
-            fitted.insert(Digest(of: value))
+        try reader.readVersions(topics.versions, group: client.group, progress: progress) { record in
+            if case .rules(let digest) = record.key, record.version?.fit != nil { fitted.insert(digest) }
         }
         guard !fitted.isEmpty, let shards = try client.topics()[topics.journal] else { return false }
         for shard in 0..<shards {

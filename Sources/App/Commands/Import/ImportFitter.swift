@@ -18,7 +18,7 @@ struct ImportFitter {
     /// Returns true if the rules need a fit and the group has none.
     func isFitMissing() throws(TextFailure) -> Bool {
         guard configuration.rules.needsFit else { return false }
-        return try VersionsTopic(configuration)?.read().inForce(for: configuration.compiled) == nil
+        return try VersionsTopic(configuration)?.read().fits.inForce(for: configuration.compiled) == nil
     }
 
     /// If the group has no fit, computes one from the imported events and publishes it. Then waits until the group has
@@ -34,7 +34,7 @@ struct ImportFitter {
                     "nothing was sent: there is no topic '\(configuration.outputs.versions)' for the fit yet. Start `rfmd run\(configOption)` first to create it"
             )
         }
-        if let existing = try topic.read().inForce(for: configuration.compiled) {
+        if let existing = try topic.read().fits.inForce(for: configuration.compiled) {
             report("The rules already have a fit (\(existing.fit.id)), which stays in force\n")
         } else {
             let fit = fit(on: importer, input: input)

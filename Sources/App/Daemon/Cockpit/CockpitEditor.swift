@@ -24,15 +24,14 @@ final class CockpitEditor: RuleEditor {
     }
 
     var file: any RuleFile { loaded.withLock { $0 } }
-    var published: PublishedFits? { catalog.current }
-    var group: String { client.group }
+    var published: PublishedState? { catalog.current }
     var edited: Configuration? { published.map(loaded.withLock { $0 }.edited(by:))?.configuration }
 
     func publish(_ revision: Revision, after fit: FitRecord?) throws(TransportFailure) -> Bool {
         let fields = [
             ("revision", String(revision.number)), ("person", revision.author), ("objects", revision.objectList),
         ]
-        let fits = fit.map { [$0.keyed(group: group)] } ?? []
+        let fits = fit.map { [VersionsRecord($0).encoded(group: client.group)] } ?? []
         // Reading waits for open transactions, such as that of a daemon that was killed.
         let deadline = TrustedClock.monotonic() + 90_000
         func progress() throws(TransportFailure) {
@@ -41,7 +40,7 @@ final class CockpitEditor: RuleEditor {
         do throws(TransportFailure) {
             let reader = try client.reader("edits")
             defer { reader.close() }
-            let hasWon = try catalog.publish(revision, group: group, topic: topic, reader, progress: progress) {
+            let hasWon = try catalog.publish(revision, group: client.group, topic: topic, reader, progress: progress) {
                 record throws(TransportFailure) in try client.write(fits + [record], to: topic)
             }
             if hasWon { logger.notice(.rulesEdited, "rules edited", fields) }
@@ -74,7 +73,7 @@ extension LiveConfiguration: RuleFile {
     func definition(_ text: String, of object: Edit.Object, expandsVariables: Bool) -> String {
         file[object]?.node.json(ofEdit: text, expandsVariables: expandsVariables) ?? text
     }
-    func inForce(_ published: PublishedFits) -> EditableRules.Outcome {
+    func inForce(_ published: PublishedState) -> EditableRules.Outcome {
         guard let editing else { preconditionFailure("the editor was given a file without editing") }
         return editing.inForce(published)
     }

@@ -59,7 +59,7 @@ package final class CockpitService {
         editor = settings.allowsEditing ? CockpitEditor(live, fits, client, logger) : nil
         options.editor = editor
         fitWatcher = configuration.rules.needsFit || editor != nil ? .started(fits, client, configuration.outputs) : nil
-        options.heldBackRefit = { fits.current?.heldBack?.movedRatio }
+        options.heldBackRefit = { fits.current?.fits.heldBack?.movedRatio }
         options.onAbortedExport = { [logger] in logger.warning(.exportAborted, "export aborted", [("reason", $0)]) }
         options.segments = stores.segments
         options.onSegmentChange = { [logger] user, old, new in

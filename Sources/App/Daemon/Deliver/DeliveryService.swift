@@ -172,10 +172,7 @@ package final class DeliveryService: Sendable {
             if destination.kind == .postgres, let topic = slot.configured.topics.events.first {
                 slot.running = RunningTable(
                     destination, topic: topic, ports,
-                    markers: { [client, versions] in
-                        DaemonMarkers(
-                            try client.reader("markers"), topic: versions.partition.topic, group: client.group)
-                    },
+                    markers: { [versions] in try versions.currentMarkers() },
                     tombstoneRetention: { [client] in
                         Int64(try client.admin().configuration(of: topic)["delete.retention.ms"] ?? "") ?? 86_400_000
                     }, report: log.record)

@@ -1,28 +1,54 @@
-// Follows the contact ledger and the cockpit's edits in `rfm.versions`, once a destination of the sender needs them.
+// The sender's one reader of `rfm.versions`. It connects only once a destination needs the contact ledger, the cockpit's
+// edits or the daemon's markers.
+import Codec
 import Config
 import Delivery
 import Feed
 import KafkaTransport
+import Settings
 import Synchronization
 import Telemetry
 import Worker
 
 final class VersionsWatch: Sendable {
+    private struct Cursor {
+        /// The markers also hold the next offset.
+        var markers: DaemonMarkers
+        /// A sender that only fills tables keeps no ledger.
+        var hasLedger = false
+    }
+
     private let known: KnownRefusals
     private let configuration: Mutex<LiveConfiguration>
     /// Nil until the first read has ended or failed.
-    let published = Mutex<PublishedFits?>(nil)
-    private let client: ClientOptions
-    let partition: TopicPartition
+    let published = Mutex<PublishedState?>(nil)
+    private let group: String
+    private let topic: String
+    private let reader: ReconnectingReader
+    /// Locked throughout a read, because the tables' threads read too.
+    private let cursor: Mutex<Cursor>
     private let logger: Logger
     private let clock = TrustedClock()
     private let thread = FeedThread()
 
-    init(_ file: Configuration, _ client: ClientOptions, _ logger: Logger) {
-        (self.client, self.logger) = (client, logger)
-        known = KnownRefusals(group: client.group)
+    convenience init(_ file: Configuration, _ client: ClientOptions, _ logger: Logger) {
+        self.init(file, logger) { [topic = file.outputs.versions] () throws(TransportFailure) in
+            guard try client.topics()[topic] != nil else {
+                throw .denied("start the daemon, or grant this user the Read ACL")
+            }
+            return try client.reader("versions")
+        }
+    }
+
+    init(
+        _ file: Configuration, _ logger: Logger,
+        connect: @escaping @Sendable () throws(TransportFailure) -> any LogReader
+    ) {
+        (group, topic, self.logger) = (file.settings.kafka.group, file.outputs.versions, logger)
+        reader = ReconnectingReader(connect)
+        known = KnownRefusals(group: group)
         configuration = Mutex(LiveConfiguration(file))
-        partition = TopicPartition(topic: file.outputs.versions, partition: 0)
+        cursor = Mutex(Cursor(markers: DaemonMarkers(group: group)))
     }
 
     /// Starts the thread unless it is running, and returns the copy that it keeps up to date.
@@ -49,15 +75,18 @@ final class VersionsWatch: Sendable {
         return published.withLock { $0 != nil } && edited(destination) == destination
     }
 
+    /// Reads the new records at once, for a table that is about to commit.
+    func currentMarkers() throws(TransportFailure) -> DaemonMarkers {
+        do { return try catchUp(needsLedger: false) } catch {
+            if case .denied(let remedy) = error { throw .missing("\(topic) cannot be read: \(remedy)") }
+            throw error
+        }
+    }
+
     private func run() {
-        let reader = ReconnectingReader(connect)
-        var next: Int64 = 0
         thread.repeatUntilStopped(pause: 500) {
-            do throws(TransportFailure) {
-                next = try reader.use { reader throws(TransportFailure) in try load(from: next, reader) }
-            } catch {
-                next = 0
-                published.withLock { $0 = $0 ?? PublishedFits(group: client.group) }
+            do throws(TransportFailure) { try catchUp(needsLedger: true) } catch {
+                published.withLock { $0 = $0 ?? PublishedState(group: group) }
                 defer { clock.sleep(2_500) }
                 if case .denied = error {
                     known.markRead(at: clock.now(), isDenied: true)
@@ -68,33 +97,42 @@ final class VersionsWatch: Sendable {
                     [
                         (
                             "reason",
-                            "actions and marketing events wait while \(partition.topic) cannot be read: \(error.text)"
+                            "actions and marketing events wait while \(topic) cannot be read: \(error.text)"
                         )
                     ], id: "refusals")
             }
         }
     }
 
-    private func connect() throws(TransportFailure) -> any LogReader {
-        guard try client.topics()[partition.topic] != nil else {
-            throw .denied("start the daemon, or grant this user the Read ACL")
+    /// Reads the topic to its end. It starts from the beginning after a failure, if the topic was replaced, and when the
+    /// ledger is first needed.
+    @discardableResult
+    func catchUp(needsLedger: Bool) throws(TransportFailure) -> DaemonMarkers {
+        try cursor.withLock { cursor throws(TransportFailure) in
+            let unread = DaemonMarkers(group: group)
+            let earlier = exchange(&cursor.markers, with: unread)
+            let first = needsLedger && !cursor.hasLedger ? unread : earlier
+            cursor.hasLedger = cursor.hasLedger || needsLedger
+            let markers = try load(after: first, withLedger: cursor.hasLedger)
+            cursor.markers = markers.end < first.end ? try load(after: unread, withLedger: cursor.hasLedger) : markers
+            return cursor.markers
         }
-        return try client.reader("refusals")
     }
 
-    /// Loads the records from `next` on, or all of them if the topic was replaced. Returns the offset after them.
-    func load(from next: Int64, _ reader: any LogReader) throws(TransportFailure) -> Int64 {
-        let (start, end) = (clock.now(), try reader.range(of: partition).end)
-        let first = end < next ? 0 : next
-        var fits = published.withLock { first == 0 ? nil : $0 } ?? PublishedFits(group: client.group)
-        let followsEdits = configuration.withLock { $0.editing != nil }
-        func add(_ record: RawRecord) {
-            known.load(key: record.key, value: record.value)
-            if followsEdits { fits.add(record) }
+    private func load(after earlier: DaemonMarkers, withLedger: Bool) throws(TransportFailure) -> DaemonMarkers {
+        let (start, followsEdits) = (clock.now(), configuration.withLock { $0.editing != nil })
+        var markers = earlier
+        var state = published.withLock { earlier.end == 0 ? nil : $0 } ?? PublishedState(group: group)
+        let end = try reader.use { reader throws(TransportFailure) in
+            try reader.readVersions(topic, group: group, from: earlier.end) { record in
+                markers.add(record)
+                if withLedger { known.load(record) }
+                if followsEdits { state.add(record) }
+            }
         }
-        if first < end { try reader.read(partition, from: first, end: end, progress: {}, body: add) }
-        published.withLock { [fits] in $0 = fits }
-        known.markRead(at: start)
-        return end
+        markers.end = end
+        published.withLock { [state] in $0 = state }
+        if withLedger && end >= earlier.end { known.markRead(at: start) }
+        return markers
     }
 }

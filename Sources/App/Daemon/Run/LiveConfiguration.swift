@@ -34,7 +34,7 @@ final class LiveConfiguration: Sendable {
         }
     }
 
-    func edited(by published: PublishedFits?) -> Edited {
+    func edited(by published: PublishedState?) -> Edited {
         guard let published, let outcome = editing?.inForce(published) else {
             return Edited(configuration: file, compiled: file.compiled)
         }

@@ -42,7 +42,7 @@ struct OverriddenEdits {
     /// Waits for the brokers. `catalog` gets the new revision.
     func retireReturning(_ catalog: FitCatalog, _ client: ClientOptions, _ logger: Logger) throws(TransportFailure) {
         guard let saved else { return }
-        var published = catalog.current ?? PublishedFits(group: client.group)
+        var published = catalog.current ?? PublishedState(group: client.group)
         if catalog.current == nil { try published.read(file.outputs.versions, client.reader("edits")) }
         let reverts = entries(of: published.edits).filter { saved.contains($0.line) }.map(\.edit)
             .filter { $0.base == file.base(of: $0.object) }

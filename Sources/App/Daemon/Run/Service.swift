@@ -187,7 +187,9 @@ package final class Service: Sendable {
     }
 
     var fitStatus: FitStatus? {
-        fits.current.flatMap { fits in FitStatus(fits, configured.withLock { $0 }.edited(by: fits).compiled) }
+        fits.current.flatMap { published in
+            FitStatus(published.fits, configured.withLock { $0 }.edited(by: published).compiled)
+        }
     }
 
     var edited: LiveConfiguration.Edited { configured.withLock { $0 }.edited(by: fits.current) }

@@ -19,17 +19,6 @@ package struct FitRecord: Sendable, Equatable {
     package static let shareDenominator: UInt16 = 10_000
     private static let format: UInt8 = 1
 
-    /// Returns the key prefix shared by all of a consumer group's fits.
-    package static func keyPrefix(group: String) -> String { "fit:\(group):" }
-
-    /// Returns the record's key. All held-back fits share one key, so that compaction keeps only the newest of them and
-    /// never replaces an active fit with a held-back one.
-    package func key(group: String) -> String {
-        FitRecord.keyPrefix(group: group) + (heldBackShare == nil ? fit.id : "held-back")
-    }
-
-    package func keyed(group: String) -> (key: [UInt8], value: [UInt8]) { (Array(key(group: group).utf8), encoded) }
-
     package var encoded: [UInt8] {
         let buffer = ByteBuffer(capacity: 1_024)
         buffer.append(FitRecord.format)

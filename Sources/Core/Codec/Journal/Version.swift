@@ -87,8 +87,6 @@ package struct Version: Sendable, Equatable {
     /// The digest of `encoded`, which identifies the version.
     package var digest: Digest { Digest(of: encoded) }
 
-    package static let kind = "rules"
-
     // MARK: Encoding (docs/development/formats/version.md)
 
     /// The lowest format that can hold this version, so that adding a format does not change existing digests. Format 2

@@ -7,8 +7,6 @@ import Codec
 import Model
 
 package final class ContactLedger: ContactMemory {
-    package typealias Record = (key: [UInt8], value: [UInt8])
-
     /// The name under which the intake writes. A shard writes under its number.
     package static let intakeWriter = "intake"
 
@@ -18,7 +16,7 @@ package final class ContactLedger: ContactMemory {
     /// The encoded histories for each salt. There are several salts only if their first writers began at the same time.
     private var tables: [(salt: String, histories: [Digest: [UInt8]])] = []
     /// The shards that have written the history of all their customers.
-    private var completeShards: Set<String> = []
+    private var completeShards: Set<Int32> = []
     /// True if a record could not be read.
     package private(set) var isDamaged = false
     /// An upper bound for the encoded size of one history.
@@ -32,33 +30,25 @@ package final class ContactLedger: ContactMemory {
 
     package var isEmpty: Bool { tables.isEmpty }
 
-    /// Returns the key of a record about contacts. No part contains a colon, although the group may.
-    package static func key(group: String, _ parts: String...) -> [UInt8] {
-        Array("contacts:\(group):\(parts.joined(separator: "/"))".utf8)
-    }
-
-    /// Loads one record of `rfm.versions`, and ignores it if it does not belong to this ledger.
-    package func load(key: UnsafeRawBufferPointer?, value: UnsafeRawBufferPointer?) {
-        guard let key, let value, let colon = key.lastIndex(of: UInt8(ascii: ":")),
-            key[...colon].elementsEqual(ContactLedger.key(group: group))
-        else { return }
-        let parts = key[(colon + 1)...].split(separator: UInt8(ascii: "/")).map { String(decoding: $0, as: UTF8.self) }
-        if parts.count == 2 && parts[1] == "complete" { completeShards.insert(parts[0]) }
-        guard parts.count == 3, let digest = Digest(hex: parts[2]) else { return }
-        guard var history = ContactHistory(encoded: value) else {
+    /// Loads one record of `rfm.versions`, and ignores it if it does not belong to the ledger.
+    package func load(_ record: VersionsRecord) {
+        if record.value == nil { return }
+        if case .complete(let shard) = record.key { completeShards.insert(shard) }
+        guard case .history(_, let salt, let digest) = record.key else { return }
+        guard var history = record.history else {
             isDamaged = true
             return
         }
-        let table = tables.firstIndex { $0.salt == parts[1] } ?? addTable(salt: parts[1])
+        let table = tables.firstIndex { $0.salt == salt } ?? addTable(salt: salt)
         if let known = self.history(digest, in: table) { history.add(known) }
         store(history.encoded, digest, in: table)
     }
 
-    package func isComplete(shard: Int32) -> Bool { completeShards.contains(String(shard)) }
+    package func isComplete(shard: Int32) -> Bool { completeShards.contains(shard) }
 
-    package func markComplete(shard: Int32) -> Record {
-        completeShards.insert(String(shard))
-        return (ContactLedger.key(group: group, String(shard), "complete"), Array("1".utf8))
+    package func markComplete(shard: Int32) -> VersionsRecord.Encoded {
+        completeShards.insert(shard)
+        return VersionsRecord(.complete(shard: shard), text: "1").encoded(group: group)
     }
 
     /// Returns the history of an id. All spellings of an email address share one.
@@ -77,7 +67,8 @@ package final class ContactLedger: ContactMemory {
 
     /// Adds to the history of an id, and returns the record to write, or nil if nothing is new. A grant is kept only if
     /// it follows a refusal.
-    package func add(_ news: ContactHistory, for id: UnsafeRawBufferPointer, writer: String) -> Record? {
+    package func add(_ news: ContactHistory, for id: UnsafeRawBufferPointer, writer: String) -> VersionsRecord.Encoded?
+    {
         let known = recall(id) ?? ContactHistory()
         var (history, news) = (known, news)
         news.statements.removeAll { new in !new.isRefusal && !known.statements.contains { $0.consent == new.consent } }
@@ -90,7 +81,8 @@ package final class ContactLedger: ContactMemory {
         let table = tables.indices.first { tables[$0].histories[self.digest(id, in: $0)] != nil } ?? 0
         let (digest, value) = (self.digest(id, in: table), history.encoded)
         store(value, digest, in: table)
-        return (ContactLedger.key(group: group, writer, tables[table].salt, digest.description), value)
+        return VersionsRecord(.history(writer: writer, salt: tables[table].salt, person: digest), value).encoded(
+            group: group)
     }
 
     private func addTable(salt: String) -> Int {

@@ -24,7 +24,7 @@ package final class CustomerRouter {
         package var erasedIDs: [[UInt8]] = []
         /// `entry` is nil if it was removed from the address book.
         package var bookEntries: [(id: [UInt8], entry: AddressBook.Entry?)] = []
-        package var contactRecords: [ContactLedger.Record] = []
+        package var contactRecords: [VersionsRecord.Encoded] = []
     }
 
     package struct Counts: Equatable, Sendable {

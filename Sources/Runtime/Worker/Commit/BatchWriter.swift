@@ -75,14 +75,11 @@ final class BatchWriter: TransactionWriter {
         messageWriter.reset()
         deadLetterWriter.beginAttempt()
         (events, sent) = (0, SentCounts())
-        for (key, value) in batch.parts.flatMap(\.contacts) + batch.parts.compactMap(\.profileMarker) {
+        // A rules version belongs to no group.
+        let versions = batch.versions.map { VersionsRecord(encodedVersion: $0.bytes).encoded(group: "") }
+        for (key, value) in batch.parts.flatMap(\.contacts) + batch.parts.compactMap(\.profileMarker) + versions {
             try messageWriter.add(
                 topic: messageWriter.topicIndex(topics.versions), partition: 0, key: key, value: value)
-        }
-        for version in batch.versions {
-            try messageWriter.add(
-                topic: messageWriter.topicIndex(topics.versions), partition: 0,
-                key: Array("\(Version.kind):\(version.digest)".utf8), value: version.bytes)
         }
         for part in batch.parts {
             try messageWriter.add(

@@ -5,47 +5,45 @@ import Intake
 import Model
 
 package struct ActionPause: Equatable, Sendable {
-    private let pausedKey: [UInt8]
-    private let resumedKey: [UInt8]
-    private let restoredKey: [UInt8]
+    private let group: String
     private var restored: UInt64 = 0
     private var paused: UInt64 = 0
     private var resumed: UInt64 = 0
 
-    package init(group: String) {
-        pausedKey = ContactLedger.key(group: group, "paused")
-        resumedKey = ContactLedger.key(group: group, "resumed")
-        restoredKey = ContactLedger.key(group: group, "restored")
-    }
+    package init(group: String) { self.group = group }
 
     package var isPaused: Bool { paused > resumed }
     /// Whether a restore began the pause, which then also holds the sender's marketing events and queued actions.
     package var holdsMarketing: Bool { restored > resumed }
 
     /// The record that ends the pause.
-    package var confirmation: ContactLedger.Record { (resumedKey, Array(String(paused).utf8)) }
+    package var confirmation: VersionsRecord.Encoded { record(.resumed) }
 
     /// Begins a pause, and returns the record that announces it to the other workers.
-    package mutating func begin() -> ContactLedger.Record {
+    package mutating func begin() -> VersionsRecord.Encoded {
         paused = resumed + 1
-        return (pausedKey, Array(String(paused).utf8))
+        return record(.paused)
     }
 
-    package mutating func beginAfterRestore() -> ContactLedger.Record {
-        restored = resumed + 1
-        return (restoredKey, begin().1)
+    package mutating func beginAfterRestore() -> VersionsRecord.Encoded {
+        (paused, restored) = (resumed + 1, resumed + 1)
+        return record(.restored)
+    }
+
+    /// Returns the record that sets a counter to the number of the latest pause.
+    private func record(_ counter: VersionsRecord.PauseCounter) -> VersionsRecord.Encoded {
+        VersionsRecord(.pause(counter), text: String(paused)).encoded(group: group)
     }
 
     /// Adds the next record of `rfm.versions`.
-    package mutating func add(_ raw: RawRecord) { add(key: raw.key, value: raw.value) }
-
-    package mutating func add(key: UnsafeRawBufferPointer?, value: UnsafeRawBufferPointer?) {
-        guard let key, let value else { return }
-        func number() -> UInt64 { UInt64(String(decoding: value, as: UTF8.self)) ?? 0 }
-        if key.elementsEqual(pausedKey) { paused = max(paused, number()) }
-        if key.elementsEqual(restoredKey) { (paused, restored) = (max(paused, number()), max(restored, number())) }
+    package mutating func add(_ record: VersionsRecord) {
+        guard case .pause(let counter) = record.key, let number = record.pauseNumber else { return }
+        switch counter {
+        case .paused: paused = max(paused, number)
+        case .restored: (paused, restored) = (max(paused, number), max(restored, number))
         // The cap leaves a number for the next pause, whatever another program has written.
-        if key.elementsEqual(resumedKey) { resumed = max(resumed, min(number(), .max - 1)) }
+        case .resumed: resumed = max(resumed, min(number, .max - 1))
+        }
     }
 
     /// Adds what another reader of the topic has seen.
@@ -62,7 +60,7 @@ extension ActionPause {
     package static func beforeRecount(
         group: String, _ topics: OutputTopics, shards: Int32, _ reader: any LogReader, loading ledger: ContactLedger?
     )
-        throws(TransportFailure) -> ContactLedger.Record?
+        throws(TransportFailure) -> VersionsRecord.Encoded?
     {
         let versions = VersionCache(source: "")
         var pause = try versions.readStored(topics.versions, group: group, reader, ledger: ledger, progress: {}).pause

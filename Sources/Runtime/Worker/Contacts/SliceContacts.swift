@@ -12,7 +12,7 @@ package final class SliceContacts: ContactMemory {
     private var recalled: ArraySlice<Slice.Recalled> = []
     private var calls: UInt32 = 0
     /// The records that the next batch must write.
-    var records: [ContactLedger.Record] = []
+    var records: [VersionsRecord.Encoded] = []
 
     package init(shard: Int32) { writer = String(shard) }
 
@@ -36,19 +36,5 @@ package final class SliceContacts: ContactMemory {
 
     package func note(_ history: ContactHistory, for id: UnsafeRawBufferPointer) {
         if let record = ledger?.add(history, for: id, writer: writer) { records.append(record) }
-    }
-}
-
-extension ContactLedger {
-    /// Loads the records from `offset` on, and returns the offset after them.
-    func load(
-        _ topic: String, from offset: Int64, _ reader: any LogReader, progress: () throws(TransportFailure) -> Void
-    ) throws(TransportFailure) -> Int64 {
-        let partition = TopicPartition(topic: topic, partition: 0)
-        let (first, end) = try reader.range(of: partition)
-        try reader.read(partition, from: max(first, offset), end: end, progress: progress) {
-            load(key: $0.key, value: $0.value)
-        }
-        return end
     }
 }

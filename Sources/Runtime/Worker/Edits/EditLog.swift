@@ -4,15 +4,13 @@ import Codec
 import Model
 
 package struct EditLog: Sendable, Equatable {
-    private let prefix: String
+    private let group: String
     /// The readable revisions, oldest first.
     package private(set) var revisions: [Revision] = []
     /// The numbers of the others. They count, so that releases with different formats agree on the winners.
     package private(set) var unreadable: [Int] = []
 
-    package init(group: String) { prefix = EditLog.keyPrefix(group: group) }
-
-    package static func keyPrefix(group: String) -> String { "edit:\(group):" }
+    package init(group: String) { self.group = group }
 
     /// The number of the last revision, or 0.
     package var head: Int { revisions.count + unreadable.count }
@@ -25,23 +23,17 @@ package struct EditLog: Sendable, Equatable {
     }
 
     /// Adds the next record of `rfm.versions`.
-    package mutating func add(key: UnsafeRawBufferPointer?, value: UnsafeRawBufferPointer?) {
-        guard let key, let value, key.starts(with: prefix.utf8) else { return }
-        let (name, number) = (key.dropFirst(prefix.utf8.count), head + 1)
-        guard name.starts(with: "\(number)-".utf8), !name.contains(UInt8(ascii: ":")) else { return }
-        guard let revision = Revision(encoded: value), revision.number == number else {
-            return unreadable.append(number)
-        }
-        revisions.append(revision)
+    package mutating func add(_ record: VersionsRecord) {
+        guard case .edit(head + 1, _) = record.key, record.value != nil else { return }
+        if let revision = record.revision { revisions.append(revision) } else { unreadable.append(head + 1) }
     }
 
     package func next(_ edits: [Edit], by author: String, at time: Int64) -> Revision {
         Revision(number: head + 1, nonce: .random(), author: author, time: time, edits: edits)
     }
 
-    /// `id` must differ for each write. Otherwise compaction could replace a winner with a copy behind its rival.
-    package func record(of revision: Revision, id: Digest) -> (key: [UInt8], value: [UInt8]) {
-        (Array("\(prefix)\(revision.number)-\(id)".utf8), revision.encoded)
+    package func record(of revision: Revision, id: Digest) -> VersionsRecord.Encoded {
+        VersionsRecord(revision, id: id).encoded(group: group)
     }
 
     /// Appends the revisions that only `other` has. Where the logs have diverged, an object keeps its newer edit.
@@ -65,12 +57,12 @@ extension FitCatalog {
     package func publish(
         _ revision: Revision, group: String, topic: String, _ reader: any LogReader, id: Digest = .random(),
         progress: () throws(TransportFailure) -> Void = {},
-        write: ((key: [UInt8], value: [UInt8])) throws(TransportFailure) -> Void
+        write: (VersionsRecord.Encoded) throws(TransportFailure) -> Void
     ) throws(TransportFailure) -> Bool {
         guard revision.encoded.withUnsafeBytes({ Revision(encoded: $0) }) != nil else {
             throw .fatal("the revision is invalid, or larger than \(Revision.maxBytes) bytes")
         }
-        var published = current ?? PublishedFits(group: group)
+        var published = current ?? PublishedState(group: group)
         func hasWon() throws(TransportFailure) -> Bool {
             try published.read(topic, reader, progress: progress)
             updateIfNewer(published)

@@ -25,26 +25,26 @@ package final class EditableRules: Sendable {
         (self.file, self.apply) = (file, apply)
     }
 
-    package func inForce(_ published: PublishedFits) -> Outcome {
+    package func inForce(_ published: PublishedState) -> Outcome {
         cache.withLock { cache in
-            if let cache, cache.log == published.edits, cache.fits == published.records { return cache.outcome }
+            if let cache, cache.log == published.edits, cache.fits == published.fits.records { return cache.outcome }
             var outcome = resolve(published)
             if published.edits.unreadable.last == published.edits.head {
                 outcome.skipped[published.edits.head] = "it is damaged, or was written by a later release"
             }
-            cache = (published.edits, published.records, outcome)
+            cache = (published.edits, published.fits.records, outcome)
             return outcome
         }
     }
 
     /// Goes back to the last revision with usable rules, and adds each later one that keeps them usable.
-    private func resolve(_ published: PublishedFits) -> Outcome {
+    private func resolve(_ published: PublishedState) -> Outcome {
         let revisions = published.edits.revisions
         var (kept, skipped) = (revisions, [Int: String]())
-        var usable = try? compile(kept, published)
-        while usable == nil, kept.popLast() != nil { usable = try? compile(kept, published) }
+        var usable = try? compile(kept, published.fits)
+        while usable == nil, kept.popLast() != nil { usable = try? compile(kept, published.fits) }
         // If nothing is usable, the file itself lacks its fit, which is no reason to drop edits.
-        let fits = usable == nil ? nil : published
+        let fits = usable == nil ? nil : published.fits
         var compiled = usable ?? file
         for revision in revisions.dropFirst(kept.count) {
             do {

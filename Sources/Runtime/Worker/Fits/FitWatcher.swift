@@ -48,12 +48,12 @@ package final class FitWatcher: Sendable {
         let reader = try makeReader()
         defer { reader.close() }
         while !isStopping.load(ordering: .relaxed) {
-            var fits = catalog.current ?? PublishedFits(group: group)
+            var published = catalog.current ?? PublishedState(group: group)
             do throws(TransportFailure) {
-                try fits.read(topic, reader) { () throws(TransportFailure) in
+                try published.read(topic, reader) { () throws(TransportFailure) in
                     if isStopping.load(ordering: .relaxed) { throw .abort("stopped") }
                 }
-                catalog.updateIfNewer(fits)
+                catalog.updateIfNewer(published)
                 hasReadOnce.store(true, ordering: .releasing)
             } catch {
                 switch error {

@@ -33,7 +33,7 @@ struct IntakeBatch: @unchecked Sendable {
     var latestRead: Int64?
     /// The records for the topic that lists erased customer ids.
     var erasedRecords: [ErasedList.Record] = []
-    var contactRecords: [ContactLedger.Record] = []
+    var contactRecords: [VersionsRecord.Encoded] = []
     var deadLetters: [DeadLetter] = []
     var deadLetterBytes = 0
     var inputs = InputOffsets.none

@@ -72,7 +72,9 @@ final class IntakeIdentity {
         guard clock.elapsed() >= nextLedgerReadAt, options.rules?.keepsContacts == true else { return }
         if ledgerOffset == nil { router.ledger = ContactLedger(group: options.group, now: clock.now()) }
         ledgerOffset = try retrying(member.pauseWhileBusy) { () throws(TransportFailure) in
-            try router.ledger.load(topics.versions, from: ledgerOffset ?? 0, reader, progress: member.pollWhileBusy)
+            try reader.readVersions(
+                topics.versions, group: options.group, from: ledgerOffset ?? 0, progress: member.pollWhileBusy,
+                body: router.ledger.load)
         }
         nextLedgerReadAt =
             (0..<options.partitions).allSatisfy(router.ledger.isComplete) ? .max : clock.elapsed() + 1_000

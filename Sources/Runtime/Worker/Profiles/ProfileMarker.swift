@@ -1,7 +1,7 @@
 // A shard's record in `rfm.versions` that says how far its partition of the profiles topic is from mirroring its state
-// (docs/development/formats/version.md).
+// (docs/development/formats/versions-topic.md).
 
-package struct ProfileMarker: Equatable {
+package struct ProfileMarker: Equatable, Sendable {
     /// The steps in order: wait until the inputs have been read, write everybody, and delete the stale keys.
     enum Step: String { case wait, fill, purge, done }
 
@@ -16,8 +16,6 @@ package struct ProfileMarker: Equatable {
     var topic = ""
     var goal = Goal.anything
     var hasCustomers = true
-
-    package static func keyPrefix(group: String) -> String { "profiles:\(group):" }
 
     /// Returns true if the partition has every customer. One that lacks the records it should have was recreated since.
     package func isFilled(_ topic: String, hasRecords: Bool) -> Bool {

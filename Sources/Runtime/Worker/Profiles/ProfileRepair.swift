@@ -23,7 +23,6 @@ final class ProfileRepair {
 
     private let shard: Shard
     private let session: SessionContext
-    private let markerKey: String
     private var storedMarker: ProfileMarker?
     private var marker: ProfileMarker
     private var followedVersions = (Digest.zero, Digest.zero)
@@ -35,8 +34,7 @@ final class ProfileRepair {
 
     init(_ shard: Shard, _ session: SessionContext) {
         (self.shard, self.session) = (shard, session)
-        markerKey = ProfileMarker.keyPrefix(group: session.options.group) + String(shard.index)
-        storedMarker = session.versions.profileMarkers[markerKey]
+        storedMarker = session.versions.profileMarkers[shard.index]
         marker = storedMarker ?? ProfileMarker()
     }
 
@@ -166,7 +164,8 @@ final class ProfileRepair {
         }
         marker.hasCustomers = shard.engine.customerCount > 0
         if exchange(&storedMarker, with: marker) != marker {
-            part.profileMarker = (Array(markerKey.utf8), Array(marker.text.utf8))
+            part.profileMarker = VersionsRecord(.profileMarker(shard: shard.index), text: marker.text).encoded(
+                group: session.options.group)
         }
         return part
     }

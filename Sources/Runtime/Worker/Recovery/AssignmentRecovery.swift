@@ -50,17 +50,17 @@ struct AssignmentRecovery {
         var journals: [JournalHistory] = []
         for index in shards { journals.append(try journal(of: index)) }
         let ledger = ContactLedger(group: options.group, now: session.ports.clock.now())
-        let fits: PublishedFits
+        let published: PublishedState
         do throws(TransportFailure) {
-            fits = try session.versions.readStored(
+            published = try session.versions.readStored(
                 options.topics.versions, group: options.group, session.reader, ledger: ledger,
                 progress: context.progress)
-            session.ports.fits.updateIfNewer(fits)
+            session.ports.fits.updateIfNewer(published)
         } catch { throw .transport(error) }
-        if fits.isRestoring { throw .refused(RestoreMarker.refusal) }
+        if published.isRestoring { throw .refused(RestoreMarker.refusal) }
         // Refuse only at startup. If the cockpit was restarted first, its edits must not stop a running worker.
         let isStarting = !session.control.hasJoined.exchange(true, ordering: .relaxed)
-        if isStarting, session.versions.editing == nil, let text = fits.edits.problemWithoutEditing {
+        if isStarting, session.versions.editing == nil, let text = published.edits.problemWithoutEditing {
             throw .misconfigured(text)
         }
         // Choose the edits and the fit. They were read after the journals, so they include all that a journal refers
@@ -71,7 +71,7 @@ struct AssignmentRecovery {
         // earlier session.
         let edited = session.configuredVersion.version.optionalOutputs
         let used = journals.reduce(edited) { $0.union($1.optionalOutputs(in: session.versions.stored)) }
-        if used != configured || session.versions.editing != nil && fits.edits.head > 0 {
+        if used != configured || session.versions.editing != nil && published.edits.head > 0 {
             _ = try stableOffsets(using: used)
         }
         var recovered: [RecoveredShard] = []

@@ -1,19 +1,22 @@
 // The record in `rfm.versions` that keeps a daemon away from a half-restored group.
+import Codec
 import Model
 
 package enum RestoreMarker {
     package static let refusal =
         "a restore of this group has not finished: wait for it, or run the same 'rfmd restore' or 'rfmd recount' again if it was interrupted"
 
-    package static func record(group: String, isSet: Bool) -> (key: [UInt8], value: [UInt8]) {
-        (Array("restore:\(group)".utf8), Array((isSet ? "1" : "0").utf8))
+    package static func record(group: String, isSet: Bool) -> VersionsRecord.Encoded {
+        VersionsRecord(.restoreMarker, text: isSet ? "1" : "0").encoded(group: group)
     }
+
+    static func isSet(_ marker: VersionsRecord) -> Bool { marker.value?.first == UInt8(ascii: "1") }
 
     /// Returns the reason to refuse the group, if its marker is set.
     package static func problem(
         group: String, in topic: String, _ reader: any LogReader, progress: () throws(TransportFailure) -> Void = {}
     ) throws(TransportFailure) -> String? {
-        var published = PublishedFits(group: group)
+        var published = PublishedState(group: group)
         try published.read(topic, reader, progress: progress)
         return published.isRestoring ? refusal : nil
     }

@@ -20,7 +20,7 @@ extension Shard {
         guard hasCustomers, let previous = versions[lastVersion] else { return }
         let problem =
             VersionCompatibility.problem(of: (next.version, next.rules), after: (previous.version, previous.rules))
-            ?? versions.fits?.problem(of: (next.version, next.rules), after: previous.version.fit)
+            ?? versions.published?.problem(of: (next.version, next.rules), after: previous.version.fit)
         if let problem { throw .misconfigured("shard \(index): \(problem)") }
     }
 

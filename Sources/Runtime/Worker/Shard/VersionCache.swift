@@ -22,14 +22,14 @@ final class VersionCache {
     private var known: [Digest: KnownVersion] = [:]
     /// The contents of `rfm.versions` when it was last read, by digest. An entry is only decoded when it is needed.
     var stored: [Digest: [UInt8]] = [:]
-    /// The markers of `ProfileRepair` at that time, by key.
-    private(set) var profileMarkers: [String: ProfileMarker] = [:]
+    /// The markers of `ProfileRepair` at that time, by shard.
+    private(set) var profileMarkers: [Int32: ProfileMarker] = [:]
     private var written: Set<Digest> = []
     /// The configured rules version, both as given and with the edits and the active fit applied.
     private var configuredVersion: (given: KnownVersion, fitted: KnownVersion)?
     private(set) var editing: EditableRules?
-    /// The published fits from which the active fit was chosen.
-    private(set) var fits: PublishedFits?
+    /// The state from which the edits and the active fit were chosen.
+    private(set) var published: PublishedState?
     /// The pause that this worker has read or begun.
     private(set) var pause: ActionPause?
 
@@ -47,20 +47,20 @@ final class VersionCache {
 
     func setConfigured(_ version: Version, editing: EditableRules? = nil) throws(RulesetProblem) {
         let given = try add(version, bytes: version.encoded)
-        let edited = fits.flatMap { editing?.inForce($0).compiled } ?? (version: version, rules: given.rules)
-        let fitted = fits?.inForce(for: edited).map { edited.version.with($0.fit) } ?? edited.version
+        let edited = published.flatMap { editing?.inForce($0).compiled } ?? (version: version, rules: given.rules)
+        let fitted = published?.fits.inForce(for: edited).map { edited.version.with($0.fit) } ?? edited.version
         self.editing = editing
         configuredVersion = (given, try add(fitted, bytes: fitted.encoded))
     }
 
     /// Reselects the edits and the fit, if more of `rfm.versions` has been read since the last call.
     func refresh(from catalog: FitCatalog) {
-        guard let current = catalog.current, current.end != fits?.end, let given = configuredVersion?.given else {
+        guard let current = catalog.current, current.end != published?.end, let given = configuredVersion?.given else {
             return
         }
         if pause == nil { pause = current.pause } else { pause?.add(current.pause) }
-        let previous = exchange(&fits, with: current)
-        if previous?.records == current.records && previous?.edits == current.edits { return }
+        let previous = exchange(&published, with: current)
+        if previous?.fits == current.fits && previous?.edits == current.edits { return }
         do throws(RulesetProblem) { try setConfigured(given.version, editing: editing) } catch {
             preconditionFailure("rules that compile without a fit do not compile with one: \(error)")
         }
@@ -72,7 +72,7 @@ final class VersionCache {
     }
 
     /// Pauses this worker's actions at once, and returns the record that pauses those of the others.
-    func pauseActions(group: String) -> ContactLedger.Record {
+    func pauseActions(group: String) -> VersionsRecord.Encoded {
         var begun = pause ?? ActionPause(group: group)
         defer { pause = begun }
         return begun.begin()
@@ -92,29 +92,23 @@ final class VersionCache {
         return entry
     }
 
-    /// Reads all of `rfm.versions`, up to the high watermark. Returns the fits that it holds for `group`, and loads
+    /// Reads all of `rfm.versions`, up to the high watermark. Returns what it holds for `group`, and loads
     /// `ledger`.
     @discardableResult
     func readStored(
         _ topic: String, group: String, _ reader: any LogReader, ledger: ContactLedger? = nil,
         progress: () throws(TransportFailure) -> Void
-    ) throws(TransportFailure) -> PublishedFits {
-        let partition = TopicPartition(topic: topic, partition: 0)
-        let (first, end) = try reader.range(of: partition)
+    ) throws(TransportFailure) -> PublishedState {
         (stored, profileMarkers) = ([:], [:])
-        var published = PublishedFits(group: group)
-        published.end = end
-        let (prefix, markerPrefix) = ("\(Version.kind):", ProfileMarker.keyPrefix(group: group))
-        try reader.read(partition, from: first, end: end, progress: progress) {
-            (raw: RawRecord) throws(TransportFailure) in
-            published.add(raw)
-            ledger?.load(key: raw.key, value: raw.value)
-            guard let key = raw.key, let value = raw.value else { return }
-            let name = String(decoding: key, as: UTF8.self)
-            if name.hasPrefix(markerPrefix) { profileMarkers[name] = ProfileMarker(value) }
-            guard name.hasPrefix(prefix), let digest = Digest(hex: name.dropFirst(prefix.count)) else { return }
-            stored[digest] = [UInt8](value)
+        var published = PublishedState(group: group)
+        let end = try reader.readVersions(topic, group: group, progress: progress) { record in
+            published.add(record)
+            ledger?.load(record)
+            guard let value = record.value else { return }
+            if case .profileMarker(let shard) = record.key { profileMarkers[shard] = ProfileMarker(value) }
+            if case .rules(let digest) = record.key { stored[digest] = value }
         }
+        published.end = end
         return published
     }
 

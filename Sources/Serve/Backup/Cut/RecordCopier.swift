@@ -21,7 +21,7 @@ final class RecordCopier {
     private(set) var offsets: [TopicPartition: Int64] = [:]
     /// The intake's next offsets, by source.
     private(set) var positions: [String: [Int64]] = [:]
-    private var fits: PublishedFits
+    private var published: PublishedState
     private var erased = ErasedList()
     /// The intake's records that are written only if nothing supersedes them: its progress, and any with an erased id.
     private var held: [[UInt8]: CopiedRecord] = [:]
@@ -31,7 +31,7 @@ final class RecordCopier {
     private var refusals: Set<UInt64> = []
 
     init(_ reader: any BackupLogReader, _ writer: BackupWriter, isLenient: Bool, progress: @escaping (String) -> Void) {
-        fits = PublishedFits(group: writer.manifest.group)
+        published = PublishedState(group: writer.manifest.group)
         (self.reader, self.writer, self.isLenient, self.progress) = (reader, writer, isLenient, progress)
     }
 
@@ -65,26 +65,23 @@ final class RecordCopier {
                     do throws(TextFailure) { try writer.append(record) } catch { throw .fatal(error.text) }
                 })
             offsets[partition] = end
-            if fits.isRestoring { try omit(RestoreMarker.refusal) }
+            if published.isRestoring { try omit(RestoreMarker.refusal) }
             if [.events, .relay, .requests].contains(kind), try reader.range(of: partition).first > from {
                 try omit("records of \(partition) were deleted before they could be saved", or: TransportFailure.abort)
             }
         }
     }
 
-    /// Counts a record of `rfm.versions`, and returns false if it belongs to another group.
+    /// Counts a record of `rfm.versions`, and returns false if it is not to be saved.
     private func takeVersions(_ raw: RawRecord) -> Bool {
-        fits.add(raw)
-        guard let key = raw.key, let colon = key.lastIndex(of: UInt8(ascii: ":")) else { return false }
-        if key[...colon].elementsEqual(ContactLedger.key(group: writer.manifest.group)) {
-            let refuses = raw.value.flatMap { ContactHistory(encoded: $0) }?.refusals.isEmpty == false
-            // The key ends with the person's digest.
-            refusals.set(Digest(of: Array(key.suffix(32))), refuses)
-            return true
+        guard let record = VersionsRecord(key: raw.key, value: raw.value, group: writer.manifest.group) else {
+            return false
         }
-        return key[...colon].elementsEqual(FitRecord.keyPrefix(group: writer.manifest.group).utf8)
-            || key[...colon].elementsEqual(EditLog.keyPrefix(group: writer.manifest.group).utf8)
-            || key.starts(with: "\(Version.kind):".utf8)
+        published.add(record)
+        if case .history(_, _, let person) = record.key {
+            refusals.set(person, record.history?.refusals.isEmpty == false)
+        }
+        return record.isLasting
     }
 
     /// Counts a record of `rfm.intake`, and returns true if it is to be written now.
@@ -115,7 +112,7 @@ final class RecordCopier {
             }
         } catch { throw .fatal(error.text) }
         (writer.manifest.aliases, writer.manifest.openMerges) = (aliases.count, openMerges.count)
-        (writer.manifest.refusals, writer.manifest.fits) = (refusals.count, fits.records.count)
+        (writer.manifest.refusals, writer.manifest.fits) = (refusals.count, published.fits.records.count)
         writer.manifest.erased = erased.count
     }
 }

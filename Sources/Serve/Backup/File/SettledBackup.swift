@@ -18,6 +18,7 @@ package struct SettledBackup {
         var aliases: [Digest: AliasTable.Alias] = [:]
         var partitioner = KeyPartitioner.murmur2
         let ledger = ContactLedger(group: reader.manifest.group, now: reader.manifest.time)
+        let group = reader.manifest.group
         while let section = try reader.next() {
             switch section {
             case .shard(let shard): engines.append(try reader.engine(of: shard))
@@ -27,7 +28,7 @@ package struct SettledBackup {
                 try reader.records { record in
                     record.withBytes { key, value in
                         guard let key else { return }
-                        if topic == .versions { ledger.load(key: key, value: value) }
+                        if topic == .versions { VersionsRecord(key: key, value: value, group: group).map(ledger.load) }
                         if topic == .relay, let state = ControlRecord(value) { relayed.append((Array(key), state)) }
                         let entry = topic == .intake ? IntakeStateRecord(key: key, value: value) : nil
                         if case .alias(let key, let alias) = entry { aliases[key] = alias }

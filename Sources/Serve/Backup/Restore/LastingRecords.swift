@@ -6,9 +6,9 @@ import Model
 import Worker
 
 struct LastingRecords {
-    private var versions: [[UInt8]: [UInt8]] = [:]
+    private var versions: [VersionsRecord.Key: VersionsRecord] = [:]
     /// The keys of the fits, oldest first. Their order decides which one is in force.
-    private var fitKeys: [[UInt8]] = []
+    private var fitKeys: [VersionsRecord.Key] = []
     private var edits: EditLog
     var erased = ErasedList()
     private let group: String
@@ -24,71 +24,62 @@ struct LastingRecords {
     /// Adds the next record of a topic. Only the keys of the group `writer` are kept, under the restored group's name.
     mutating func add(_ record: CopiedRecord, of topic: BackupTopic, writer: String) {
         if topic == .erased { return record.withBytes { erased.load(key: $0, value: $1) } }
-        guard let key = record.key, let colon = key.lastIndex(of: UInt8(ascii: ":")) else { return }
-        switch Array(key[...colon]) {
-        case Array("\(Version.kind):".utf8): versions[key] = record.value
-        case ContactLedger.key(group: writer):
-            versions[ContactLedger.key(group: group) + key[(colon + 1)...]] = record.value
-        case Array(FitRecord.keyPrefix(group: writer).utf8):
-            let key = Array(FitRecord.keyPrefix(group: group).utf8) + key[(colon + 1)...]
-            versions[key] = record.value
-            fitKeys = fitKeys.filter { $0 != key } + [key]
-        case Array(EditLog.keyPrefix(group: writer).utf8):
-            let key = Array(EditLog.keyPrefix(group: group).utf8) + key[(colon + 1)...]
-            CopiedRecord(key: key, value: record.value).withBytes { edits.add(key: $0, value: $1) }
-        default: return
-        }
+        if let record = VersionsRecord(key: record.key, value: record.value, group: writer) { add(record) }
+    }
+
+    mutating func add(_ record: VersionsRecord) {
+        guard record.isLasting else { return }
+        if case .edit = record.key { return edits.add(record) }
+        versions[record.key] = record.value == nil ? nil : record
+        if case .fit = record.key { fitKeys = fitKeys.filter { $0 != record.key } + [record.key] }
     }
 
     mutating func unite(with other: LastingRecords) {
         erased.unite(with: other.erased)
         edits.unite(with: other.edits)
-        let isNewer = other.fits.records.first?.publishedAt ?? .min > fits.records.first?.publishedAt ?? .min
-        let (older, newer) = isNewer ? (fitKeys, other.fitKeys) : (other.fitKeys, fitKeys)
+        let hasNewerFit = other.lastFitTime > lastFitTime
+        let (older, newer) = hasNewerFit ? (fitKeys, other.fitKeys) : (other.fitKeys, fitKeys)
         fitKeys = older.filter { !newer.contains($0) } + newer
-        for (key, value) in other.versions {
-            guard let own = versions.updateValue(value, forKey: key), own != value else { continue }
-            let histories = [own, value].compactMap { $0.withUnsafeBytes { ContactHistory(encoded: $0) } }
-            let numbers = [own, value].map { UInt64(String(decoding: $0, as: UTF8.self)) ?? 0 }
-            if !histories.isEmpty { versions[key] = histories.reduce(into: ContactHistory()) { $0.add($1) }.encoded }
-            if numbers[0] > numbers[1] || fitKeys.contains(key) && !isNewer { versions[key] = own }
-        }
+        versions.merge(other.versions) { own, other in hasNewerFit ? own.merged(with: other) : other.merged(with: own) }
     }
 
-    private func forEach(_ keys: [[UInt8]], _ body: (UnsafeRawBufferPointer?, UnsafeRawBufferPointer?) -> Void) {
-        for key in keys { CopiedRecord(key: key, value: versions[key]).withBytes(body) }
+    private var lastFitTime: Int64 { fitKeys.compactMap { versions[$0]?.fit }.last?.publishedAt ?? .min }
+
+    /// The records other than edits, in the order in which they are written.
+    private var records: [VersionsRecord] {
+        let others = versions.values.filter { !fitKeys.contains($0.key) }
+        let sorted = others.map { (text: $0.key.text(group: group), record: $0) }.sorted { $0.text < $1.text }
+        return sorted.map(\.record) + fitKeys.compactMap { versions[$0] }
     }
 
-    private var orderedKeys: [[UInt8]] {
-        versions.keys.filter { !fitKeys.contains($0) }.sorted { $0.lexicographicallyPrecedes($1) } + fitKeys
-    }
-
-    var fits: PublishedFits {
-        var fits = PublishedFits(group: group)
-        forEach(Array(versions.keys) + fitKeys) {
-            fits.add(RawRecord(offset: 0, timestamp: nil, key: $0, value: $1, message: nil))
-        }
-        fits.edits = edits
-        return fits
+    var published: PublishedState {
+        var published = PublishedState(group: group)
+        // Adding the fits a second time puts them in order.
+        for record in versions.values + fitKeys.compactMap({ versions[$0] }) { published.add(record) }
+        published.edits = edits
+        return published
     }
 
     /// Returns the version that events call `name` in their `rules_version`.
     func version(named name: String) -> Version? {
-        let prefix = Array("\(Version.kind):\(name)".utf8)
-        let record = versions.first { !name.isEmpty && $0.key.starts(with: prefix) }
-        return record?.value.withUnsafeBytes { Version(encoded: $0) }
+        let record = versions.values.first {
+            guard case .rules(let digest) = $0.key else { return false }
+            return !name.isEmpty && digest.description.hasPrefix(name)
+        }
+        return record?.version
     }
 
     var ledger: ContactLedger {
         let ledger = ContactLedger(group: group)
-        forEach(orderedKeys) { ledger.load(key: $0, value: $1) }
+        records.forEach(ledger.load)
         return ledger
     }
 
     /// Writes what the topics lack.
     func write(over stored: LastingRecords, _ topics: OutputTopics, _ writer: RecordWriter) throws {
-        for key in orderedKeys where versions[key] != stored.versions[key] || fitKeys.contains(key) {
-            try writer.add((key, versions[key]), to: topics.versions)
+        for record in records where record != stored.versions[record.key] || fitKeys.contains(record.key) {
+            let (key, value) = record.encoded(group: group)
+            try writer.add((key, value), to: topics.versions)
         }
         // A repeated restore finds the revisions that were committed, so the nonce is unique enough as an id.
         for revision in edits.revisions where revision.number > stored.edits.head {

@@ -45,10 +45,7 @@ package final class Restore {
             case .file(let name): try onFile(name, reader)
             case .shard(let shard):
                 survey.add(shard, try reader.engine(of: shard))
-                for bytes in shard.encoded.dropFirst() {
-                    let key = Array("\(Version.kind):\(Digest(of: bytes))".utf8)
-                    saved.add(CopiedRecord(key: key, value: bytes), of: .versions, writer: writer)
-                }
+                for bytes in shard.encoded.dropFirst() { saved.add(VersionsRecord(encodedVersion: bytes)) }
             case .records(let topic, _):
                 try reader.records {
                     if topic == .versions || topic == .erased { saved.add($0, of: topic, writer: writer) }
@@ -80,18 +77,19 @@ package final class Restore {
 
     /// Refuses now what the daemon would refuse afterwards.
     private func checkConfiguration() throws {
-        let (version, fits) = (options.version, lasting.fits)
-        let next = try options.editing?.inForce(fits).compiled ?? (version: version, rules: version.ruleset())
+        let (version, published) = (options.version, lasting.published)
+        let next = try options.editing?.inForce(published).compiled ?? (version: version, rules: version.ruleset())
         func check(_ condition: Bool, _ problem: String) throws {
             try require(condition, "the configuration does not fit the backup: \(problem)")
         }
         for shard in backup.shards where shard.record.clock != nil {
             let problem =
                 VersionCompatibility.problem(of: next, after: (shard.version, try shard.version.ruleset()))
-                ?? fits.problem(of: next, after: shard.version.fit)
+                ?? published.problem(of: next, after: shard.version.fit)
             try check(problem == nil, problem ?? "")
         }
-        try check(options.editing != nil || fits.edits.problemWithoutEditing == nil, "it needs 'cockpit.editing: true'")
+        try check(
+            options.editing != nil || published.edits.problemWithoutEditing == nil, "it needs 'cockpit.editing: true'")
         let hasFixedHashKey = backup.shards.allSatisfy(\.record.genesis.hasFixedHashKey)
         try check(hasFixedHashKey || !version.mergesCustomers, VersionCompatibility.identityNeedsRecount)
         try check(backup.aliases == 0 || version.mergesCustomers, "customers have been merged, so add 'identity'")
@@ -160,7 +158,7 @@ package final class Restore {
         if !canMark { try recreateTopics(ports) }
         try writer.add(RestoreMarker.record(group: options.group, isSet: true), to: topics.versions)
         // A later run would find the lost topics in place, so the pause cannot wait.
-        var pause = lasting.fits.pause
+        var pause = lasting.published.pause
         let begun = pause.beginAfterRestore()
         if plan.pausesActions { try writer.add((begun.key, begun.value), to: topics.versions) }
         try writer.commit()

@@ -98,7 +98,7 @@ extension Cockpit {
         let published = state.adding(revision, after: newFit)
         let outcome = state.file.inForce(published)
         if let reason = outcome.skipped[revision.number] { throw .invalidEdit("changes", reason) }
-        let version = outcome.compiled.version.with(published.inForce(for: outcome.compiled)?.fit)
+        let version = outcome.compiled.version.with(published.fits.inForce(for: outcome.compiled)?.fit)
         var plan = Plan(revision: revision, edited: edited, version: version, newFit: newFit)
         if !revision.edits.allSatisfy(\.object.isAboutPlaybook) {
             let moves = try Moves(fitter.shards, rules: version.ruleset(with: version.fit))
@@ -114,7 +114,7 @@ extension Cockpit {
         guard next.rules.needsFit else { return nil }
         if let reason = VersionCompatibility.problem(of: next, after: current) { throw .invalidEdit("changes", reason) }
         func fresh() throws(Problem) -> Fit { try fitter.fit(next, covering: [state.original.compiled.rules]) }
-        guard let record = state.published.inForce(for: current) else {
+        guard let record = state.published.fits.inForce(for: current) else {
             // Rules that are waiting for their first fit go on waiting.
             return current.rules.needsFit ? nil : FitRecord(try fresh(), publishedAt: options.now())
         }

@@ -9,27 +9,21 @@ import Worker
 struct EditState {
     let editor: any RuleEditor
     let file: any RuleFile
-    let published: PublishedFits
+    let published: PublishedState
     let inForce: EditableRules.Outcome
     /// The file's own rules.
     let original: any EditedRules
 
-    init(_ editor: any RuleEditor, _ published: PublishedFits) {
+    init(_ editor: any RuleEditor, _ published: PublishedState) {
         (self.editor, file, self.published) = (editor, editor.file, published)
         (inForce, original) = (file.inForce(published), file.applying([]))
     }
 
     /// Returns what the daemons would read if these were published.
-    func adding(_ revision: Revision, after fit: FitRecord?) -> PublishedFits {
+    func adding(_ revision: Revision, after fit: FitRecord?) -> PublishedState {
         var result = published
-        let fits = fit.map { [$0.keyed(group: editor.group)] } ?? []
-        for (key, value) in fits + [published.edits.record(of: revision, id: revision.nonce)] {
-            key.withUnsafeBytes { key in
-                value.withUnsafeBytes {
-                    result.add(RawRecord(offset: 0, timestamp: 0, key: key, value: $0, message: nil))
-                }
-            }
-        }
+        if let fit { result.add(VersionsRecord(fit)) }
+        result.add(VersionsRecord(revision, id: revision.nonce))
         return result
     }
 

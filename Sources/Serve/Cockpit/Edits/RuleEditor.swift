@@ -7,8 +7,7 @@ package protocol RuleEditor: Sendable {
     /// The last valid contents of the configuration file.
     var file: any RuleFile { get }
     /// Nil until `rfm.versions` has been read.
-    var published: PublishedFits? { get }
-    var group: String { get }
+    var published: PublishedState? { get }
     /// Publishes the fit and then the revision. Returns false if another writer took its number.
     func publish(_ revision: Revision, after fit: FitRecord?) throws(TransportFailure) -> Bool
 }
@@ -28,7 +27,7 @@ package protocol RuleFile: Sendable {
     func base(of object: Edit.Object) -> Digest?
     /// The log names the file's environment variables in an edit's unchanged values. The page shows their values.
     func definition(_ text: String, of object: Edit.Object, expandsVariables: Bool) -> String
-    func inForce(_ published: PublishedFits) -> EditableRules.Outcome
+    func inForce(_ published: PublishedState) -> EditableRules.Outcome
     /// Leaves out the edits that are overridden or unusable.
     func applying(_ edits: [Edit]) -> any EditedRules
     func applying(_ draft: [Edit], after edits: [Edit]) throws(InvalidEdit) -> any EditedRules

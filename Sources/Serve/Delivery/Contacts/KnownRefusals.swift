@@ -1,5 +1,6 @@
 // The sender's copy of the contact ledger. It stops a queued message whose customer has refused in the meantime, which
 // no output event announces.
+import Codec
 import Intake
 import Model
 import Synchronization
@@ -19,10 +20,9 @@ package final class KnownRefusals: Sendable {
     }
 
     /// Adds one record of `rfm.versions`.
-    package func load(key: UnsafeRawBufferPointer?, value: UnsafeRawBufferPointer?) {
-        let record = CopiedRecord(key: key.map(Array.init), value: value.map(Array.init))
-        ledger.withLock { ledger in record.withBytes { ledger.load(key: $0, value: $1) } }
-        pause.withLock { pause in record.withBytes { pause.add(key: $0, value: $1) } }
+    package func load(_ record: VersionsRecord) {
+        ledger.withLock { $0.load(record) }
+        pause.withLock { $0.add(record) }
     }
 
     /// Records that everything committed before `time` has been loaded, or that the topic may not be read.

@@ -1,43 +1,26 @@
-// Reads from `rfm.versions` what the profiles topic does not say: whether it is filled, and whether refusals may be lost.
+// What `rfm.versions` says and the profiles topic does not: whether that is filled, and whether refusals may be lost.
+import Codec
 import Worker
 
-package final class DaemonMarkers {
-    private let reader: any LogReader
-    private let partition: TopicPartition
-    private let (prefix, restoreKey): (String, [UInt8])
-    private var next: Int64 = 0
-    private var shards: [String: ProfileMarker] = [:]
+package struct DaemonMarkers: Sendable {
+    private(set) var shards: [Int32: ProfileMarker] = [:]
+    /// The number of shards' markers that have been read, which tells whether any was written in between.
+    private(set) var markerCount = 0
     private(set) var pause: ActionPause
+    /// The offset up to which the topic has been read.
+    package var end: Int64 = 0
 
-    package init(_ reader: any LogReader, topic: String, group: String) {
-        (self.reader, partition, pause) = (reader, TopicPartition(topic: topic, partition: 0), .init(group: group))
-        prefix = ProfileMarker.keyPrefix(group: group)
-        restoreKey = RestoreMarker.record(group: group, isSet: true).key
-    }
+    package init(group: String) { pause = ActionPause(group: group) }
 
-    deinit { reader.close() }
-
-    subscript(shard: Int) -> ProfileMarker? { shards[prefix + String(shard)] }
-
-    /// Reads the new records. Returns true if a shard's marker is among them.
-    @discardableResult
-    func refresh() throws -> Bool {
-        // Unlike `range`, this reports a missing topic at once.
-        if next == 0 { _ = try reader.openTransactions(in: [partition]) }
-        let end = try reader.range(of: partition).end
-        if end < next { throw TableFeed.replaced }
-        if end == next { return false }
-        var hasChanged = false
-        func add(_ record: RawRecord) {
-            pause.add(record)
-            guard let key = record.key else { return }
-            // A restore or recount may move customers into a shard whose marker says that it has none.
-            if key.elementsEqual(restoreKey) { shards = [:] }
-            guard key.starts(with: prefix.utf8) else { return }
-            (shards[String(decoding: key, as: UTF8.self)], hasChanged) = (record.value.flatMap { .init($0) }, true)
+    package mutating func add(_ record: VersionsRecord) {
+        switch record.key {
+        case .pause: pause.add(record)
+        // A restore or recount may move customers into a shard whose marker says that it has none.
+        case .restoreMarker: shards = [:]
+        case .profileMarker(let shard):
+            shards[shard] = record.value.flatMap { ProfileMarker($0) }
+            markerCount += 1
+        default: break
         }
-        try reader.read(partition, from: next, end: end, progress: {}, body: add)
-        next = end
-        return hasChanged
     }
 }

@@ -7,6 +7,7 @@ import Worker
 package final class RunningTable: DestinationRunner {
     let topic: String
     let ports: FeedPorts
+    /// Reads `rfm.versions` to its end.
     let markers: @Sendable () throws -> DaemonMarkers
     /// Fetches the topic's `delete.retention.ms`.
     let tombstoneRetention: @Sendable () throws -> Int64

@@ -28,7 +28,7 @@ final class TableFeed {
 
     private let owner: RunningTable
     private let table: ProfileTable
-    private let markers: DaemonMarkers
+    private var markers: DaemonMarkers
     private let source: String
     private let tail: TopicTail
     private var ranges: FeedPorts.Ranges
@@ -58,7 +58,6 @@ final class TableFeed {
         source = try TableFeed.source(ranges, of: owner.topic)
         tombstoneRetention = try owner.tombstoneRetention()
         markers = try owner.markers()
-        try markers.refresh()
         table.withholdsConsent = markers.pause.holdsMarketing
         let progress = discontinuity == nil ? try table.progress(in: source) : nil
         isLoading = progress == nil
@@ -120,9 +119,13 @@ final class TableFeed {
             return nil
         }
         // The markers describe the staged records only if they were the same before and after the read.
+        let earlier = exchange(&markers, with: try owner.markers())
+        if markers.end < earlier.end { throw TableFeed.replaced }
         let isFilled =
-            try !markers.refresh()
-            && lastRecords.enumerated().allSatisfy { markers[$0]?.isFilled(owner.topic, hasRecords: $1 != nil) == true }
+            markers.markerCount == earlier.markerCount
+            && zip(Int32(0)..., lastRecords).allSatisfy {
+                markers.shards[$0]?.isFilled(owner.topic, hasRecords: $1 != nil) == true
+            }
         if isFilled && table.hasUnseenRows { throw Discontinuity(reason: "the daemon has filled the topic") }
         if markers.pause.holdsMarketing != table.withholdsConsent {
             throw Discontinuity(reason: "a restore's pause has begun or ended")

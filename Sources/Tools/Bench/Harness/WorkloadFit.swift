@@ -39,7 +39,7 @@ struct WorkloadFit {
         do throws(TransportFailure) {
             let settings = [("message.timestamp.type", "LogAppendTime"), ("cleanup.policy", "compact")]
             try client.admin().create([TopicSpecification(name: topic, partitions: 1, configuration: settings)])
-            try client.write([record.keyed(group: group)], to: topic)
+            try client.write([VersionsRecord(record).encoded(group: group)], to: topic)
         } catch { throw TextFailure(text: "publishing the fit: \(error.text)") }
     }
 }

@@ -209,14 +209,11 @@ struct Auditor {
         var versions: [Digest: Version] = [:]
         let log = world.cluster.log(TopicPartition(topic: World.outputs.versions, partition: 0))
         for (offset, entry) in log.committed() {
-            if ["fit:", "edit:", "contacts:", "profiles:"].contains(where: { entry.key?.starts(with: $0.utf8) == true })
-            {
-                continue
+            guard let record = entry.versionsRecord ?? entry.versionsRecord(of: FitPublisher.otherGroup) else {
+                throw Violation("\(log.partition), offset \(offset): the key '\(entry.keyText)' is of no known kind")
             }
-            guard let key = entry.key, let value = entry.value,
-                let digest = Digest(hex: String(decoding: key, as: UTF8.self).split(separator: ":").last ?? ""),
-                digest == Digest(of: value), let version = Version(encoded: value)
-            else {
+            guard case .rules(let digest) = record.key else { continue }
+            guard let version = record.version else {
                 throw Violation(
                     "\(log.partition), offset \(offset): not a valid rules version, or its digest does not match its key"
                 )

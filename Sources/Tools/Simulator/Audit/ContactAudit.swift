@@ -11,11 +11,7 @@ final class ContactAudit: ContactMemory {
     private let ledger = ContactLedger(group: World.group)
     private var inState: [[UInt8]: ContactHistory] = [:]
 
-    init(_ world: World) {
-        for (_, entry) in world.cluster.log(TopicPartition(topic: World.outputs.versions, partition: 0)).committed() {
-            ledger.load(key: entry.key, value: entry.value)
-        }
-    }
+    init(_ world: World) { world.versionsRecords.forEach(ledger.load) }
 
     func recall(_ id: UnsafeRawBufferPointer) -> ContactHistory? { nil }
     func note(_ history: ContactHistory, for id: UnsafeRawBufferPointer) { inState[Array(id)] = history }

@@ -18,11 +18,9 @@ struct ProfileAudit {
 
     /// True if no shard's marker says that it is still repairing its partition.
     var isRepaired: Bool {
-        let markers = world.cluster.committed(in: World.outputs.versions).map(\.entry).filter {
-            $0.keyText.hasPrefix("profiles:")
-        }
+        let records = world.versionsRecords
         return (0..<world.options.shards).allSatisfy { shard in
-            markers.last { $0.keyText.hasSuffix(":\(shard)") }?.value?.starts(with: "done".utf8) != false
+            records.last { $0.key == .profileMarker(shard: Int32(shard)) }?.value?.starts(with: "done".utf8) != false
         }
     }
 

@@ -295,7 +295,7 @@ final class MutantReader: LogReader, @unchecked Sendable {
         let overlooked =
             mutation == .newestFitOverlooked
             ? world.cluster.log(partition).committed(below: end).last {
-                $0.entry.key?.starts(with: "fit:".utf8) == true
+                $0.entry.versionsRecord?.fit != nil
             }
             : nil
         try real.read(partition, from: from, end: end, progress: progress) {

@@ -8,6 +8,7 @@
 //
 // While two customer ids are being merged, the surviving id (the survivor) is suspended. The old id's shard relays that
 // customer's state, a `join` record passes it to the survivor, and the last `join` ends the suspension.
+import Codec
 import Model
 import SnapshotStore
 import Worker
@@ -320,16 +321,23 @@ public enum Mutation: String, CaseIterable, Sendable {
     /// Returns true if the process's log reader skips this record.
     func hides(_ entry: LogEntry, in topic: String, from process: SimulatedProcess) -> Bool {
         let topics = World.outputs
+        if topic == topics.versions { return entry.versionsRecord.map { hides($0.key, from: process) } ?? false }
         return switch (self, process.instance == "restore") {
         case (.gapEventsUnread, true): topic.hasSuffix("-changes") || topic == topics.warnings
         case (.gapActionsUnread, true): topic == topics.trials || topic == topics.actions
         case (.newerErasuresUnread, true): topic == topics.erased
-        case (.newerRefusalsUnread, true): entry.keyText.hasPrefix("contacts:")
-        case (.revisionOverlooked, false) where !process.instance.hasPrefix("editor"):
-            entry.keyText.hasPrefix(EditLog.keyPrefix(group: World.group) + "2-")
         case (.staleKeysUnread, false): topic == topics.profiles
-        case (.pauseIgnored, false): entry.keyText.hasPrefix("contacts:") && !entry.keyText.contains("/")
-        case (.halfRestoredStarted, false): entry.keyText.hasPrefix("restor")
+        default: false
+        }
+    }
+
+    private func hides(_ key: VersionsRecord.Key, from process: SimulatedProcess) -> Bool {
+        let isRestore = process.instance == "restore"
+        return switch (self, key) {
+        case (.newerRefusalsUnread, .history), (.newerRefusalsUnread, .complete), (.newerRefusalsUnread, .pause):
+            isRestore
+        case (.revisionOverlooked, .edit(number: 2, _)): !isRestore && !process.instance.hasPrefix("editor")
+        case (.pauseIgnored, .pause), (.halfRestoredStarted, .restoreMarker): !isRestore
         default: false
         }
     }

@@ -53,9 +53,7 @@ struct RestoreAudit {
             !exemptions.incomplete.contains(world.customer(of: $0))
         }
         model = isRebuilt ? nil : IdentityModel(world, reading: records)
-        for (_, entry) in world.cluster.committed(in: World.outputs.versions) {
-            ledger.load(key: entry.key, value: entry.value)
-        }
+        world.versionsRecords.forEach(ledger.load)
         for (_, entry) in world.cluster.committed(in: World.outputs.erased) {
             erased.load(key: entry.key, value: entry.value)
         }

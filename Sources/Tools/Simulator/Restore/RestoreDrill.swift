@@ -197,13 +197,9 @@ final class RestoreDrill {
     /// Acts as `rfmd resume`.
     private func resume(mustBePaused: Bool) throws(Violation) {
         var pause = ActionPause(group: World.group)
-        for (_, entry) in world.cluster.committed(in: World.outputs.versions) {
-            pause.add(key: entry.key, value: entry.value)
-        }
+        for record in world.versionsRecords { pause.add(record) }
         if mustBePaused { restores[restores.count - 1].pausedUntil = world.scheduler.now }
         guard pause.isPaused else { return }
-        let (record, arena) = (pause.confirmation, world.cluster.arena)
-        world.cluster.logs(of: World.outputs.versions)[0].append(
-            LogEntry(timestamp: world.scheduler.now, key: arena.store(record.key), value: arena.store(record.value)))
+        world.publish(pause.confirmation)
     }
 }

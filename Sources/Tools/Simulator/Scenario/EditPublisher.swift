@@ -71,10 +71,8 @@ final class EditPublisher {
                     winners.append(isUsable && !isDamaged ? serial : nil)
                     world.statistics.edits += 1
                 }
-                let (arena, value) = (world.cluster.arena, record.value + (isDamaged ? [0] : []))
                 world.trace.record(world.scheduler.now, "edit \(serial) is written as revision \(number)")
-                world.cluster.logs(of: World.outputs.versions)[0].append(
-                    LogEntry(timestamp: world.scheduler.now, key: arena.store(record.key), value: arena.store(value)))
+                world.publish((record.key, record.value + (isDamaged ? [0] : [])))
             }
             if random.one(in: 4) { throw .retriable("the response was lost") }
         }

@@ -6,6 +6,9 @@ import Rules
 import Worker
 
 final class FitPublisher {
+    /// A group that shares the topic, and whose keys begin like those of the daemon's group.
+    static let otherGroup = "\(World.group):other"
+
     private unowned let world: World
     private let random: SeededRandom
     /// The statistics, such as percentiles, that any of the rule sets reads from a fit.
@@ -45,7 +48,7 @@ final class FitPublisher {
         var fit = makeFit()
         switch random.int(0...11) {
         case 0: return write(fit, "is held back", heldBackShare: 5_000)
-        case 1: return write(fit, "is for another group", group: "\(World.group):other")
+        case 1: return write(fit, "is for another group", group: FitPublisher.otherGroup)
         case 2:
             fit.currency = "USD"
             return write(fit, "has another currency")
@@ -80,10 +83,9 @@ final class FitPublisher {
     }
 
     private func write(_ fit: Fit, _ remark: String, group: String = World.group, heldBackShare: UInt16? = nil) {
-        let (now, arena) = (world.scheduler.now, world.cluster.arena)
-        let record = FitRecord(fit, publishedAt: now, heldBackShare: heldBackShare).keyed(group: group)
+        let now = world.scheduler.now
+        let record = FitRecord(fit, publishedAt: now, heldBackShare: heldBackShare)
         world.trace.record(now, "the fit \(fit.id) is published and \(remark)")
-        world.cluster.log(TopicPartition(topic: World.outputs.versions, partition: 0)).append(
-            LogEntry(timestamp: now, key: arena.store(record.key), value: arena.store(record.value)))
+        world.publish(VersionsRecord(record).encoded(group: group))
     }
 }

@@ -1,0 +1,176 @@
+// The schema of the `rfm.versions` topic: how each kind of record is spelled, read and merged
+// (docs/development/formats/versions-topic.md). Several consumer groups may share the topic.
+import Model
+
+package struct VersionsRecord: Equatable, Sendable {
+    /// A record as Kafka stores it.
+    package typealias Encoded = (key: [UInt8], value: [UInt8])
+
+    /// What a record is about. No part of a key contains a colon, although the name of the group may.
+    package enum Key: Hashable, Sendable {
+        /// A rules version. It is the only kind that belongs to no group.
+        case rules(Digest)
+        case fit(name: String)
+        /// One attempt to write the revision with this number.
+        case edit(number: Int, id: String)
+        /// One writer's copy of a person's contact history.
+        case history(writer: String, salt: String, person: Digest)
+        /// The mark of a shard that has written the histories of all its customers.
+        case complete(shard: Int32)
+        case pause(PauseCounter)
+        case restoreMarker
+        case profileMarker(shard: Int32)
+    }
+
+    package enum PauseCounter: String, Sendable { case paused, resumed, restored }
+
+    package let key: Key
+    /// Nil for a tombstone, which rfmd reads but never writes. A value is decoded only on demand, because most readers
+    /// skip the many histories, and a restore must copy a value that this release cannot read.
+    package let value: [UInt8]?
+
+    package init(_ key: Key, _ value: [UInt8]?) { (self.key, self.value) = (key, value) }
+
+    package init(_ key: Key, text: String) { self.init(key, Array(text.utf8)) }
+
+    /// All held-back fits share one key, so that compaction keeps only the newest of them and never replaces an active
+    /// fit with a held-back one.
+    package init(_ fit: FitRecord) {
+        self.init(.fit(name: fit.heldBackShare == nil ? fit.fit.id : "held-back"), fit.encoded)
+    }
+
+    /// `id` must differ for each write. Otherwise compaction could replace a winner with a copy behind its rival.
+    package init(_ revision: Revision, id: Digest) {
+        self.init(.edit(number: revision.number, id: id.description), revision.encoded)
+    }
+
+    package init(encodedVersion bytes: [UInt8]) { self.init(.rules(Digest(of: bytes)), bytes) }
+
+    /// Returns nil for a record of another group, or of a kind that this release does not know.
+    package init?<Bytes: Collection<UInt8>>(key: Bytes?, value: Bytes?, group: String) {
+        guard let key = key.flatMap({ Key(Array($0), group: group) }) else { return nil }
+        self.init(key, value.map { Array($0) })
+    }
+
+    package func encoded(group: String) -> Encoded {
+        guard let value else { preconditionFailure("a tombstone is never written") }
+        return (Array(key.text(group: group).utf8), value)
+    }
+
+    // MARK: Values
+
+    // Each of these is nil for a record of another kind, for a tombstone, and for a value that cannot be read or does
+    // not match its key.
+
+    package var version: Version? {
+        guard case .rules(let digest) = key, value.map({ Digest(of: $0) }) == digest else { return nil }
+        return decode(Version.init(encoded:))
+    }
+
+    package var fit: FitRecord? {
+        guard case .fit = key, let fit = decode(FitRecord.init(encoded:)) else { return nil }
+        return VersionsRecord(fit).key == key ? fit : nil
+    }
+
+    package var revision: Revision? {
+        guard case .edit(let number, _) = key, let revision = decode(Revision.init(encoded:)) else { return nil }
+        return revision.number == number ? revision : nil
+    }
+
+    package var history: ContactHistory? {
+        guard case .history = key else { return nil }
+        return decode(ContactHistory.init(encoded:))
+    }
+
+    package var pauseNumber: UInt64? {
+        guard case .pause = key else { return nil }
+        return value.flatMap { UInt64(String(decoding: $0, as: UTF8.self)) }
+    }
+
+    private func decode<Value>(_ decoder: (UnsafeRawBufferPointer) -> Value?) -> Value? {
+        value?.withUnsafeBytes(decoder)
+    }
+
+    // MARK: Merging
+
+    /// Whether backups and restores carry the record. The two markers describe topics that a restore replaces.
+    package var isLasting: Bool {
+        switch key {
+        case .rules, .fit, .edit, .history, .complete, .pause: true
+        case .restoreMarker, .profileMarker: false
+        }
+    }
+
+    /// Merges two copies of one key. `preferred` wins where the values themselves do not decide.
+    package func merged(with preferred: VersionsRecord) -> VersionsRecord {
+        if value == preferred.value { return self }
+        switch key {
+        case .rules:
+            return version == nil ? preferred : self
+        case .history:
+            guard let history else { return preferred }
+            var sum = preferred.history ?? ContactHistory()
+            sum.add(history)
+            return VersionsRecord(key, sum.encoded)
+        case .pause:
+            return pauseNumber ?? 0 > preferred.pauseNumber ?? 0 ? self : preferred
+        case .fit, .edit, .complete, .restoreMarker, .profileMarker:
+            return preferred
+        }
+    }
+}
+
+extension VersionsRecord.Key {
+    package func text(group: String) -> String {
+        switch self {
+        case .rules(let digest): "rules:\(digest)"
+        case .fit(let name): "fit:\(group):\(name)"
+        case .edit(let number, let id): "edit:\(group):\(number)-\(id)"
+        case .history(let writer, let salt, let person): "contacts:\(group):\(writer)/\(salt)/\(person)"
+        case .complete(let shard): "contacts:\(group):\(shard)/complete"
+        case .pause(let counter): "contacts:\(group):\(counter.rawValue)"
+        case .restoreMarker: "restore:\(group)"
+        case .profileMarker(let shard): "profiles:\(group):\(shard)"
+        }
+    }
+
+    /// Parses `KIND:GROUP:NAME`, in which rules have no group and the restore marker has no name.
+    fileprivate init?(_ bytes: [UInt8], group: String) {
+        let colon = UInt8(ascii: ":")
+        guard let first = bytes.firstIndex(of: colon), let last = bytes.lastIndex(of: colon) else { return nil }
+        let (kind, name) = (Self.text(bytes[..<first]), bytes[(last + 1)...])
+        let isOfGroup = first < last && bytes[(first + 1)..<last].elementsEqual(group.utf8)
+        let key: Self? =
+            switch kind {
+            case "contacts" where isOfGroup: Self.contactKey(name)
+            case "fit" where isOfGroup: .fit(name: Self.text(name))
+            case "edit" where isOfGroup: Self.editKey(name)
+            case "profiles" where isOfGroup: Int32(Self.text(name)).map(Self.profileMarker)
+            case "rules" where first == last: Digest(hex: Self.text(name)).map(Self.rules)
+            case "restore" where bytes[(first + 1)...].elementsEqual(group.utf8): .restoreMarker
+            default: nil
+            }
+        guard let key else { return nil }
+        self = key
+    }
+
+    private static func contactKey(_ name: ArraySlice<UInt8>) -> Self? {
+        let parts = name.split(separator: UInt8(ascii: "/")).map(text)
+        switch parts.count {
+        case 1: return VersionsRecord.PauseCounter(rawValue: parts[0]).map(pause)
+        case 2 where parts[1] == "complete": return Int32(parts[0]).map(complete)
+        case 3: return Digest(hex: parts[2]).map { .history(writer: parts[0], salt: parts[1], person: $0) }
+        default: return nil
+        }
+    }
+
+    private static func editKey(_ name: ArraySlice<UInt8>) -> Self? {
+        guard let dash = name.firstIndex(of: UInt8(ascii: "-")) else { return nil }
+        let digits = text(name[..<dash])
+        // All releases must agree on the winners, and the earlier ones do not take `01` for `1`.
+        guard let number = Int(digits), String(number) == digits else { return nil }
+        return .edit(number: number, id: text(name[(dash + 1)...]))
+    }
+
+    private static func text(_ bytes: ArraySlice<UInt8>) -> String { String(decoding: bytes, as: UTF8.self) }
+}
