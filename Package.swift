@@ -80,18 +80,18 @@ let package = Package(
         // Runtime: runs the core exactly once, on Kafka and on disk.
         library("Runtime/Worker", ["CMemory", "CThread", "Model", "Rules", "Engine", "Codec", "Intake"], optimised),
         library("Runtime/KafkaTransport", ["CLZ4", "CRDKafka", "Model", "Worker"]),
-        library("Runtime/SnapshotStore", ["CZstd", "Model", "Worker"]),
+        library("Runtime/SnapshotStore", ["CZstd", "Model", "Worker", "Disk"]),
 
         // Serve: answers queries about customers, and delivers their events.
         library("Serve/Analysis", ["Model", "Rules", "Engine", "Codec"], optimised),
         library("Serve/Feed", ["Model", "Codec", "Intake", "Worker"]),
         library("Serve/Backup", ["Model", "Rules", "Engine", "Codec", "Intake", "Worker", "SnapshotStore", "Feed"]),
-        library("Serve/History", ["CSQLite"]),
+        library("Serve/History", ["CSQLite", "Disk"]),
         library(
             "Serve/Cockpit",
             [
                 "CSodium", "Model", "Rules", "Engine", "Codec", "Intake", "Worker", "HTTPServer", "History", "Assets",
-                "Analysis", "Feed",
+                "Analysis", "Feed", "Disk",
             ],
             assets: ["Page", "openapi.json"]),
         library(
@@ -101,8 +101,9 @@ let package = Package(
                 "History", "Feed",
             ]),
 
-        // Support: logs, metrics, HTTP and embedded files. This layer knows nothing about customers.
+        // Support: logs, metrics, HTTP, durable and embedded files. This layer knows nothing about customers.
         library("Support/Assets", ["CAssets"]),
+        library("Support/Disk", []),
         library("Support/Telemetry", ["CSystemd", "Model"]),
         library("Support/HTTPServer", ["CMicroHTTPD"]),
         library("Support/HTTPClient", ["CCurl", "Model"]),
@@ -111,7 +112,7 @@ let package = Package(
         library("App/Settings", ["CYAML", "Model", "Assets"], cold, assets: ["Formats", "Presets"]),
         library("App/Options", ["CGetopt", "Model"], cold),
         library("App/Demo", ["CRDKafka", "Model", "KafkaTransport"]),
-        library("App/TextIO", ["Model", "History"]),
+        library("App/TextIO", ["Model", "History", "Disk"]),
         library(
             "App/Config",
             [
@@ -136,7 +137,7 @@ let package = Package(
             [
                 "Model", "Rules", "Engine", "Codec", "Intake", "Import", "Worker", "KafkaTransport", "SnapshotStore",
                 "Telemetry", "HTTPServer", "HTTPClient", "History", "Cockpit", "Settings", "Options", "Demo", "Bench",
-                "Analysis", "Delivery", "TextIO", "Config", "Offline", "Daemon", "Backup",
+                "Analysis", "Delivery", "TextIO", "Config", "Offline", "Daemon", "Backup", "Disk",
             ]),
         executable("App/rfmd", ["Commands"]),
 
