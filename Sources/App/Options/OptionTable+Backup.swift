@@ -10,7 +10,7 @@ extension OptionTable {
             """,
         options: [
             configOption(defaultText: defaultConfig),
-            Option("verify", help: "read all of FILE instead, and print what it holds"),
+            Option("verify", help: "read all of FILE instead, print what it holds, and fail if it is incomplete"),
             Option("scheduled", help: "do nothing unless backup.folder is set; rfmd-backup.timer runs this"),
         ], operands: "[FILE|-]", operandCount: 0...1)
 

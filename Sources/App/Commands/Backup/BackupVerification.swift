@@ -1,12 +1,17 @@
 // `rfmd backup --verify` reads a whole backup and prints what it holds. It needs no configuration and no broker.
 import Backup
+import Daemon
 import Model
 import TextIO
 
 enum BackupVerification {
     static func run(_ path: String) throws(TextFailure) {
         let backup = try BackupReader(path: path).verify()
-        printOut(summary(backup) + "The backup is intact\(backup.omissions.isEmpty ? "" : ", but incomplete").\n")
+        printOut(summary(backup))
+        if backup.omissions.isEmpty { return printOut("The backup is intact.\n") }
+        // A nightly script may keep only the exit code and standard error.
+        let missing = backup.omissions.map { "  \(printable($0))\n" }.joined()
+        throw TextFailure(text: "the backup is intact, but incomplete:\n\(missing)Fix the cause, and make a new backup.")
     }
 
     static func summary(_ manifest: BackupManifest) -> String {
@@ -14,7 +19,7 @@ enum BackupVerification {
         let counts: KeyValuePairs = [
             "partitions": manifest.partitions, "customers": manifest.customers, "aliases": manifest.aliases,
             "open merges": manifest.openMerges, "erased ids": manifest.erased,
-            "ids that refuse any consent": manifest.refusals, "fits": manifest.fits, "records in flight": waiting,
+            "customers who refuse a consent": manifest.refusals, "fits": manifest.fits, "records in flight": waiting,
         ]
         var rows = [
             ["taken at", CivilTime.text(manifest.time)], ["release", manifest.release], ["group", manifest.group],
@@ -27,6 +32,14 @@ enum BackupVerification {
         }
         rows += manifest.files.sorted { $0.key < $1.key }.map { ["file", "\($0), \($1.counted("byte"))"] }
         rows += manifest.omissions.map { ["not included", $0] }
-        return TextTable.lines(rows).map { String($0.unicodeScalars.filter { !$0.isTerminalControl }) + "\n" }.joined()
+        // This is no omission, because the service may not be in use, or may be backed up on its own machine.
+        for service in ServiceFile.Service.allCases where !manifest.files.keys.contains(where: service.owns) {
+            rows.append(["no files", "of \(service.title) were saved"])
+        }
+        return TextTable.lines(rows).map { printable($0) + "\n" }.joined()
+    }
+
+    private static func printable(_ text: String) -> String {
+        String(text.unicodeScalars.filter { !$0.isTerminalControl })
     }
 }

@@ -11,6 +11,17 @@ import SnapshotStore
 import Worker
 
 package struct ServiceFile {
+    /// The raw value is the folder in a backup.
+    package enum Service: String, CaseIterable {
+        case cockpit
+        case sender = "deliver"
+
+        package var title: String { self == .cockpit ? "the cockpit" : "the sender" }
+
+        /// Returns whether a file in a backup belongs to this service.
+        package func owns(_ name: String) -> Bool { name.hasPrefix("\(rawValue)/") }
+    }
+
     enum Kind: Equatable {
         case history, ticks, alerts, campaigns, segments, users, tokens
         case queue(deduplicates: Bool)

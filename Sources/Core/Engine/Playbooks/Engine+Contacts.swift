@@ -46,6 +46,9 @@ extension Engine {
         return true
     }
 
+    /// Returns the number of customers who refuse at least one consent.
+    package func countRefusingCustomers() -> Int { (0..<table.count).count { consents(of: $0).refused != 0 } }
+
     @inline(never)
     func remember(_ ordinal: Int) {
         guard let contactMemory else { return }

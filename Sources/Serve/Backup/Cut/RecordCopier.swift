@@ -28,7 +28,6 @@ final class RecordCopier {
     // The hashes of what the manifest counts.
     private var aliases: Set<UInt64> = []
     private var openMerges: Set<UInt64> = []
-    private var refusals: Set<UInt64> = []
 
     init(_ reader: any BackupLogReader, _ writer: BackupWriter, isLenient: Bool, progress: @escaping (String) -> Void) {
         published = PublishedState(group: writer.manifest.group)
@@ -78,9 +77,6 @@ final class RecordCopier {
             return false
         }
         published.add(record)
-        if case .history(_, _, let person) = record.key {
-            refusals.set(person, record.history?.refusals.isEmpty == false)
-        }
         return record.isLasting
     }
 
@@ -112,7 +108,7 @@ final class RecordCopier {
             }
         } catch { throw .fatal(error.text) }
         (writer.manifest.aliases, writer.manifest.openMerges) = (aliases.count, openMerges.count)
-        (writer.manifest.refusals, writer.manifest.fits) = (refusals.count, published.fits.records.count)
+        writer.manifest.fits = published.fits.records.count
         writer.manifest.erased = erased.count
     }
 }

@@ -15,6 +15,7 @@ package struct BackupManifest: Equatable, Sendable, FieldCodable {
     package var aliases = 0
     package var openMerges = 0
     package var erased = 0
+    /// The number of customers who refuse at least one consent.
     package var refusals = 0
     package var fits = 0
     /// What could not be included, and why. Each is a sentence for the operator.

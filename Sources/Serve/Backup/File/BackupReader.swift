@@ -126,13 +126,16 @@ package final class BackupReader {
 
     /// Reads the rest of the file, and loads one shard at a time to prove that this build can restore it.
     package func verify() throws(TextFailure) -> BackupManifest {
+        var refusals = 0
         while let section = try next() {
             switch section {
-            case .shard(let shard): _ = try engine(of: shard)
+            case .shard(let shard): refusals += try engine(of: shard).countRefusingCustomers()
             case .records: try records { _ in }
             case .file: try chunks { _ in }
             }
         }
+        // Release 0.4.0 stored another count, in which each alias and address of a person was a refusal of its own.
+        manifest.refusals = refusals
         return manifest
     }
 

@@ -28,6 +28,7 @@ package final class BackupWriter {
         precondition(shard.record.shard == manifest.shards.count, "a shard was written out of order")
         manifest.shards.append(shard)
         manifest.customersByShard.append(engine.customerCount)
+        manifest.refusals += engine.countRefusingCustomers()
         try begin(.shard, shard.encoded[0], shard.encoded[1], shard.encoded.dropFirst(2).first)
         buffer.append(shard.previousDigest ?? .zero)
         engine.beginSnapshot(into: buffer)
