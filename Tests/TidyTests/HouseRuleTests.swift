@@ -41,6 +41,17 @@ import Testing
         }
     }
 
+    /// A rename that is not followed by a sync of the folder may be undone by a power cut. The snapshot folder has its
+    /// own calls, because the simulator replaces them.
+    @Test func filesAreRenamedOnlyByFileReplacement() throws {
+        let call = try Regex(#"(?:[ (!]|Glibc\.)rename(?:at2?)?\("#)
+        let callers = try sources().filter { $0.1.contains("rename") && $0.1.contains(call) }.map(\.0)
+        #expect(
+            callers.filter { !$0.hasPrefix("Sources/Tools/Simulator/") }.sorted() == [
+                "Sources/Runtime/SnapshotStore/FileCalls.swift", "Sources/Support/Disk/FileReplacement.swift",
+            ])
+    }
+
     @Test func kafkaClientsAreCreatedOnlyThroughBrokers() throws {
         let types = ["KafkaAdmin", "PartitionReader", "GroupConsumer", "PlainProducer", "TransactionalProducer"]
         let creations = Set(types + ["ConfirmingProducer", "rd_kafka_new"])

@@ -1,7 +1,7 @@
 // Writes an output file, such as the `--state` file. A regular file is replaced atomically, so it is either written
 // completely or left unchanged. Anything else, such as a pipe or a symbolic link, is written in place.
+import Disk
 import Glibc
-import History
 import Model
 
 package struct AtomicFile {

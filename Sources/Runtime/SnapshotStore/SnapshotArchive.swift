@@ -1,5 +1,6 @@
 // Reads and writes a standalone snapshot file at a path that the user chooses. Such a file is independent of the
 // journal topic, so recovery does not use it.
+import Disk
 import Glibc
 import Model
 import Worker
@@ -30,7 +31,7 @@ package enum SnapshotArchive {
         }
         if let failure = sink.failure { throw failure }
         let written = "\(folder)/\(SnapshotName(identity).text)"
-        if rename(written, path) != 0 {
+        if !FileReplacement.rename(written, to: path) {
             let failure = SnapshotFailure.failed("cannot be written", path)
             unlink(written)
             throw failure

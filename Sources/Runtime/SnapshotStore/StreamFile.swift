@@ -1,4 +1,5 @@
 // Connects a `ByteSink` or a `ByteSource` to a path. The path `-` stands for standard output or input.
+import Disk
 import Glibc
 import Model
 import Worker
@@ -61,10 +62,9 @@ package enum StreamFile {
             }
         }
         if isStream { return result }
-        let parent = target.lastIndex(of: "/").map { String(target[...$0]) } ?? "."
-        guard fsync(file.rawValue) == 0, rename(written, target) == 0,
-            Descriptor(folder: parent, .system).map({ fsync($0.rawValue) }) != -1
-        else { throw failure("cannot be written", path) }
+        guard fsync(file.rawValue) == 0, FileReplacement.rename(written, to: target) else {
+            throw failure("cannot be written", path)
+        }
         return result
     }
 

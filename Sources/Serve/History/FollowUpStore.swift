@@ -1,6 +1,7 @@
 // Stores which at-risk customers were followed up, by whom, when and with what outcome. Each such record is called a
 // mark, or a tick in the SQL. Marks are entered by users and cannot be rebuilt from Kafka, so the operator must back up
 // the file.
+import Disk
 import Glibc
 import Synchronization
 
@@ -105,7 +106,9 @@ package final class FollowUpStore: Sendable {
             for (customer, marks) in marks { for mark in marks { try insert(mark, of: customer, into: database) } }
         }
         database.close()
-        if rename(temporaryPath, path) != 0 { throw DatabaseFailure(text: String(cString: strerror(errno))) }
+        guard FileReplacement.rename(temporaryPath, to: path) else {
+            throw DatabaseFailure(text: String(cString: strerror(errno)))
+        }
     }
 
     private static func insert(_ mark: FollowUpMark, of customer: [UInt8], into database: Database)

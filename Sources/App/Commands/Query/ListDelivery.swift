@@ -1,5 +1,6 @@
 // Delivers a named customer list as CSV, to a folder or by mail through the local sendmail, as configured.
 import Codec
+import Disk
 import Glibc
 import History
 import Model

@@ -1,6 +1,6 @@
 // Reads and writes the files of users and tokens, which have tab-separated fields and are readable only by their owner.
+import Disk
 import Glibc
-import History
 import Model
 
 enum CredentialFile {
