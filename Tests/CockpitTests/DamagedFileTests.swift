@@ -50,7 +50,7 @@ import Testing
             }
             store.checkIntegrity()
             #expect(try store.offsets().isEmpty && store.damage == nil)
-            #expect(FileManager.default.fileExists(atPath: path + ".damaged"))
+            #expect(FileManager.default.fileExists(atPath: path + ".damaged.aside"))
         }
     }
 

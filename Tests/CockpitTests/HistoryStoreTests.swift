@@ -137,7 +137,7 @@ import Testing
     @Test func aDamagedFileIsMovedAside() throws {
         _ = try folder.write("this is no database, and was one perhaps", to: "history.db")
         #expect(try store().offsets().isEmpty)
-        #expect(try String(contentsOfFile: path + ".damaged", encoding: .utf8).hasPrefix("this is no database"))
+        #expect(try String(contentsOfFile: path + ".damaged.aside", encoding: .utf8).hasPrefix("this is no database"))
     }
 
     @Test func aNewerFileIsRefused() throws {

@@ -60,9 +60,13 @@ private final class ErasedTopicStub: LogReader, Sendable {
             return ids.filter { id in files.contains { $0.range(of: Data(id)) != nil } }
         }
         let problems = Mutex<[String]>([])
+        let cleanUps = Mutex(0)
         let eraser = StoreEraser(
-            ErasedIDs(topic: "erased", zone: .utc) { topic }, followUps: store, campaigns: nil, period: 10
-        ) { problem in problems.withLock { $0.append(problem) } }
+            ErasedIDs(topic: "erased", zone: .utc) { topic }, followUps: store, campaigns: nil, period: 10,
+            deleteCopies: {
+                cleanUps.withLock { $0 += 1 }
+                return []
+            }, reportProblem: { problem in problems.withLock { $0.append(problem) } })
         func update(until what: String, _ condition: () -> Bool) throws {
             try wait(for: what) {
                 eraser.updateInBackground()
@@ -73,6 +77,7 @@ private final class ErasedTopicStub: LogReader, Sendable {
         topic.erase(ids[0])
         try update(until: "the outage is reported") { problems.withLock { $0.first?.contains("no broker") == true } }
         #expect(idsInFiles() == ids)
+        #expect(cleanUps.withLock { $0 } > 0, "copies that were set aside expire without a broker")
         topic.isReachable.store(true, ordering: .relaxed)
         try update(until: "the first id is gone") { idsInFiles() == [ids[1], ids[2]] }
         topic.erase(ids[1])

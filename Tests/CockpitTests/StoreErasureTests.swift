@@ -16,7 +16,7 @@ import Testing
     init() throws { folder = try TemporaryFolder() }
 
     private func hasMarker(_ name: String) -> Bool {
-        ["", "-wal", ".damaged"].contains { suffix in
+        ["", "-wal"].contains { suffix in
             let bytes = FileManager.default.contents(atPath: folder.url(name + suffix).path)
             return bytes?.range(of: Data(StoreErasureTests.marker)) != nil
         }
@@ -41,7 +41,6 @@ import Testing
     @Test func anErasedIDIsRemovedFromTheHistoryAndCountedAsLeavingItsLastRung() throws {
         let store = try history()
         try write(store, StoreErasureTests.marker, nil, "good", at: 100)
-        try Data(StoreErasureTests.marker).write(to: folder.url("history.db.damaged"))
         #expect(hasMarker("history.db"))
         try store.exclude(StoreErasureTests.erased)
         #expect(try store.changes(.init(), limit: 10).isEmpty)

@@ -12,6 +12,30 @@ import Testing
 @Suite struct ErasureWatchTests {
     private static let marker = "marker-7f3a"
 
+    /// With `within: 30d`, a copy may stay for 28 days after its last change.
+    @Test func storesThatWereSetAsideAreDeletedInTimeWhicheverReleaseNamedThem() throws {
+        let (folder, day) = (try TemporaryFolder(), CivilTime.millisecondsPerDay)
+        let copies = [
+            "erp.db.2026-01-01T00_00_00.000Z.aside", "erp.db.2026-01-01T00_00_00.000Z.aside-wal", "ticks.db.aside",
+            "history.db.damaged.aside", "history.db.damaged", "history.db.replaced", "people.replaced",
+            "chat.db-wal.aside",
+        ]
+        let others = ["erp.db", "erp.db-wal", "notes.aside", "people"]
+        for name in copies + others {
+            let changedAt = Date(timeIntervalSince1970: 100 * 86_400)
+            try FileManager.default.setAttributes(
+                [.modificationDate: changedAt], ofItemAtPath: folder.write(Self.marker, to: name))
+        }
+        let known = KnownErasures(ErasurePolicy(within: 30 * day))
+        let watch = ErasureWatch(known.policy, folder: folder.url.path, Logger(format: .text))
+        func remaining(at now: Int64) throws -> Set<String> {
+            watch.sweepIdleQueues(known, now: now)
+            return Set(try FileManager.default.contentsOfDirectory(atPath: folder.url.path))
+        }
+        #expect(try remaining(at: 128 * day) == Set(copies + others))
+        #expect(try remaining(at: 128 * day + 1) == Set(others))
+    }
+
     @Test func onlyQueuesWithoutARunningDestinationAreSwept() throws {
         let folder = try TemporaryFolder()
         for name in ["removed", "running"] {

@@ -1,6 +1,5 @@
 // Removes erased customers from the history. Their moves between rungs (segments) are kept anonymously, so that the
 // counts for past periods still add up. A final move, called a departure, takes the customer off their last rung.
-import Glibc
 import Synchronization
 
 extension HistoryStore {
@@ -29,12 +28,9 @@ extension HistoryStore {
         }
     }
 
-    /// Physically removes deleted rows from the file, and deletes the `.damaged` copy if there is one.
+    /// Physically removes deleted rows from the file.
     package func compact() throws(DatabaseFailure) {
         try state.withLock { state throws(DatabaseFailure) in try state.database.compact() }
-        if unlink("\(path).damaged") != 0 && errno != ENOENT {
-            throw DatabaseFailure(text: "cannot delete the damaged copy: \(String(cString: strerror(errno)))")
-        }
     }
 }
 

@@ -1,6 +1,5 @@
 // An SQLite store for data that the current state no longer holds, namely customers' past changes and daily aggregates.
 // It can be rebuilt from Kafka, as far back as topic retention allows.
-import Glibc
 import Synchronization
 
 package final class HistoryStore: StatementRunner, Sendable {
@@ -58,7 +57,7 @@ package final class HistoryStore: StatementRunner, Sendable {
         CREATE TABLE facts (name TEXT PRIMARY KEY, value INTEGER) WITHOUT ROWID;
         """
 
-    /// Opens the store. A damaged file is renamed to `<path>.damaged`, and the history restarts empty.
+    /// Opens the store. A damaged file is moved to `damagedPath`, and the history restarts empty.
     package init(_ path: String, _ limits: Limits) throws(DatabaseFailure) {
         (self.path, self.limits) = (path, limits)
         let opened: State
@@ -66,7 +65,7 @@ package final class HistoryStore: StatementRunner, Sendable {
         do throws(DatabaseFailure) { opened = try HistoryStore.open(path) } catch {
             guard error.isCorrupt else { throw error }
             damage = error.text
-            try HistoryStore.moveAside(path)
+            try SetAsideCopy.make(of: path, label: HistoryStore.damagedLabel)
             opened = try HistoryStore.open(path)
         }
         damageAtOpening = damage
@@ -118,19 +117,15 @@ package final class HistoryStore: StatementRunner, Sendable {
         }
     }
 
-    /// Closes this store for good, renames its file to `<path>.damaged`, and returns an empty store in its place.
+    private static let damagedLabel = "damaged"
+    /// Where the latest damaged file is set aside.
+    package var damagedPath: String { SetAsideCopy.path(of: path, label: HistoryStore.damagedLabel) }
+
+    /// Closes this store for good, moves its file to `damagedPath`, and returns an empty store in its place.
     package func replacement() throws(DatabaseFailure) -> HistoryStore {
         state.withLock { $0.database.close() }
-        try HistoryStore.moveAside(path)
+        try SetAsideCopy.make(of: path, label: HistoryStore.damagedLabel)
         return try HistoryStore(path, limits)
-    }
-
-    private static func moveAside(_ path: String) throws(DatabaseFailure) {
-        // Remove the write-ahead log first, so that it can never be applied to the new file.
-        for suffix in ["-wal", "-shm"] { unlink(path + suffix) }
-        if rename(path, "\(path).damaged") != 0 && errno != ENOENT {
-            throw DatabaseFailure(text: "cannot rename the damaged file: \(String(cString: strerror(errno)))")
-        }
     }
 
     // MARK: Writing

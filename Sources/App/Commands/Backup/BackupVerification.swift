@@ -11,7 +11,8 @@ enum BackupVerification {
         if backup.omissions.isEmpty { return printOut("The backup is intact.\n") }
         // A nightly script may keep only the exit code and standard error.
         let missing = backup.omissions.map { "  \(printable($0))\n" }.joined()
-        throw TextFailure(text: "the backup is intact, but incomplete:\n\(missing)Fix the cause, and make a new backup.")
+        throw TextFailure(
+            text: "the backup is intact, but incomplete:\n\(missing)Fix the cause, and make a new backup.")
     }
 
     static func summary(_ manifest: BackupManifest) -> String {

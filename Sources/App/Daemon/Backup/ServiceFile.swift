@@ -33,13 +33,17 @@ package struct ServiceFile {
     let path: String
     let kind: Kind
 
+    /// The one list of the cockpit's stores. Backups, restores and their plans all derive from it.
+    static let cockpitStores: KeyValuePairs<String, Kind> = [
+        "history.db": .history, "ticks.db": .ticks, "alerts.db": .alerts, "campaigns.db": .campaigns,
+        "segments.db": .segments, "people": .users, "tokens": .tokens,
+    ]
+
     static func all(_ settings: Settings) -> [ServiceFile] {
         let (cockpit, sender) = (settings.cockpit.folder.value, settings.deliver.folder.value)
-        let stores: KeyValuePairs<String, Kind> = [
-            "history.db": .history, "ticks.db": .ticks, "alerts.db": .alerts, "campaigns.db": .campaigns,
-            "segments.db": .segments, "people": .users, "tokens": .tokens,
-        ]
-        return stores.map { ServiceFile(name: "cockpit/\($0)", folder: cockpit, path: "\(cockpit)/\($0)", kind: $1) }
+        return cockpitStores.map {
+            ServiceFile(name: "cockpit/\($0)", folder: cockpit, path: "\(cockpit)/\($0)", kind: $1)
+        }
             + settings.destinations.map {
                 ServiceFile(
                     name: DeliveryQueue.path(of: $0.name.value, in: "deliver"), folder: sender,

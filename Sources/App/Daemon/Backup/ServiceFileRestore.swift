@@ -31,6 +31,8 @@ package final class ServiceFileRestore {
     /// Marks a file whose offsets already belong to this cluster.
     private let cluster: String
     private let scratch: ScratchFolder
+    /// Distinguishes the files that this run sets aside from those of earlier runs.
+    private let label = CivilTime.text(TrustedClock.systemClocks().real).replacing(":", with: "_")
     /// The paths of the copies that will be put back, by name.
     private var staged: [String: String] = [:]
     /// One sentence for each file of the backup.
@@ -230,13 +232,11 @@ package final class ServiceFileRestore {
         if file.kind == .tokens, let survivor = try? TokenStore(file.path) {
             return try survivor.merge(TokenStore(copy))
         }
-        // Nothing would erase anybody from a file that is set aside, or that a killed restore has left.
+        // Nothing would erase anybody from a file that a killed restore has left.
         for name in Files.names(inFolder: file.folder) ?? [] where name.hasSuffix(".tmp") {
             if "\(file.folder)/\(name)".hasPrefix("\(file.path).") { unlink("\(file.folder)/\(name)") }
         }
-        if configuration.erasure == nil { rename(file.path, "\(file.path).replaced") }
-        // SQLite would apply a former log to the new file.
-        for suffix in ["", "-wal", "-shm", "-journal"] { unlink(file.path + suffix) }
+        try SetAsideCopy.make(of: file.path, label: label)
         try StreamFile.write(file.path) { sink throws(TextFailure) in try StreamFile.copy(copy, to: sink) }
     }
 

@@ -41,7 +41,7 @@ struct CockpitStores {
                 let limits = HistoryStore.Limits(
                     days: Int64(settings.historyDays), bytes: Int64(settings.historyBytes))
                 let store = try HistoryStore("\(folder)/history.db", limits)
-                if let damage = store.damageAtOpening { CockpitStores.logHistoryDamage(damage, store.path, logger) }
+                if let damage = store.damageAtOpening { CockpitStores.logHistoryDamage(damage, store, logger) }
                 history = store
             } catch { throw TextFailure(text: "\(folder)/history.db: \(error.text)") }
             followUps =
@@ -65,7 +65,7 @@ struct CockpitStores {
         } catch {
             let advice =
                 ". It holds the users' follow-up marks, which rfmd cannot rebuild: restore it from a backup, "
-                + "or move it aside to start without them (docs/tasks/run-the-cockpit.md)"
+                + "or add .aside to its name to start without them (docs/tasks/run-the-cockpit.md)"
             throw TextFailure(text: "\(path): \(error.text)\(error.isCorrupt ? advice : "")")
         }
     }
@@ -85,7 +85,7 @@ struct CockpitStores {
             }
         } catch {
             let advice =
-                ". It holds the campaign results: restore it from a backup, or move it aside to keep only "
+                ". It holds the campaign results: restore it from a backup, or add .aside to its name to keep only "
                 + "what Kafka still has (docs/tasks/back-up.md)"
             throw TextFailure(text: "\(path): \(error.text)\(error.isCorrupt ? advice : "")")
         }
@@ -96,7 +96,7 @@ struct CockpitStores {
         guard let damaged = history else { return }
         do throws(DatabaseFailure) {
             history = try damaged.replacement()
-            CockpitStores.logHistoryDamage(damage, damaged.path, logger)
+            CockpitStores.logHistoryDamage(damage, damaged, logger)
         } catch {
             history = nil
             logger.warning(
@@ -105,9 +105,9 @@ struct CockpitStores {
         }
     }
 
-    private static func logHistoryDamage(_ reason: String, _ path: String, _ logger: Logger) {
+    private static func logHistoryDamage(_ reason: String, _ store: HistoryStore, _ logger: Logger) {
         logger.warning(
             .historyDamaged, "the history was damaged: rebuilding it from Kafka",
-            [("reason", reason), ("moved_to", "\(path).damaged")])
+            [("reason", reason), ("moved_to", store.damagedPath)])
     }
 }

@@ -28,7 +28,8 @@ extension StoreEraser {
         // Turning off `cockpit.ticks` leaves existing follow-up marks and notes on disk. Open the file anyway, so that
         // erased customers are removed from it.
         var followUps = stores.followUps
-        let path = "\(configuration.settings.cockpit.folder.value)/ticks.db"
+        let folder = configuration.settings.cockpit.folder.value
+        let path = "\(folder)/ticks.db"
         if followUps == nil, access(path, F_OK) == 0 {
             do throws(DatabaseFailure) { followUps = try FollowUpStore(path) } catch {
                 report("\(path): \(error.text)")
@@ -36,6 +37,9 @@ extension StoreEraser {
         }
         let eraser = StoreEraser(
             erased, followUps: followUps, campaigns: stores.campaigns?.store, period: policy.period,
+            deleteCopies: {
+                ServiceFile.deleteExpiredCopies(in: folder, policy, now: TrustedClock.systemClocks().real)
+            },
             reportProblem: report)
         if let history = stores.history { eraser.attach(history) }
         return eraser

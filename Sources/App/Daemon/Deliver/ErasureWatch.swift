@@ -73,6 +73,11 @@ final class ErasureWatch: Sendable {
     }
 
     func sweepIdleQueues(_ known: KnownErasures, now: Int64) {
+        for problem in ServiceFile.deleteExpiredCopies(in: folder, known.policy, now: now) {
+            logger.log(
+                .error, .destinationStalled, "erased customers cannot be removed from a queue that was set aside",
+                [("reason", problem)], id: problem)
+        }
         for name in QueueFolder.names(in: folder) {
             let path = DeliveryQueue.path(of: name, in: folder)
             do throws(DatabaseFailure) {

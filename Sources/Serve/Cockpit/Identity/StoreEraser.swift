@@ -23,6 +23,8 @@ package final class StoreEraser: Sendable {
     private let campaigns: CampaignStore?
     /// The maximum pause between sweeps or between compactions, in ms.
     private let period: Int64
+    /// Deletes the stores that were set aside and are due, and returns the problems.
+    private let deleteCopies: @Sendable () -> [String]
     private let reportProblem: @Sendable (String) -> Void
     private let state = Mutex(State())
     /// The history store that the latest update worked on.
@@ -30,10 +32,10 @@ package final class StoreEraser: Sendable {
 
     package init(
         _ erased: ErasedIDs, followUps: FollowUpStore?, campaigns: CampaignStore?, period: Int64,
-        reportProblem: @escaping @Sendable (String) -> Void
+        deleteCopies: @escaping @Sendable () -> [String], reportProblem: @escaping @Sendable (String) -> Void
     ) {
         (self.erased, self.followUps, self.campaigns) = (erased, followUps, campaigns)
-        (self.period, self.reportProblem) = (period, reportProblem)
+        (self.period, self.deleteCopies, self.reportProblem) = (period, deleteCopies, reportProblem)
         campaigns?.exclude(erased.lookup)
     }
 
@@ -58,6 +60,7 @@ package final class StoreEraser: Sendable {
     /// Sweeps and compacts the files when due. Sweeping takes at most 10% of the elapsed time and compacting at most
     /// 1%, unless `period` forces them to run more often.
     private func update() {
+        for problem in deleteCopies() { reportProblem(problem) }
         do throws(TransportFailure) { try erased.refresh() } catch { return reportProblem(error.text) }
         if erased.isEmpty { return }
         let (revision, history) = (erased.revision, state.withLock { $0.history })
