@@ -66,7 +66,7 @@ final class CatchUpShop: LogReader {
         case order(String, mute: Mute = .none)
         case feedback(String)
         case erase(String)
-        case leave(String, into: String)
+        case leave(String, into: String, mute: Mute = .none)
         case join(String)
         case wait
     }
@@ -104,6 +104,8 @@ final class CatchUpShop: LogReader {
     private(set) var engine: Engine
     var subscriber = Subscriber()
     var isBinary = false
+    /// Whether a recount takes past timers for backfill, which it does not do in event time.
+    var mutesPast = true
     /// The log start offset of every partition.
     var firstOffset: Int64 = 0
     private var encoder: EventEncoder
@@ -146,10 +148,10 @@ final class CatchUpShop: LogReader {
             with("sale") { portrait.appendPortraitValue(.campaign, field: 1, $0) }
             apply(.profile, id, .none, portrait.array)
         case .erase(let id): with(id) { engine.erase($0, at: now, announcedAt: now, mute: .none) }
-        case .leave(let id, let survivor):
+        case .leave(let id, let survivor, let mute):
             moving[survivor] = with(survivor) { survivor in
-                engine.suspend(survivor, at: now, mute: .none)
-                return with(id) { engine.leave($0, into: survivor, at: now, announcedAt: now, mute: .none) }
+                engine.suspend(survivor, at: now, mute: mute)
+                return with(id) { engine.leave($0, into: survivor, at: now, announcedAt: now, mute: mute) }
             }
         case .join(let id):
             moving.removeValue(forKey: id)?.withUnsafeBytes { state in
@@ -213,7 +215,7 @@ final class CatchUpShop: LogReader {
     }
 
     func load(_ chunks: [[UInt8]], rules: Ruleset? = nil) throws {
-        engine = Engine(rules: rules ?? engine.rules, hashKey: 0)
+        engine = Engine(rules: rules ?? engine.rules, hashKey: 0, emitFrom: engine.emitFrom)
         try chunks[0].withUnsafeBytes { try engine.restoreHeader($0, oldRules: nil) }
         for chunk in chunks.dropFirst().reversed() { try chunk.withUnsafeBytes { try engine.restoreCustomers($0) } }
         try engine.finishRestore()
@@ -239,6 +241,17 @@ final class CatchUpShop: LogReader {
             })
         engine.dateTriggers { versions[$0] }
         subscriber.events = []
+    }
+
+    /// Replaces the state with an empty one that knows what subscribers were told.
+    func recount(on days: Double, rules: Ruleset? = nil, isComplete: Bool = true) throws {
+        let (old, now) = (engine, Self.time(days))
+        engine = Engine(rules: try rules ?? Self.rules(), hashKey: 0, emitFrom: mutesPast ? now : .min)
+        encoder = EventEncoder(source: encoder.source, rules: engine.rules, version: .zero)
+        engine.beginRecount(at: now, announcedUpTo: now, isComplete: isComplete)
+        old.forEachAnnounced { engine.noteAnnounced($1, for: $0) }
+        (genesis, batch, subscriber.events) = (genesis + 1, 0, [])
+        try load(snapshot())
     }
 
     func endCatchUp(on days: Double) {

@@ -28,6 +28,9 @@ package struct Announcement {
     /// True for a raised warning, a pending downgrade and an entered tag.
     var isOpen: Bool { kind == kind.subject }
 
+    /// True if subscribers have never heard of the subject (see `absent`).
+    var isAbsent: Bool { time == Limits.earliestTime }
+
     /// True if the announcement gives the result of a wait for a playbook.
     var endsWait: Bool { kind == .trialEntered || kind == .trialSkipped }
 

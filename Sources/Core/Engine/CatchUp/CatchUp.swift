@@ -11,6 +11,8 @@ final class CatchUp {
     let restoredAt: Int64
     /// False if some of the gap's events could not be read.
     let isComplete: Bool
+    /// True after a recount, whose announcements describe the whole of the old state (see Engine+Recount).
+    let isRecount: Bool
     /// The time of the latest published decision.
     var publishedUpTo = Int64.min
     /// The time since which each playbook is known to have had its trigger, by `Ruleset.triggerKey`.
@@ -33,7 +35,12 @@ final class CatchUp {
     /// True while the engine emits the differences, which must not be withheld.
     var isAnnouncing = false
 
-    init(restoredAt: Int64, isComplete: Bool) { (self.restoredAt, self.isComplete) = (restoredAt, isComplete) }
+    init(restoredAt: Int64, isComplete: Bool, isRecount: Bool = false) {
+        (self.restoredAt, self.isComplete, self.isRecount) = (restoredAt, isComplete, isRecount)
+    }
+
+    /// True if subscribers know nothing of a subject without an announcement.
+    var knowsAllAnnouncements: Bool { isRecount && isComplete }
 
     func key(_ id: UnsafeRawBufferPointer) -> Digest { Digest(of: id, seed: UInt64(bitPattern: restoredAt)) }
 
@@ -41,11 +48,34 @@ final class CatchUp {
     func holds(_ key: Digest) -> Bool { cursor == nil || records[key] != nil }
 
     /// Returns the time before which a playbook ignores its triggers.
-    func start(of triggerKey: String) -> Int64 { playbookStarts[triggerKey] ?? restoredAt }
+    func start(of triggerKey: String) -> Int64 {
+        playbookStarts[triggerKey] ?? (isRecount ? publishedUpTo + 1 : restoredAt)
+    }
 
     subscript(key: Digest) -> [Announcement] {
         get { records[key]?.withUnsafeBytes { try? .init(encoded: $0) } ?? [] }
         set { records[key] = newValue.encoded }
+    }
+
+    // MARK: Resharding
+
+    /// Divides a recount's catch-up before its first slice, while all of its ids are newcomers.
+    func divided(among shards: Range<Int32>, by placement: Engine.Placement) -> [CatchUp] {
+        let parts = shards.map { _ in CatchUp(restoredAt: restoredAt, isComplete: isComplete, isRecount: true) }
+        for part in parts { part.publishedUpTo = publishedUpTo }
+        for id in newcomers {
+            let (part, key) = (parts[Int(id.withUnsafeBytes(placement) - shards.lowerBound)], id.withUnsafeBytes(key))
+            part.newcomers.insert(id)
+            part.records[key] = records[key]
+        }
+        return parts
+    }
+
+    /// Adds another part of the same recount.
+    func add(_ part: CatchUp) {
+        publishedUpTo = max(publishedUpTo, part.publishedUpTo)
+        newcomers.formUnion(part.newcomers)
+        records.merge(part.records) { $1 }
     }
 
     // MARK: Snapshots
@@ -54,7 +84,7 @@ final class CatchUp {
 
     func appendHeader(to buffer: ByteBuffer) {
         buffer.append(restoredAt)
-        buffer.append(isComplete ? UInt8(1) : 0)
+        buffer.append(UInt8(isComplete ? 1 : 0) | (isRecount ? 2 : 0))
         for number in [publishedUpTo, Int64(cursor ?? -1), Int64(records.count)] { buffer.append(number) }
         buffer.append(UInt32(playbookStarts.count))
         for name in playbookStarts.keys.sorted() {
@@ -66,8 +96,8 @@ final class CatchUp {
     }
 
     convenience init(header reader: inout ByteReader) throws(ByteReader.CorruptDataError) {
-        let (restoredAt, flag) = try (reader.read(Int64.self), reader.read(UInt8.self))
-        self.init(restoredAt: restoredAt, isComplete: flag == 1)
+        let (restoredAt, flags) = try (reader.read(Int64.self), reader.read(UInt8.self))
+        self.init(restoredAt: restoredAt, isComplete: flags & 1 != 0, isRecount: flags & 2 != 0)
         publishedUpTo = try reader.read()
         let position: Int = try reader.read()
         (cursor, expectedRecords) = (position < 0 ? nil : position, try reader.read())
@@ -76,7 +106,7 @@ final class CatchUp {
             playbookStarts[name] = try reader.read(Int64.self)
         }
         for _ in 0..<(try reader.read(UInt32.self)) { newcomers.insert(try reader.readShortText()) }
-        guard flag <= 1, position >= -1, publishedUpTo <= Limits.latestTime else { throw .init(offset: reader.offset) }
+        guard flags <= 3, position >= -1, publishedUpTo <= Limits.latestTime else { throw .init(offset: reader.offset) }
     }
 
     /// Moves about `limit` bytes of `records` into an empty chunk.

@@ -53,6 +53,8 @@ extension Engine {
         to: UnsafeRawBufferPointer?, time: Int64
     ) -> Bool {
         guard let catchUp, let key = heldKey(decision.ordinal) else { return false }
+        let isReplayed = catchUp.isRecount && catchUp.cursor == nil && decision.decidedAt <= catchUp.publishedUpTo
+        if isReplayed && kind.subject != nil { return true }
         func text(_ bytes: UnsafeRawBufferPointer?) -> String {
             bytes.map { String(decoding: $0, as: UTF8.self) } ?? ""
         }
@@ -63,7 +65,8 @@ extension Engine {
                 // Nothing was published on this subject, so subscribers have the value from before this effect.
                 let before = Announcement(
                     subject, name: name, value: text(kind == .rungChanged ? from : to), time: time)
-                let hadValue = known.departure == nil && (kind != subject || kind == .rungChanged)
+                let mayKnow = known.departure == nil && !catchUp.knowsAllAnnouncements
+                let hadValue = mayKnow && (kind != subject || kind == .rungChanged)
                 known.insert(hadValue ? before : .absent(subject, name), at: 0)
             }
             let index = known.index(of: subject, name) ?? 0

@@ -9,9 +9,11 @@ extension Engine {
     func continueCatchUp(_ state: CatchUp) {
         if state.cursor == nil {
             guard hasReadGap else { return }
-            // In event time, a customer's former shard may have had a later clock than this one.
-            clock = clock.map { max($0, state.publishedUpTo) }
+            // In event time, a customer's former shard may have had a later clock than this one. Before a recount, a
+            // wrong mapping may have set that clock.
+            if !state.isRecount { clock = clock.map { max($0, state.publishedUpTo) } }
             guard isSettled else { return }
+            if state.isRecount { holdEveryone(state) }
             for id in state.sortedNewcomers.prefix(Limits.deadlinesPerSlice) { id.withUnsafeBytes(recreateIfLost) }
             guard state.newcomers.isEmpty else { return }
             for id in suspensions.keys { state[id.withUnsafeBytes(state.key)] += [] }
@@ -56,9 +58,10 @@ extension Engine {
         guard state.holds(state.key(id)), let ordinal = catchUp(id, to: nil), let now = clock else { return }
         let row = table.row(ordinal)
         let savedBlock = store.open(row)
+        if state.isRecount { reinstateAnnounced(ordinal, state) }
         adoptTrials(ordinal)
         // This withdraws the adopted actions that have become pointless, and loads the rungs that rules refer to.
-        decide(ordinal, row, at: now, cause: .deadline, mute: .none, event: nil)
+        decide(ordinal, row, at: now, cause: state.isRecount ? .version : .deadline, mute: .none, event: nil)
         store.close(row, savedBlock)
         withDecision(ordinal, mute: .none) { features, decision in
             announceDifferences(features, decision, isLeaving: false)
@@ -95,6 +98,7 @@ extension Engine {
     func announcedRung(_ ladder: Int, _ ordinal: Int) -> String {
         let known = heldKey(ordinal).flatMap { catchUp?[$0] } ?? []
         if let index = known.index(of: .rungChanged, rules.ladders[ladder].source.name) { return known[index].value }
+        if heldKey(ordinal) != nil && catchUp?.knowsAllAnnouncements == true { return "" }
         return rungName(ladder, table.row(ordinal).pointee.rung(ladder)).map { String(decoding: $0, as: UTF8.self) }
             ?? ""
     }
@@ -171,8 +175,7 @@ private struct Reconciliation {
     }
 
     func reconcile(tag last: Announcement) {
-        let items = engine.portraits.items(base.ordinal)
-        let tags = isLeaving ? 0 : items.index(of: .tags).map { items[$0].value } ?? 0
+        let tags = isLeaving ? 0 : engine.tags(of: base.ordinal)
         let holds = engine.rules.tags.firstIndex { $0.source.name == last.name }.map { tags >> $0 & 1 == 1 } ?? false
         if holds != last.isOpen { emit(holds ? .tagEntered : .tagLeft, last) }
     }

@@ -35,6 +35,8 @@ extension Engine {
         _ id: UnsafeRawBufferPointer, into survivor: UnsafeRawBufferPointer, at time: Int64?, announcedAt: Int64?,
         mute: Mute
     ) -> [UInt8] {
+        let recounted = announcementOfMerge(of: id, at: time, mute: mute)
+        let mute = recounted?.mute ?? mute
         recreateIfLost(id)
         let ordinal = catchUp(id, to: time)
         let suspension = suspensions.removeValue(forKey: Array(id))
@@ -45,7 +47,8 @@ extension Engine {
             }
             return visitor.encoded(dropped: &droppedPortraitValues)
         }
-        guard ordinal != nil || announcedAt != nil, let now = clock ?? announcedAt else { return [] }
+        guard ordinal != nil || announcedAt != nil, var now = clock ?? announcedAt else { return [] }
+        now = max(now, recounted?.at ?? now)
         var state = MovedCustomer(ids: [Array(id)])
         let rungs = ByteBuffer()
         if let ordinal {
@@ -55,6 +58,8 @@ extension Engine {
             // that were merged into it.
             state.markOpen(warnings: suspension?.openWarnings ?? [])
             withDecision(ordinal, mute: mute) { features, decision in
+                var decision = decision
+                decision.decidedAt = now
                 if mute == .none {
                     emitEnds(decision)
                     announceDifferences(features, decision, isLeaving: true)
@@ -240,8 +245,7 @@ extension Engine {
             guard let entry = find(.warning, warning.key, row)?.pointee, entry.flags == .open else { continue }
             emitWarning(index, .warningResolved, decision, raisedAt: entry.time)
         }
-        let items = portraits.items(decision.ordinal)
-        let tags = items.index(of: .tags).map { items[$0].value } ?? 0
+        let tags = tags(of: decision.ordinal)
         for tag in rules.tags.indices where tags >> tag & 1 == 1 { emitTag(.tagLeft, name: names.tags[tag], decision) }
     }
 

@@ -183,22 +183,8 @@ private struct PlaybookPass {
     }
 
     private func reasonToEnd(_ step: PlaybookState.Step, _ playbook: Playbook) -> PlaybookReason? {
-        lastOrder > step.lastOrder ? .ordered : stands(playbook.trigger) ? nil : .ended
-    }
-
-    /// Returns whether the trigger's condition is still true for the customer.
-    private func stands(_ trigger: Playbook.Trigger) -> Bool {
-        let row = engine.table.row(decision.ordinal)
-        switch trigger {
-        case .once: return true
-        case .warning(let index): return engine.isOpen(warning: index, row)
-        case .tag(let index):
-            let items = engine.portraits.items(decision.ordinal)
-            return items.index(of: .tags).map { items[$0].value >> index & 1 == 1 } ?? false
-        case .ladder(let ladder, let from, let to):
-            let rung = row.pointee.rung(ladder)
-            return to == 0 ? from >> rung & 1 == 0 : to >> rung & 1 == 1
-        }
+        if lastOrder > step.lastOrder { return .ordered }
+        return engine.stands(playbook.trigger, for: decision.ordinal) ? nil : .ended
     }
 
     private func mayContact(_ playbook: Playbook) -> Bool { playbook.mayContact(engine.consents(of: decision.ordinal)) }

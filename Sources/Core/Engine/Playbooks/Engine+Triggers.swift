@@ -42,6 +42,19 @@ extension Engine {
         }
     }
 
+    /// Returns whether the trigger's condition is still true for the customer, whose entries must be open.
+    func stands(_ trigger: Playbook.Trigger, for ordinal: Int) -> Bool {
+        let row = table.row(ordinal)
+        switch trigger {
+        case .once: return true
+        case .warning(let index): return isOpen(warning: index, row)
+        case .tag(let index): return tags(of: ordinal) >> index & 1 == 1
+        case .ladder(let ladder, let from, let to):
+            let rung = row.pointee.rung(ladder)
+            return to == 0 ? from >> rung & 1 == 0 : to >> rung & 1 == 1
+        }
+    }
+
     /// Records the one-off campaigns that are due, and returns the time of the next one. Every customer has a timer for
     /// that time. If it has passed when the campaign is installed, the sweep takes the timer's place.
     func noteOneOffs(_ decision: Decision) -> Int64 {

@@ -12,7 +12,7 @@ extension Engine {
         until: Int64, dependsOnClicks: Bool
     ) {
         let (ordinal, codes) = (decision.ordinal, rules.decisions.tags)
-        var tags = portraits.items(ordinal).index(of: .tags).map { portraits.items(ordinal)[$0].value } ?? 0
+        var tags = tags(of: ordinal)
         var (features, until, dependsOnClicks) = (features, Int64.max, false)
         if rules.readsWarnings { features.openWarnings = openWarnings(ordinal) }
         for (tag, code) in codes.enumerated() {
@@ -31,7 +31,14 @@ extension Engine {
         return (until, dependsOnClicks)
     }
 
-    private func setTags(_ tags: Int64, of ordinal: Int) {
+    /// Returns the customer's tags. Bit n stands for tag n.
+    @inline(__always)
+    func tags(of ordinal: Int) -> Int64 {
+        let items = portraits.items(ordinal)
+        return items.index(of: .tags).map { items[$0].value } ?? 0
+    }
+
+    func setTags(_ tags: Int64, of ordinal: Int) {
         let item = PortraitItem(.tags, value: tags)
         if let index = portraits.items(ordinal).index(of: .tags) {
             if tags == 0 {

@@ -12,6 +12,8 @@ package struct ChunkOrigin {
     var holdsVisitors = false
     var rates: [ExchangeRate] = []
     var suspensions: [[UInt8]: Suspension] = [:]
+    /// What subscribers know of the new shard's ids, in a recount.
+    var recount: CatchUp?
 }
 
 extension Engine {
@@ -19,10 +21,12 @@ extension Engine {
 
     package var isSweeping: Bool { sweep != nil }
 
-    /// Returns the ids of up to 1,000 customers and 1,000 visitors, from the oldest to the newest.
+    /// Returns the ids of up to 1,000 customers and 1,000 visitors, from the oldest to the newest. In a recount, it
+    /// adds as many of the old state's ids.
     package func sampleIDs() -> [[UInt8]] {
         let ordinals = stride(from: 0, to: table.count, by: table.count / 1_000 + 1)
-        return ordinals.map { table.withID($0) { Array($0) } } + (visitors?.sampleIDs() ?? [])
+        let announced = isRecounting ? catchUp?.sortedNewcomers.prefix(1_000) : nil
+        return ordinals.map { table.withID($0) { Array($0) } } + (visitors?.sampleIDs() ?? []) + (announced ?? [])
     }
 
     /// Divides the state into chunks for `adopt`, and passes each to `body` with its new shard. Every shard gets at least
@@ -32,6 +36,7 @@ extension Engine {
     ) rethrows {
         let chunkBytes = min(1 << 20, (64 << 20) / shards.count)
         let suspended = Dictionary(grouping: suspensions) { $0.key.withUnsafeBytes(placement) }
+        let recounts = isRecounting ? catchUp?.divided(among: shards, by: placement) : nil
         for hasOldRules in sweep == nil ? [false] : [true, false] {
             let origin = ChunkOrigin(
                 hasOldRules: hasOldRules, clock: hasOldRules ? sweep?.clock : clock, holdsVisitors: holdsVisitors,
@@ -48,6 +53,7 @@ extension Engine {
             }
             for (shard, chunk) in zip(shards, chunks) {
                 var last = origin
+                last.recount = recounts?[Int(shard - shards.lowerBound)]
                 for (id, suspension) in suspended[shard] ?? [] { last.suspensions[id] = suspension }
                 try body(shard, last, chunk)
             }
@@ -59,6 +65,10 @@ extension Engine {
     package func adopt(_ chunk: ByteBuffer, from origin: ChunkOrigin) throws(CorruptState) {
         if let time = origin.clock { clock = max(clock ?? time, time) }
         suspensions.merge(origin.suspensions) { $1 }
+        if let part = origin.recount {
+            if let catchUp, catchUp.isRecount { catchUp.add(part) }
+            catchUp = catchUp ?? part
+        }
         if chunk.count == 0 { return }
         if origin.holdsVisitors && !holdsVisitors { return try openVisitors(rules).adopt(chunk, from: origin) }
         let state = RestoreState(expected: try renumber(chunk))

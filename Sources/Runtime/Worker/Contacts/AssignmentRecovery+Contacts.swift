@@ -1,5 +1,6 @@
 // Gives a recovered shard the contact ledger, and pauses actions if the shard begins anew without its part of it.
 import Codec
+import Engine
 import Intake
 import Model
 
@@ -7,7 +8,9 @@ extension AssignmentRecovery {
     func attach(_ ledger: ContactLedger, to recovered: RecoveredShard) throws(WorkerFailure) {
         let shard = recovered.shard
         shard.ledger = ledger
-        guard case .newGenesis = recovered.point else { return }
+        var beginsAnew = shard.engine.isRecounting
+        if case .newGenesis = recovered.point { beginsAnew = true }
+        guard beginsAnew else { return }
         let isComplete = ledger.isComplete(shard: shard.index)
         let isLost = isComplete ? false : try mayHaveHadContacts(recovered)
         if isLost || ledger.isDamaged {

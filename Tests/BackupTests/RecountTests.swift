@@ -1,0 +1,167 @@
+// Tests what subscribers receive after a recount. In `CatchUpShop`, gold needs three orders in ten days and silver one in
+// eight. A downgrade has three days of grace. The tag lasts two days, and the warning comes after four.
+import Model
+import Rules
+import Testing
+
+@testable import Engine
+
+@Suite struct RecountTests {
+    private typealias History = [(step: CatchUpShop.Step, day: Double)]
+
+    private let shop: CatchUpShop
+
+    init() throws { shop = try CatchUpShop() }
+
+    private func orders(_ id: String, on days: Double...) -> History { days.map { (.order(id), $0) } }
+
+    private func play(_ history: History, until day: Double) {
+        for (step, day) in history.sorted(by: { $0.day < $1.day }) { shop.run(step, on: day) }
+        shop.run(.wait, on: day)
+    }
+
+    /// Reads `inputs` as backfill, with a restart after each record.
+    private func replay(_ inputs: History) throws {
+        for (step, day) in inputs.sorted(by: { $0.day < $1.day }) {
+            switch step {
+            case .order(let id, _): shop.run(.order(id, mute: .backfill), on: day)
+            case .leave(let id, let survivor, _): shop.run(.leave(id, into: survivor, mute: .backfill), on: day)
+            default: shop.run(step, on: day)
+            }
+            try shop.load(shop.snapshot())
+        }
+    }
+
+    /// Returns the events of a recount.
+    private func recount(on day: Double, _ inputs: History, rules: Ruleset? = nil) throws -> [String] {
+        try shop.recount(on: day, rules: rules)
+        try replay(inputs)
+        shop.endCatchUp(on: day + 0.01)
+        #expect(!shop.engine.isCatchingUp && shop.subscriber.problems == [])
+        return shop.news.sorted()
+    }
+
+    /// Returns the events up to a later day.
+    private func news(until day: Double) -> [String] {
+        shop.subscriber.events = []
+        shop.run(.wait, on: day)
+        #expect(shop.subscriber.problems == [])
+        return shop.news.sorted()
+    }
+
+    @Test(arguments: [1.5, 5.5, 9.5, 11.5, 13, 20], [false, true])
+    func theSameInputsChangeNothingThenOrLater(day: Double, mutesPast: Bool) throws {
+        shop.mutesPast = mutesPast
+        let history = orders("a", on: 0, 0.5, 1) + orders("b", on: 1.2)
+        let untouched = try CatchUpShop()
+        for (step, day) in history { untouched.run(step, on: day) }
+        untouched.run(.wait, on: day)
+        play(history, until: day)
+        #expect(try recount(on: day, history) == [])
+        for each in [shop, untouched] { each.run(.wait, on: day + 30) }
+        func changes(_ shop: CatchUpShop) -> [String] {
+            shop.subscriber.events.filter { event in
+                let time = event.split(separator: " ").dropLast().last.flatMap { Int64($0) } ?? 0
+                return time > CatchUpShop.time(day) && !event.contains(/trial|action/)
+            }
+        }
+        #expect(changes(shop).sorted() == changes(untouched).sorted() && shop.subscriber.problems == [])
+    }
+
+    @Test func eachDifferenceIsOneEventAndTriggersNothing() throws {
+        play(orders("a", on: 0), until: 6)
+        let inputs = orders("a", on: 0, 4, 5.5) + orders("new", on: 1)
+        #expect(
+            try recount(on: 6, inputs)
+                == [
+                    "a actionWithdrawn win ordered action", "a rungChanged tier silver gold", "a tagEntered fresh",
+                    "a warningResolved silent low", "new rungChanged tier silver", "new warningRaised silent low",
+                ].sorted())
+        #expect(shop.subscriber.events.allSatisfy { $0.hasSuffix(" version") })
+        #expect(!news(until: 8).contains { $0.contains(/trial|action/) })
+    }
+
+    @Test func aLowerRungWaitsForAWholeGracePeriod() throws {
+        play(orders("a", on: 0, 1, 2), until: 5)
+        #expect(try recount(on: 5, orders("a", on: 2)) == ["a downgradePending tier gold silver"])
+        #expect(!news(until: 8).contains { $0.contains("rungChanged") })
+        #expect(news(until: 8.02) == ["a rungChanged tier gold silver"])
+    }
+
+    /// The inputs alone would have begun the grace period on day 8, and subscribers were promised day 13.
+    @Test func aRunningGracePeriodKeepsItsEnd() throws {
+        play(orders("a", on: 0, 2), until: 12)
+        #expect(try recount(on: 12, orders("a", on: 0)) == [])
+        #expect(news(until: 12.99) == [])
+        #expect(news(until: 13) == ["a rungChanged tier silver bronze"])
+    }
+
+    @Test func aCustomerWhomNoInputNamesEndsWithoutOrders() throws {
+        play(orders("a", on: 0, 0.1, 0.2), until: 0.5)
+        let events = try recount(on: 0.5, [])
+        #expect(events.contains("a downgradePending tier gold bronze") && events.contains("a tagLeft fresh"))
+        #expect(news(until: 4) == ["a rungChanged tier gold bronze"])
+        #expect(shop.subscriber.view["a"]?["tier"] == "bronze")
+    }
+
+    @Test func onlyAMergeThatSubscribersMissedIsAnnounced() throws {
+        let known: History = [(.leave("old", into: "b"), 0.5), (.join("b"), 0.6)]
+        let history = orders("old", on: 0) + orders("guest", on: 0.1) + orders("b", on: 0.2) + known
+        play(history, until: 0.9)
+        let events = try recount(on: 0.9, history + [(.leave("guest", into: "b"), 0.7), (.join("b"), 0.8)])
+        #expect(events == ["b rungChanged tier silver gold", "guest customerMerged b", "guest tagLeft fresh"])
+        #expect(shop.subscriber.view.keys.sorted() == ["b"])
+        #expect(shop.subscriber.events.contains { $0.hasSuffix("b @0 \(CatchUpShop.time(0.9)) merge") })
+    }
+
+    @Test func renamedWarningsAndTagsEnd() throws {
+        let history = orders("a", on: 0) + orders("b", on: 4)
+        play(history, until: 4.5)
+        #expect(
+            try recount(on: 4.5, history, rules: CatchUpShop.rules(isChanged: true)) == [
+                "a warningRaised quiet low", "a warningResolved silent low", "b tagEntered recent", "b tagLeft fresh",
+            ])
+    }
+
+    @Test func whatBackfillRaisedStaysQuiet() throws {
+        try shop.recount(on: 9, isComplete: false)
+        try replay(orders("imported", on: 0))
+        shop.endCatchUp(on: 9.01)
+        #expect(shop.news == [] && shop.states == ["imported": ["silver", "pending", "silent"]])
+        #expect(try recount(on: 10, orders("imported", on: 0)) == [])
+        #expect(shop.states == ["imported": ["silver", "pending", "silent"]])
+        #expect(news(until: 12) == [])
+    }
+
+    @Test func aSecondRecountBeforeTheFirstHasEndedLosesNothing() throws {
+        play(orders("a", on: 0) + orders("b", on: 0.1), until: 0.5)
+        try shop.recount(on: 0.5)
+        try replay(orders("a", on: 0, 0.2, 0.3))
+        #expect(shop.news == [])
+        let inputs = orders("a", on: 0, 0.2, 0.3) + orders("b", on: 0.1)
+        #expect(try recount(on: 0.6, inputs) == ["a rungChanged tier silver gold"])
+    }
+
+    @Test func aLiveOrderDuringTheCatchUpTriggersOnlyWhatIsNews() throws {
+        play(orders("tagged", on: 0) + orders("untagged", on: -8), until: 0.5)
+        try shop.recount(on: 0.5)
+        try replay(orders("untagged", on: -8))
+        play(orders("tagged", on: 0.6) + orders("untagged", on: 0.61), until: 0.7)
+        shop.endCatchUp(on: 0.7)
+        let trials = news(until: 2.5).filter { $0.contains("trial") && $0.contains("thank") }
+        #expect(trials.map { $0.prefix { $0 != " " } } == ["untagged"])
+    }
+
+    @Test func whatSubscribersKnowFollowsAnIdToItsNewShard() throws {
+        play(orders("a", on: 0) + orders("b", on: 0.1), until: 0.5)
+        try shop.recount(on: 0.5)
+        let shards = (0..<2).map { _ in Engine(rules: shop.engine.rules, hashKey: 0) }
+        try shop.engine.divide(among: 0..<2, by: { Int32($0[0] % 2) }, { try shards[Int($0)].adopt($2, from: $1) })
+        let known = shards.map { shard in
+            var lines: [String] = []
+            shard.forEachAnnounced { lines += ["\(String(decoding: $0, as: UTF8.self)) \($1.map(\.name))"] }
+            return lines
+        }
+        #expect(known == [[#"b ["tier", "fresh"]"#], [#"a ["tier", "fresh"]"#]])
+    }
+}
