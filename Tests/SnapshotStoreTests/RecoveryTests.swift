@@ -68,11 +68,11 @@ import Testing
             _ = try recovery.recover()
             Issue.record("recovery succeeded, but should have been refused")
         } catch {
-            guard case .refused(let text) = error else {
+            guard case .refused(let text, let loss) = error else {
                 Issue.record("expected a refusal, got \(error)")
                 return
             }
-            #expect(text.contains("cannot be read") && !text.contains("--rebuild"), "\(text)")
+            #expect(text.contains("cannot be read") && loss == nil, "\(text)")
         }
     }
 
@@ -137,11 +137,11 @@ import Testing
             _ = try recovery.recover()
             Issue.record("recovery succeeded, but should have been refused")
         } catch {
-            guard case .refused(let text) = error else {
+            guard case .refused(let text, let loss) = error else {
                 Issue.record("expected a refusal, got \(error)")
                 return
             }
-            #expect(text.contains("--rebuild"), "\(text)")
+            #expect(thisEngineHasCommitted ? loss == .shard : text.contains("--rebuild"), "\(text)")
             #expect(text.contains("Start that build of rfmd again") != thisEngineHasCommitted, "\(text)")
         }
         recovery = RecoveryTests.recovery(
@@ -227,7 +227,7 @@ import Testing
             var text: String?
             do throws(WorkerFailure) {
                 _ = try recovery.recover()
-            } catch { if case .refused(let refusal) = error { text = refusal } }
+            } catch { if case .refused(let refusal, _) = error { text = refusal } }
             #expect((text != nil) == (expectedMessage != nil), "\(text ?? "recovered")")
             if let expectedMessage { #expect(text?.contains(expectedMessage) == true, "\(text ?? "")") }
         }
@@ -251,7 +251,7 @@ import Testing
                 _ = try read(records)
                 Issue.record("another group's journal was accepted")
             } catch {
-                guard case .refused(let text) = error else {
+                guard case .refused(let text, nil) = error else {
                     Issue.record("expected a refusal, got \(error)")
                     continue
                 }

@@ -7,8 +7,9 @@ enum RunCommand {
         let configuration = try invocation.configuration()
         let step = NextStep("start the cockpit in another terminal", invocation.suggestedCommand(["cockpit"]))
         let allowsRebuild = invocation.flags.contains("rebuild")
-        return DaemonProcess(configuration, from: invocation.configPath, allowsRebuild: allowsRebuild) {
-            step.show(afterMachineOutput: true)
-        }.run()
+        return DaemonProcess(
+            configuration, from: invocation.configPath, allowsRebuild: allowsRebuild,
+            findRepair: RepairChoice.finder(configuration, invocation), onReady: { step.show(afterMachineOutput: true) }
+        ).run()
     }
 }

@@ -1,5 +1,6 @@
 // The steps with which `rfmd recount` and `rfmd restore` delete a group's state. Each can safely be repeated.
 import Config
+import Daemon
 import Glibc
 import KafkaTransport
 import Model
@@ -24,9 +25,7 @@ struct StateDeletion {
     }
 
     private func waitWhile(_ isInUse: (any Brokers) throws(TransportFailure) -> Bool) throws(TransportFailure) {
-        let session = configuration.settings.kafka.properties.last { $0.name == "session.timeout.ms" }
-        // A stopped static member remains in its group until its session times out.
-        let until = TrustedClock.monotonic() + (session.flatMap { Int64($0.value.value) } ?? 45_000) + 15_000
+        let until = TrustedClock.monotonic() + configuration.sessionTimeoutMilliseconds + 15_000
         var hasReportedWait = false
         for group in [client, client.ofIntake] {
             while try isInUse(group) {
@@ -99,7 +98,9 @@ struct StateDeletion {
     }
 
     /// Either command can end what the other began. A power cut can also leave temporary files with these prefixes.
+    /// The note goes too, so that `rfmd status` does not name the finished repair again.
     func deleteKeptFiles() {
+        RefusalNote(configuration.settings).remove()
         let folder = configuration.settings.snapshots.folder.value
         for path in (Files.names(inFolder: folder) ?? []).map({ "\(folder)/\($0)" })
         where ["recount", "restore"].map(keptPath).contains(where: path.hasPrefix) && !path.hasSuffix(".snapshot") {
@@ -116,5 +117,12 @@ struct StateDeletion {
             unlink(configuration.portraitNamesPath)
             printOut("deleted: \(count.counted("snapshot")) in \(folder)\n")
         } catch { throw TextFailure(text: error.text) }
+    }
+}
+
+extension Configuration {
+    /// A stopped instance is a static member, which remains in its group for this long.
+    var sessionTimeoutMilliseconds: Int64 {
+        settings.kafka.properties.last { $0.name == "session.timeout.ms" }.flatMap { Int64($0.value.value) } ?? 45_000
     }
 }

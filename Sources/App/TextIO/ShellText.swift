@@ -14,6 +14,9 @@ package enum ShellText {
         return "'\(escaped(text).replacing("'", with: "'\\''"))'"
     }
 
+    /// Quotes each word, and joins them into a command line.
+    package static func line(_ words: [String]) -> String { words.map(word).joined(separator: " ") }
+
     /// Replaces terminal control characters with \u{…} escapes.
     package static func escaped(_ text: String) -> String {
         var result = String.UnicodeScalarView()

@@ -136,11 +136,16 @@ package final class FileSnapshotStorage: SnapshotStorage {
         return oldestRemaining
     }
 
+    /// Returns the file names of all of a group's snapshots, whether or not they are usable.
+    package func names(ofGroup group: String) throws(SnapshotFailure) -> [String] {
+        let groupPrefix = SnapshotName.prefix(ofGroup: group)
+        return try folder.names().filter { SnapshotName($0)?.group == groupPrefix }
+    }
+
     /// Removes all of a group's snapshots and returns how many there were. This covers every shard, and includes
     /// snapshots of earlier states that a rebuild has replaced.
     package func removeAll(group: String) throws(SnapshotFailure) -> Int {
-        let groupPrefix = SnapshotName.prefix(ofGroup: group)
-        let names = try folder.names().filter { SnapshotName($0)?.group == groupPrefix }
+        let names = try names(ofGroup: group)
         for name in names where folder.calls.unlink(folder.file(name)) != 0 && errno != ENOENT {
             throw .failed("cannot be removed", folder.file(name))
         }

@@ -57,7 +57,7 @@ final class WorkerControl: Sendable {
                 return end(.stopped)
             } catch {
                 switch error {
-                case .refused(let text): return end(.refused(text))
+                case .refused(let text, let loss): return end(.refused(text, loss))
                 case .misconfigured(let text): return end(.misconfigured(text))
                 case .defect(let text): return end(.defect(text))
                 // A denial is final only at startup. If the worker has run before, someone changed the brokers'
@@ -90,18 +90,9 @@ package final class Worker: Sendable {
     private let number: Int
     private let ports: WorkerPorts
     private let control: WorkerControl
-    /// Tells the operator how to reset all state. The journal topic, which logs the committed batches, belongs to one
-    /// consumer group, so a new group also needs new output topics.
+    /// Tells the operator how to reset all state, for a change that the existing state does not allow.
     static let resetInstructions =
-        "stop every rfmd instance in the group, run 'rfmd recount' (which deletes all state) and start rfmd again; or use a new kafka.group with new "
-        + "outputs.topics"
-    /// Tells the operator how to continue after partitions were added.
-    package static let repartitionInstructions =
-        "stop rfmd, and move the customers with 'rfmd backup FILE' and 'rfmd restore FILE'; or start anew with a new kafka.group and new outputs.topics"
-    /// Tells the operator how to continue after data was lost.
-    static let rebuildInstructions =
-        "Restore a backup with 'rfmd restore FILE', or accept the loss: 'rfmd run --rebuild' continues from the newest state that "
-        + "it has with the records that the inputs still contain, and does not resend anything that was already sent"
+        "stop every rfmd instance in the group, run 'rfmd recount' (which deletes all state) and start rfmd again"
     /// Tells the operator how to continue if only another build of rfmd can recover a shard.
     static let otherBuildInstructions =
         "Start that build of rfmd again and stop it gracefully, so that it writes a snapshot. Or discard the shard's state: "

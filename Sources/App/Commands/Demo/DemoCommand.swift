@@ -289,7 +289,7 @@ final class DemoCommand {
         for ending in service.endings ?? [] {
             switch ending {
             case .stopped: break
-            case .stoppedUncommitted(let text), .fenced(let text), .refused(let text), .misconfigured(let text),
+            case .stoppedUncommitted(let text), .fenced(let text), .refused(let text, _), .misconfigured(let text),
                 .defect(let text):
                 throw TextFailure(text: text)
             }

@@ -1,4 +1,5 @@
-// `rfmd status` and `rfmd top` fetch the status of the running daemon from the address in `http.listen`.
+// `rfmd status` and `rfmd top` fetch the status of the running daemon from the address in `http.listen`. If the
+// daemon has refused to continue, they show its reason and the repair instead.
 import Config
 import Daemon
 import Glibc
@@ -15,9 +16,17 @@ struct StatusCommand {
     private var url: String { "http://\(address.text(port: address.port))" }
 
     static func run(_ invocation: Invocation) throws {
-        let path = invocation.configPath
         // A user who only checks the status does not need permission to read the Kafka password.
         let configuration = try invocation.configuration(isForKafka: false)
+        do throws(TextFailure) { try show(configuration, invocation) } catch {
+            guard let note = RefusalNote(configuration.settings).text else { throw error }
+            printError(note)
+            throw CommandExit(code: ExitCode.failure)
+        }
+    }
+
+    private static func show(_ configuration: Configuration, _ invocation: Invocation) throws(TextFailure) {
+        let path = invocation.configPath
         guard let listen = configuration.settings.listen, let address = ListenAddress(listen.value) else {
             throw TextFailure(
                 text:
@@ -59,7 +68,7 @@ struct StatusCommand {
             throw TextFailure(
                 text:
                     "cannot reach the daemon at \(url): \(error.text). Is it running (systemctl status rfmd), and was it restarted after "
-                    + "http.listen was set?")
+                    + "http.listen was set? If it has refused to start, root or its own user sees the reason here")
         }
     }
 

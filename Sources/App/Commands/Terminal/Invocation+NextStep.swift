@@ -12,15 +12,17 @@ extension Invocation {
             flags.contains(name) ? ["--\(name)"] : all(name).flatMap { ["--\(name)", $0] }
         }
         let separator = operands.contains { $0.hasPrefix("-") && $0 != "-" } ? ["--"] : []
-        return ([NextStep.program] + (words + kept + separator + operands).map(ShellText.word)).joined(separator: " ")
+        return "\(NextStep.program) \(ShellText.line(words + kept + separator + operands))"
     }
 
-    /// The command that starts the daemon. It starts the systemd service if the machine runs systemd and the default
-    /// configuration path is in use.
-    var startCommand: String {
-        configPath == OptionTable.defaultConfig && access("/run/systemd/system", F_OK) == 0
-            ? "systemctl start rfmd" : suggestedCommand(["run"])
+    /// Whether the machine runs systemd, and the configuration is the service's. Its unit sets `RFMD_CONFIG`.
+    var isForService: Bool {
+        let servicePath = getenv("RFMD_CONFIG").map { String(cString: $0) } ?? OptionTable.defaultConfig
+        return configPath == servicePath && access("/run/systemd/system", F_OK) == 0
     }
+
+    /// The command that starts the daemon.
+    var startCommand: String { isForService ? "systemctl start rfmd" : suggestedCommand(["run"]) }
 
     var topCustomersStep: NextStep {
         NextStep(

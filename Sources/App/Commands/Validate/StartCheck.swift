@@ -11,8 +11,9 @@ import TextIO
 import Worker
 
 enum StartCheck {
-    case passed
-    case refused(String)
+    /// The daemon would start, and log these warnings.
+    case passed(warnings: [String])
+    case refused(Refusal)
     /// The brokers could not be asked, for this reason.
     case unavailable(String)
 
@@ -44,8 +45,8 @@ enum StartCheck {
         var delayReason = "\(kafka.bootstrap) did not respond in time"
         while result == nil && TrustedClock.monotonic() < deadline {
             switch lookup.poll() {
-            case .prepared?: result = .passed
-            case .refused(let text, _)?: result = .refused(text)
+            case .prepared(let topics, _)?: result = .passed(warnings: topics.warnings.map(\.message))
+            case .refused(let refusal)?: result = .refused(refusal)
             case .noBroker(let text)?: delayReason = text
             case .retrying?, nil: usleep(20_000)
             }

@@ -100,14 +100,19 @@ struct ValidateCommand {
             return nil
         }
         switch StartCheck.run(configuration) {
-        case .passed:
+        case .passed(let warnings):
+            for warning in warnings { printError("\(path): warning: \(warning)\n") }
             do {
                 let published = try VersionsTopic.read(configuration)
                 if !allowsEditing, let reason = published.edits.problemWithoutEditing { return refuse(reason) }
                 let lines = EditsCommand.list(published, configuration)
                 return lines.isEmpty ? "" : "\n\(lines.joined(separator: "\n"))\n"
             } catch { return allowsEditing ? "\nThe cockpit's edits cannot be read: \(error.text)\n" : "" }
-        case .refused(let reason): return refuse(reason)
+        case .refused(let refusal):
+            guard let repair = refusal.loss.map(RepairChoice.finder(configuration, invocation)) else {
+                return refuse(refusal.reason)
+            }
+            return refuse("\(refusal.reason)\n\n\(repair.text.dropLast())")
         case .unavailable(let reason):
             printError("\(path): \(isRequired ? "" : "warning: ")the topics were not checked: \(reason)\n")
             return isRequired ? nil : ""

@@ -73,6 +73,9 @@ package struct BackupFolder: Sendable {
         touch(recountMarker)
     }
 
+    /// The newest complete backup.
+    package var newest: String? { files.first { $0.kind.isEmpty }?.path }
+
     /// The newest backup, if there is no snapshot and no recount has followed it.
     var onlyState: String? {
         if Files.names(inFolder: snapshots)?.contains(where: { $0.hasSuffix(".snapshot") }) == true { return nil }

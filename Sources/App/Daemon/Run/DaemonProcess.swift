@@ -2,12 +2,14 @@
 import Codec
 import Config
 import Engine
+import Glibc
 import HTTPServer
 import KafkaTransport
 import Model
 import Settings
 import SnapshotStore
 import Telemetry
+import TextIO
 import Worker
 
 package struct DaemonProcess {
@@ -18,17 +20,19 @@ package struct DaemonProcess {
     private let startup: StartupNotifier
     private let signals: StopSignals
     private let reload: Reload
+    private let findRepair: @Sendable (Loss) -> Repair
     private let onReady: () -> Void
+    private var note: RefusalNote { RefusalNote(configuration.settings) }
 
     /// The main loop of a worker or of the intake (the mapping and repartition stage) counts as stalled if it has not
     /// completed an iteration for this many milliseconds.
     package static let stallLimitMilliseconds: Int64 = 20_000
     static let timeoutExtensionSeconds: UInt64 = 60
 
-    package init(_ configuration: Configuration, from path: String, allowsRebuild: Bool, onReady: @escaping () -> Void)
-    {
+    package init(_ configuration: Configuration, from path: String, allowsRebuild: Bool, findRepair: @escaping @Sendable (Loss) -> Repair, onReady: @escaping () -> Void) {
         self.configuration = configuration
         self.allowsRebuild = allowsRebuild
+        self.findRepair = findRepair
         self.onReady = onReady
         let logger = Logger()
         self.logger = logger
@@ -53,6 +57,7 @@ package struct DaemonProcess {
                 ("rules", configuration.version.digest.short), ("workers", String(settings.workers)),
             ])
         configuration.logWarnings(to: logger)
+        note.remove()
         do throws(Stop) {
             if let problem = ProcessSetup.checkResourceLimits() { throw .failed(problem) }
             let health = HealthEndpoints(stallLimitMilliseconds: DaemonProcess.stallLimitMilliseconds, configuration)
@@ -83,7 +88,8 @@ package struct DaemonProcess {
                 logger.notice(.stoppingBeforeStart, "stopping before the workers have started")
                 logger.notice(.stopped, "stopped")
                 return ExitCode.success
-            case .failed(let text, let exitCode): return fail(text, exitCode)
+            case .failed(let text): return fail([Refusal(text)])
+            case .refused(let refusal): return fail([refusal])
             }
         }
     }
@@ -91,13 +97,42 @@ package struct DaemonProcess {
     /// Why start-up was aborted before the workers started.
     private enum Stop: Error {
         case requested
-        case failed(String, exitCode: Int32 = ExitCode.failure)
+        case failed(String)
+        case refused(Refusal)
     }
 
-    private func fail(_ text: String, _ exitCode: Int32 = ExitCode.failure) -> Int32 {
-        logger.log(.error, .fatalError, "rfmd cannot continue", [("reason", text)], id: text)
-        notifier.status(text)
-        return exitCode
+    /// Logs each refusal, and returns the exit code. The gravest loss comes last, and only it names a command.
+    private func fail(_ refusals: [Refusal]) -> Int32 {
+        let gravest = refusals.compactMap(\.loss).max()
+        let repair = gravest.flatMap(awaitRepair)
+        let ordered = refusals.filter { $0.loss != gravest } + refusals.filter { $0.loss == gravest }
+        for (index, refusal) in ordered.enumerated() {
+            var fields = [("reason", refusal.reason)]
+            var status = refusal.reason
+            if let repair, index == ordered.count - 1 {
+                fields += [("cost", repair.cost), ("repair", repair.command)]
+                status += ". 'rfmd status' names the repair"
+            }
+            logger.log(.error, .fatalError, "rfmd cannot continue", fields, id: refusal.reason)
+            notifier.status(status)
+        }
+        note.write(ordered.map(\.reason), repair)
+        if let repair, isatty(STDERR_FILENO) == 1 { printError("\n\(repair.text)") }
+        return refusals.last?.exitCode ?? ExitCode.failure
+    }
+
+    /// Finding the repair may read a whole backup, so the main thread keeps systemd waiting in the meantime. Returns nil
+    /// on a stop signal.
+    private func awaitRepair(of loss: Loss) -> Repair? {
+        notifier.status("data is lost: looking for the repair")
+        let result = Mailbox<Repair>()
+        SystemThread.detached("repair") { [findRepair] in result.put(findRepair(loss)) }
+        while !signals.wait(milliseconds: 100) {
+            if let repair = result.take() { return repair }
+            notifier.watchdog()
+            notifier.extendTimeout(microseconds: DaemonProcess.timeoutExtensionSeconds * 1_000_000)
+        }
+        return nil
     }
 
     private var librdkafkaHandler: @Sendable (Int32, String, String) -> Void {
@@ -144,6 +179,7 @@ package struct DaemonProcess {
             admin = try client.admin { waitReporter.report($0) }
         } catch { throw .failed(error.text) }
         var preparation = TopicPreparation(configuration, admin)
+        preparation.lostTopicCheck?.allowsRebuild = allowsRebuild
         if !allowsRebuild {
             preparation.checkUpgrade = { [version = configuration.version, outputs = configuration.outputs, logger] in
                 UpgradeCheck.problem(shards: $0, version, outputs, client, storage, WorkerLog(logger: logger))
@@ -171,7 +207,7 @@ package struct DaemonProcess {
             case nil: continue
             case .noBroker(let text)?: waitReporter.reportAgain(text)
             case .retrying(let text)?: notifier.status("retrying: \(text)")
-            case .refused(let text, let exitCode)?: throw .failed(text, exitCode: exitCode)
+            case .refused(let refusal)?: throw .refused(refusal)
             case .prepared(let result, let cluster)?:
                 lookup.stop()
                 admin.close()
@@ -261,7 +297,7 @@ package struct DaemonProcess {
     }
 
     private func reportOutcome(_ endings: [WorkerEnding], _ totals: [(String, String)]) -> Int32 {
-        var code = ExitCode.success
+        var refusals: [Refusal] = []
         for ending in Set(endings.map { "\($0)" }).compactMap({ text in endings.first { "\($0)" == text } }) {
             switch ending {
             case .stopped: break
@@ -271,16 +307,20 @@ package struct DaemonProcess {
                     "stopped without a final commit; nothing is lost, because uncommitted records will be reprocessed at the next start",
                     [("reason", text)])
             case .fenced(let text):
-                code = fail(
+                let reason =
                     "fenced by another process with the instance name '\(configuration.instance)'. If such a process exists, give each process its own "
                         + "name with the 'instance' key. Otherwise, a slow network delivered a request twice: restart rfmd. Kafka reports: \(text)"
-                )
-            case .refused(let text), .defect(let text): code = fail(text)
-            case .misconfigured(let text): code = fail(text, ExitCode.configuration)
+                refusals.append(Refusal(reason))
+            case .refused(let text, let loss): refusals.append(Refusal(text, loss: loss))
+            case .defect(let text): refusals.append(Refusal(text))
+            case .misconfigured(let text): refusals.append(Refusal(text, exitCode: ExitCode.configuration))
             }
         }
-        if code == ExitCode.success { logger.notice(.stopped, "stopped", totals) }
-        return code
+        guard refusals.isEmpty else { return fail(refusals) }
+        // Another process with this configuration may have failed while this one ran.
+        note.remove()
+        logger.notice(.stopped, "stopped", totals)
+        return ExitCode.success
     }
 }
 

@@ -80,7 +80,7 @@ final class Reload {
             admin.poll()
             switch lookup.poll() {
             case .prepared?: apply(attempt.next)
-            case .refused(let text, _)?: reject([text])
+            case .refused(let refusal)?: reject([refusal.reason])
             case nil, .noBroker?, .retrying?:
                 if isOverdue { reject(["no broker is responding: cannot create the topics that the new rules need"]) }
             }

@@ -239,7 +239,7 @@ package final class Service: Sendable {
         for ending in allEndings {
             switch ending {
             case nil, .stopped?: continue
-            case .stoppedUncommitted(let text)?, .fenced(let text)?, .refused(let text)?,
+            case .stoppedUncommitted(let text)?, .fenced(let text)?, .refused(let text, _)?,
                 .misconfigured(let text)?, .defect(let text)?:
                 return text
             }

@@ -13,7 +13,7 @@ package final class TopicLookup {
         case noBroker(String)
         /// The check failed, but will be retried in case the brokers' metadata is incomplete.
         case retrying(String)
-        case refused(String, exitCode: Int32 = ExitCode.failure)
+        case refused(Refusal)
     }
 
     private let executor = ThreadExecutorFactory().makeExecutor("question", .normal)
@@ -58,16 +58,16 @@ package final class TopicLookup {
         case .failure(.transport(.retriable(let text))):
             retryAt = now + 500
             return .noBroker(text)
-        case .failure(.upgradeRefused(let text, let exitCode)): return .refused(text, exitCode: exitCode)
-        case .failure(.refused(let text)):
+        case .failure(.upgradeRefused(let refusal)): return .refused(refusal)
+        case .failure(.refused(let text, let loss)):
             let since = failingSince ?? now
-            if now - since >= TopicLookup.failureGraceMilliseconds { return .refused(text) }
+            if now - since >= TopicLookup.failureGraceMilliseconds { return .refused(Refusal(text, loss: loss)) }
             (failingSince, retryAt) = (since, now + 500)
             return .retrying(text)
         case .failure(.transport(.abort(let text))), .failure(.transport(.fenced(let text))),
             .failure(.transport(.missing(let text))), .failure(.transport(.fatal(let text))),
             .failure(.transport(.denied(let text))):
-            return .refused(text)
+            return .refused(Refusal(text))
         }
     }
 

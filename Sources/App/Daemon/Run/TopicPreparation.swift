@@ -15,17 +15,17 @@ import Worker
 package struct TopicPreparation: Sendable {
     /// A problem that prevents start-up.
     package enum Problem: Error {
-        case refused(String)
+        case refused(String, Loss? = nil)
         /// The existing state cannot be taken over. Trying again would only repeat a long replay.
-        case upgradeRefused(String, exitCode: Int32)
+        case upgradeRefused(Refusal)
         /// A request to the brokers failed. The caller retries if the failure is retriable.
         case transport(TransportFailure)
     }
 
     /// A problem that does not prevent start-up.
-    struct Warning: Equatable {
+    package struct Warning: Equatable {
         var code: LogCode
-        var message: String
+        package var message: String
     }
 
     package struct Result {
@@ -37,7 +37,7 @@ package struct TopicPreparation: Sendable {
         var maxInputMessageBytes: Int
         /// The largest record batch that all output topics accept, in bytes.
         var maxBatchBytes = Int.max
-        var warnings: [Warning] = []
+        package var warnings: [Warning] = []
 
         /// Raises `maxInputMessageBytes` to an input topic's `max.message.bytes`, because any of the topic's records
         /// may become a dead letter.
@@ -66,8 +66,8 @@ package struct TopicPreparation: Sendable {
     package var checkIdentity: @Sendable ([String: Int32]) -> Problem? = { _ in nil }
     /// Runs last, once the topics exist and every check has passed.
     var finish: @Sendable () throws(TransportFailure) -> Void = {}
-    /// Runs first, with the existing topics. Returns the reason if a restore is unfinished, or is needed.
-    var checkRestore: @Sendable ([String: Int32]) throws(TransportFailure) -> String? = { _ in nil }
+    /// Runs first, with the existing topics. 
+    var lostTopicCheck: LostTopicCheck?
     var retention: ErasureRetention?
     /// If this is false, the existing topics are only checked.
     package var createsTopics = true
@@ -81,9 +81,7 @@ package struct TopicPreparation: Sendable {
         do throws(TransportFailure) {
             let cluster = try admin.clusterID()
             let existing = try admin.topics()
-            if let problem = try checkRestore(existing) {
-                return .failure(.upgradeRefused(problem, exitCode: ExitCode.failure))
-            }
+            if let problem = try lostTopicCheck?.problem(existing) { return .failure(problem) }
             return try check(existing).map { ($0, cluster) }
         } catch { return .failure(.transport(error)) }
     }
@@ -99,7 +97,7 @@ package struct TopicPreparation: Sendable {
             try admin.grow(topic.name, to: partitions)
             for _ in 0..<Self.maxMetadataPolls where try admin.topics()[topic.name] != partitions { usleep(100_000) }
         }
-        if case .failure(.refused(let text)) = try check(existing) { throw TextFailure(text: text) }
+        if case .failure(.refused(let text, _)) = try check(existing) { throw TextFailure(text: text) }
     }
 
     private func check(_ existing: [String: Int32]) throws(TransportFailure) -> Swift.Result<Result, Problem> {
@@ -153,14 +151,13 @@ package struct TopicPreparation: Sendable {
             return .failure(
                 .refused(
                     "the input topic '\(inputs[0])' has \(result.partitions.counted("partition")), but '\(outputs.events)', which holds the events of other inputs, "
-                        + "has \(events): set intake: true on that input, or \(Worker.repartitionInstructions)"))
+                        + "has \(events): set intake: true on that input. To give rfmd more partitions, follow docs/tasks/move.md"))
         }
         if let journal = existing[outputs.journal], journal < result.partitions {
             return .failure(
                 .refused(
                     "the inputs have \(result.partitions.counted("partition")), but had \(journal) when the journal '\(outputs.journal)' was created: "
-                        + "customers no longer map to the partitions that hold their state. To continue, "
-                        + Worker.repartitionInstructions))
+                        + "customers no longer map to the partitions that hold their state", .partitioning))
         }
         if let eventPartitions, eventPartitions != result.partitions {
             let message =
@@ -344,20 +341,6 @@ extension TopicPreparation {
             ladders: configuration.possibleLadders, optionalOutputs: configuration.optionalOutputs,
             snapshotIntervalMilliseconds: configuration.settings.snapshots.interval, admin: admin)
         retention = ErasureRetention(configuration)
-        let client = ClientOptions(configuration, instance: configuration.instance)
-        checkRestore = { [outputs, folder = BackupFolder(configuration.settings)] existing throws(TransportFailure) in
-            let (journal, backup) = (existing.partitions(of: outputs.journal), folder.onlyState)
-            let hasVersions = existing[outputs.versions] != nil
-            // The journal is missing for a moment during a restore.
-            guard journal.isEmpty && hasVersions || backup != nil else { return nil }
-            let reader = try client.reader("marker", endsAtLastStableOffset: true)
-            if hasVersions, let problem = try RestoreMarker.problem(group: client.group, in: outputs.versions, reader) {
-                return problem
-            }
-            for partition in journal where try reader.range(of: partition).end > 0 { return nil }
-            return backup.map {
-                "there is no journal and no snapshot, but a backup: run 'rfmd restore \($0)', or 'rfmd recount' to start from the inputs alone"
-            }
-        }
+        lostTopicCheck = LostTopicCheck(configuration: configuration)
     }
 }

@@ -104,7 +104,7 @@ final class FollowedShard {
     private static func followError(_ failure: WorkerFailure) -> FollowError {
         switch failure {
         case .transport(let failure): FollowError(reason: failure.text)
-        case .refused(let text), .misconfigured(let text), .defect(let text): FollowError(reason: text)
+        case .refused(let text, _), .misconfigured(let text), .defect(let text): FollowError(reason: text)
         }
     }
 

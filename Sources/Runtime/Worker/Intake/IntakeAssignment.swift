@@ -147,8 +147,7 @@ final class IntakeAssignment {
             }
         } catch { throw .transport(error) }
         throw .refused(
-            "the topic '\(events)' was deleted, but '\(stateTopic)' shows that the intake wrote events to it. To read all sources again, "
-                + "delete '\(stateTopic)' too, or configure different topics (outputs.topics: events, intake)")
+            "the topic '\(events)' was deleted, but '\(stateTopic)' shows that the intake wrote events to it", .topic)
     }
 
     private static func begin(
@@ -271,9 +270,7 @@ final class IntakeAssignment {
             position < range.first
             ? "\(partition.describeDeletion(of: position..<range.first)) before the intake had read \(pronoun): raise the topic's retention.ms"
             : "\(partition) ends at offset \(range.end), but was read up to \(position): it was deleted and recreated, or has lost records"
-        throw .refused(
-            "\(lost). \(gap). 'rfmd run --rebuild' accepts the loss and continues with the remaining records. After a move to new topics, use 'rfmd restore FILE'"
-        )
+        throw .refused("\(lost). \(gap)", position < range.first ? .unreadRecords : .source)
     }
 
     /// The worker index that identifies the intake in log events. Real workers count from 0.
@@ -318,7 +315,7 @@ final class IntakeAssignment {
             switch error {
             case .transport(.missing(let text)): throw .missing("a source has new partitions: \(text)")
             case .transport(let failure): throw failure
-            case .refused(let text), .misconfigured(let text), .defect(let text): throw .fatal(text)
+            case .refused(let text, _), .misconfigured(let text), .defect(let text): throw .fatal(text)
             }
         }
     }

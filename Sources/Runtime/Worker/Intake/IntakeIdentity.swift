@@ -29,6 +29,8 @@ final class IntakeIdentity {
     private var nextLedgerReadAt = Int64.min
     private var nextPeriodAt = Int64.min
     private var stalledReminder = Reminder()
+    /// When this intake first looked for stalled merges, in elapsed ms.
+    private var watchingSince: Int64?
 
     /// How long a merge may stay open before it is logged as stalled, in ms.
     private static let stalledMilliseconds: Int64 = 60_000
@@ -42,11 +44,12 @@ final class IntakeIdentity {
             )
         }
         if state.hasErased && erased.isEmpty {
+            if options.erasure == nil {
+                throw .refused(
+                    "customers have been erased, and their data could reappear: add 'erasure' to the configuration")
+            }
             throw .refused(
-                options.erasure == nil
-                    ? "customers have been erased, and their data could reappear: add 'erasure' to the configuration"
-                    : "the topic '\(options.topics.erased)' has lost its records, so erased customers could reappear. Restore the topic, or run 'rfmd recount' and erase those customers again"
-            )
+                "the topic '\(options.topics.erased)' has lost its records, so erased customers could reappear", .topic)
         }
         if options.identity == nil && options.erasure == nil { return nil }
         router = CustomerRouter(
@@ -100,6 +103,8 @@ final class IntakeIdentity {
 
     /// Returns a log event if a merge has been open for too long and a reminder is due.
     func stalledEvent(now: Int64, elapsed: Int64) -> WorkerEvent? {
+        let watched = elapsed - (watchingSince ?? elapsed)
+        watchingSince = watchingSince ?? elapsed
         guard let since = oldestOpenMerge, now - since > IntakeIdentity.stalledMilliseconds else {
             _ = stalledReminder.end()
             return nil
@@ -107,6 +112,8 @@ final class IntakeIdentity {
         guard stalledReminder.isDue(at: elapsed) else { return nil }
         // Request the states again, because a shard that was rebuilt may have lost the first request.
         repeatsOpenMerges = true
+        // A merge that was open in a backup, or when rfmd stopped, is old although no shard has kept it waiting.
+        guard watched >= IntakeIdentity.stalledMilliseconds else { return nil }
         return .mergesStalled(count: router.aliases.openMerges.count, milliseconds: now - since)
     }
 

@@ -145,7 +145,6 @@ final class WorkerSession {
         guard let added = partitions.filter({ $0.partition >= expectedCount }).map(\.topic).min() else { return }
         throw .refused(
             "the input topic '\(added)' now has more than \(expectedCount.counted("partition")), so customers no longer map to the "
-                + "partitions that hold their state. Kafka cannot remove partitions: give all inputs the same partition count, "
-                + Worker.repartitionInstructions)
+                + "partitions that hold their state. Kafka cannot remove partitions, so first give all inputs the same count", .partitioning)
     }
 }

@@ -81,7 +81,7 @@ package struct CommittedShards {
         switch error {
         case RecoveryError.failure(let cause): failure(cause)
         case WorkerFailure.transport(let cause): cause
-        case RecoveryError.lost(let text), RecoveryError.otherEngine(let text), WorkerFailure.refused(let text):
+        case RecoveryError.lost(let text), RecoveryError.otherEngine(let text), WorkerFailure.refused(let text, _):
             .denied(text)
         default: error as? TransportFailure ?? .fatal("\(error)")
         }

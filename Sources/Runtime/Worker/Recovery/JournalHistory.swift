@@ -89,7 +89,7 @@ struct JournalHistory {
             }
             throw .refused(
                 "\(partition), offset \(entry.offset): batch \(entry.record.batch) does not follow batch \(previous.record.batch): "
-                    + "another client wrote to the journal or deleted records from it. To rebuild the state from the inputs, \(Worker.resetInstructions)"
+                    + "another client wrote to the journal or deleted records from it", .topic
             )
         }
     }

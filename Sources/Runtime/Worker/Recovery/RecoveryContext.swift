@@ -89,8 +89,7 @@ struct RecoveryContext {
                 throw .failure(
                     .refused(
                         "\(partition) ends at offset \(range.end), but was read up to \(offset): it was deleted and recreated, or has lost records. "
-                            + "Continuing would mix its new records with the old ones. To rebuild the state from the inputs, \(Worker.resetInstructions)"
-                    ))
+                            + "Continuing would mix its new records with the old ones", .topic))
             }
             do throws(TransportFailure) { try pause() } catch { throw .failure(.transport(error)) }
         }

@@ -27,8 +27,8 @@ extension ShardRecovery {
         return (shard, source)
     }
 
-    private func refusal(_ reason: String) -> RecoveryError {
-        .failure(.refused("shard \(restore.index) cannot be recovered: \(reason)"))
+    private func refusal(_ reason: String, _ loss: Loss? = nil) -> RecoveryError {
+        .failure(.refused("shard \(restore.index) cannot be recovered: \(reason)", loss))
     }
 
     private typealias Published = (source: JournalRecord, first: JournalRecord, snapshot: SnapshotIdentity)
@@ -51,9 +51,7 @@ extension ShardRecovery {
             }
         }
         guard let backup else { return nil }
-        throw refusal(
-            "it would start from nothing, because --rebuild cannot use the newest backup: run "
-                + "'rfmd restore \(backup.path)', or move the backups out of their folder to accept the loss")
+        throw refusal("it would start from nothing, because --rebuild cannot use the backup \(backup.path)", .topic)
     }
 
     /// Brings a state up to date as far as possible, and publishes it as batch 1. All effects on the way are discarded.

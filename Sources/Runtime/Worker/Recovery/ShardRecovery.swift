@@ -129,10 +129,7 @@ struct ShardRecovery {
                 .refused(
                     "\(partition): the group's committed offset is \(committedOffset), but the journal's is \(offset) (batch \(last.batch)). Someone "
                         + "may have changed the offset. If it is ahead of the journal, the brokers may instead have lost the latest journal records, and the output "
-                        + "for the records in between will be sent again. Stop every rfmd instance in this group, wait until the group is empty "
-                        + "(session.timeout.ms, 45 s by default), and reset the offset: "
-                        + "kafka-consumer-groups.sh --bootstrap-server \(options.bootstrap) --group \(options.group) "
-                        + "--topic \(topic):\(last.shard) --reset-offsets --to-offset \(offset) --execute"))
+                        + "for the records in between will be sent again", .committedOffsets))
         }
     }
 

@@ -17,6 +17,7 @@ struct ShardRestore {
     /// The error from a snapshot that is unreadable now but may be readable later. While this is set, the state is not
     /// considered lost.
     private(set) var transientFailure: SnapshotFailure?
+    private var lacksUnreadRecords = false
 
     /// `listing` holds the contents of this shard's snapshot directory.
     init(
@@ -59,16 +60,17 @@ struct ShardRestore {
         return (shard, .genesis)
     }
 
-    /// Returns the error to report when the state is lost, including the steps that the operator can take.
+    /// Returns the error to report when the state cannot be restored. It is no loss while a snapshot may become readable.
     func refusal(lost reason: String) -> WorkerFailure {
-        let remedy = transientFailure.map {
-            "A snapshot that may contain the missing state cannot be read: \($0.text). Fix that problem or delete the file, then start rfmd again"
-        }
-        return .refused("shard \(index) cannot be recovered: \(reason). \(remedy ?? Worker.rebuildInstructions)")
+        let text = "shard \(index) cannot be recovered: \(reason)"
+        guard let failure = transientFailure else { return .refused(text, lacksUnreadRecords ? .unreadRecords : .shard) }
+        return .refused(
+            "\(text). A snapshot that may contain the missing state cannot be read: \(failure.text). Fix that problem or delete the file, then start rfmd again"
+        )
     }
 
     /// Checks that no configured input was recreated, and that retention has not deleted any unread records.
-    func checkUnreadRecords(_ last: JournalRecord) throws(RecoveryError) {
+    mutating func checkUnreadRecords(_ last: JournalRecord) throws(RecoveryError) {
         var lost: String?
         for topic in context.versions.configured.version.mappings.map(\.topic) {
             guard let offset = last.offsets[topic] else { continue }
@@ -79,6 +81,7 @@ struct ShardRestore {
                 lost = "\(partition.describeDeletion(of: offset..<first)) before \(pronoun) read"
             }
         }
+        lacksUnreadRecords = lost != nil
         if let lost { throw .lost(lost) }
     }
 

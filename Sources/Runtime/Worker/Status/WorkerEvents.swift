@@ -106,8 +106,8 @@ package enum WorkerEnding: Sendable, Equatable {
     case stoppedUncommitted(String)
     /// Another process with the same instance name has taken over.
     case fenced(String)
-    /// Continuing would lose or corrupt data. The message describes the problem and how to resolve it.
-    case refused(String)
+    /// Continuing would lose or corrupt data. See `WorkerFailure.refused`.
+    case refused(String, Loss? = nil)
     /// The configured rules are incompatible with the active ones. The message says why, and how to resolve it.
     case misconfigured(String)
     /// A replayed batch differs from the committed one, which is a bug.

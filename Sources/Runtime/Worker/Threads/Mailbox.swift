@@ -2,12 +2,14 @@
 import Synchronization
 
 /// Holds at most one value. A new value replaces one that has not been taken yet.
-final class Mailbox<Value: Sendable>: Sendable {
+package final class Mailbox<Value: Sendable>: Sendable {
     private let value = Mutex<Value?>(nil)
 
-    func put(_ new: Value) { value.withLock { $0 = new } }
+    package init() {}
 
-    func take() -> Value? {
+    package func put(_ new: Value) { value.withLock { $0 = new } }
+
+    package func take() -> Value? {
         value.withLock { value in
             defer { value = nil }
             return value

@@ -1,0 +1,49 @@
+// Spells the commands of a repair for this machine, so that they can be pasted into any shell in any folder.
+import Glibc
+import Options
+import TextIO
+
+struct OperatorCommands: Sendable {
+    /// The words before the name of a command, already quoted.
+    var program = "rfmd"
+    /// Nil for the default file.
+    var configPath: String?
+    /// The units to start after a repair, or nil if systemd does not run this daemon.
+    var units: [String]?
+
+    private static let otherUnits = ["rfmd-cockpit", "rfmd-deliver"]
+
+    func rfmd(_ words: [String]) -> String {
+        "\(program) \(ShellText.line(words + (configPath.map { ["--config", $0] } ?? [])))"
+    }
+
+    /// Joins `steps` so that the first failure ends them. Under systemd, it stops and starts the services around them.
+    func whileStopped(_ steps: [String]) -> String {
+        guard let units else { return steps.joined(separator: " && ") }
+        let stop = ShellText.line(["systemctl", "stop", "rfmd"] + Self.otherUnits)
+        let start = ShellText.line(["systemctl", "start"] + units)
+        return "systemctl reset-failed rfmd; " + ([stop] + steps + [start]).joined(separator: " && ")
+    }
+
+    /// Starts the daemon once with `--rebuild`. The option must not stay, or it would accept later losses too.
+    var rebuild: String {
+        if units == nil { return rfmd(["run", "--rebuild"]) }
+        return "echo RFMD_OPTS=--rebuild >> /etc/default/rfmd; systemctl reset-failed rfmd; systemctl restart rfmd; "
+            + "sed -i '/^RFMD_OPTS=--rebuild$/d' /etc/default/rfmd"
+    }
+}
+
+extension OperatorCommands {
+    init(_ invocation: Invocation) {
+        // Symbolic links stay, because their targets may change before the command is run.
+        func absolute(_ path: String) -> String { path.hasPrefix("/") ? path : "\(resolvedPath(".") ?? ".")/\(path)" }
+        let name = CommandLine.arguments.first ?? "rfmd"
+        program = ShellText.word(name.contains("/") ? absolute(name) : name)
+        configPath = invocation.configPath == OptionTable.defaultConfig ? nil : absolute(invocation.configPath)
+        guard invocation.isForService else { return }
+        let enabled = Files.names(inFolder: "/etc/systemd/system/multi-user.target.wants") ?? []
+        units = ["rfmd"] + Self.otherUnits.filter { enabled.contains("\($0).service") }
+        // The service's own folder of credentials vanishes when it stops. This is the one that the manual sets up.
+        if getenv("CREDENTIALS_DIRECTORY") != nil { program = "CREDENTIALS_DIRECTORY=/etc/rfmd/credentials \(program)" }
+    }
+}

@@ -1,0 +1,38 @@
+// Looks at this machine and at the brokers for what a `RepairChoice` needs to know.
+import Backup
+import Config
+import Daemon
+import Model
+import Options
+import Settings
+import SnapshotStore
+import Worker
+
+extension RepairChoice {
+    /// Returns the function that names the repair of a loss. It may read the whole state, and changes nothing.
+    static func finder(_ configuration: Configuration, _ invocation: Invocation) -> @Sendable (Loss) -> Repair {
+        let commands = OperatorCommands(invocation)
+        return { loss in RepairChoice(configuration, commands).repair(of: loss) { rehearse(configuration) } }
+    }
+
+    private init(_ configuration: Configuration, _ commands: OperatorCommands) {
+        let (kafka, folder) = (configuration.settings.kafka, BackupFolder(configuration.settings))
+        self.init(
+            commands: commands, bootstrap: kafka.bootstrap, group: kafka.group,
+            sessionSeconds: configuration.sessionTimeoutMilliseconds / 1_000 + 1)
+        (hasBackupFolder, hasBackup) = (folder.path != nil, folder.newest != nil)
+        hasSnapshots = configuration.hasSnapshots
+        (hasIdentity, hasErasure) = (configuration.identity != nil, configuration.erasure != nil)
+        emitsFromFirstStart = configuration.emitFrom == nil
+    }
+
+    /// Asking the restore itself ensures that the named command accepts what it finds.
+    private static func rehearse(_ configuration: Configuration) -> Rehearsal {
+        do {
+            guard let path = BackupFolder(configuration.settings).newest else { return .nothingToRestore }
+            let ports = try KafkaRestorePorts(configuration)
+            let plan = try Restore(ports.options, ports, open: { try BackupReader(path: path) }).plan
+            return .planned(time: plan.backup.time, losses: plan.losses, doubts: plan.doubts)
+        } catch { return .failed(failureText(error)) }
+    }
+}

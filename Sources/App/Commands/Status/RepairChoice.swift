@@ -1,0 +1,103 @@
+// Chooses the one command that repairs a loss, from what has survived it (docs/tasks/recover.md). It never chooses a
+// command that discards state while another could keep it.
+import Daemon
+import Model
+import TextIO
+import Worker
+
+struct RepairChoice: Sendable {
+    /// What `rfmd restore` without a file would do.
+    enum Rehearsal: Sendable {
+        case nothingToRestore
+        /// `losses` are certain and need `--accept-loss`, and `doubts` are possible.
+        case planned(time: Int64, losses: [String], doubts: [String])
+        /// There is something to restore, but the plan could not be made, for example for lack of an ACL.
+        case failed(String)
+    }
+
+    var commands: OperatorCommands
+    var bootstrap: String
+    var group: String
+    /// How long a stopped instance stays in the group.
+    var sessionSeconds: Int64
+    var hasBackupFolder = false
+    /// Whether `backup.folder` holds a backup.
+    var hasBackup = false
+    var hasSnapshots = false
+    var hasIdentity = false
+    var hasErasure = false
+    /// A recount refuses any other `emit_from`.
+    var emitsFromFirstStart = true
+
+    /// `rehearse` reads the whole state, so it is called only if a restore may be the answer.
+    func repair(of loss: Loss, rehearse: () -> Rehearsal) -> Repair {
+        switch loss {
+        case .committedOffsets: return forgetOffsets
+        case .partitioning: return move
+        case .unreadRecords: return rebuild(losing: "only the records that were deleted before rfmd had read them")
+        case .shard:
+            // A rebuild uses the snapshots too, and unlike a restore it leaves the intake's topics as they are.
+            if hasBackup, let restore = restore(rehearse()) { return restore }
+            // Erasure trims the intake's output, from which a rebuild reads. The inputs reach further back.
+            if hasErasure && !hasSnapshots { return recount }
+            return rebuild(losing: "what neither a snapshot nor an input holds. \(Self.backupElsewhere)")
+        case .source:
+            return restore(rehearse()) ?? rebuild(losing: "the records of the former topic that rfmd had not read")
+        case .topic: return restore(rehearse()) ?? recount
+        }
+    }
+
+    private static let backupElsewhere =
+        "rfmd found no intact backup in backup.folder: if you keep one elsewhere, run 'rfmd restore FILE' instead"
+
+    /// Without committed offsets, every shard continues from its journal. A reset would take one command a partition.
+    private var forgetOffsets: Repair {
+        let deletion = ["kafka-consumer-groups.sh", "--bootstrap-server", bootstrap, "--delete", "--group", group]
+        return Repair(
+            command: commands.whileStopped(["sleep \(sessionSeconds)", ShellText.line(deletion)]),
+            cost: "This loses nothing, because the journal has the offsets too. The sleep lets the group become empty.")
+    }
+
+    private var move: Repair {
+        let file = hasBackupFolder ? [] : ["move.rfmbackup"]
+        return Repair(
+            command: commands.whileStopped([commands.rfmd(["backup"] + file), commands.rfmd(["restore"] + file)]),
+            cost: "This loses nothing: it moves the customers to their new partitions.")
+    }
+
+    private func rebuild(losing loss: String) -> Repair {
+        Repair(command: commands.rebuild, cost: "This loses \(loss).")
+    }
+
+    private func restore(_ rehearsal: Rehearsal) -> Repair? {
+        var words = ["restore"]
+        let outcome: String
+        switch rehearsal {
+        case .nothingToRestore: return nil
+        case .failed(let reason): outcome = "restores the newest state, but rfmd could not check what it lacks: \(reason)"
+        case .planned(let time, let losses, let doubts):
+            let start = "restores the state of \(CivilTime.text(time))"
+            if !losses.isEmpty {
+                words.append("--accept-loss")
+                outcome = "\(start), and loses: \(losses.joined(separator: "; "))"
+            } else if !doubts.isEmpty {
+                outcome = "\(start), and may lose: \(doubts.joined(separator: "; "))"
+            } else {
+                outcome = "\(start), and loses no record, because the inputs reach back that far"
+            }
+        }
+        return Repair(
+            command: commands.whileStopped([commands.rfmd(words)]),
+            cost: "This \(outcome). It shows its whole plan, and asks before it changes anything.")
+    }
+
+    private var recount: Repair {
+        let words = ["recount", "--accept-loss"] + (hasIdentity ? ["--keep-merges"] : [])
+        let preparation = emitsFromFirstStart ? "" : "First set emit_from: first-start in the configuration. "
+        let erasures = hasErasure ? ", and you may have to repeat erasures" : ""
+        return Repair(
+            command: commands.whileStopped([commands.rfmd(words)]),
+            cost: "\(preparation)This loses whatever the inputs no longer hold, such as imported orders\(erasures). "
+                + "\(Self.backupElsewhere).")
+    }
+}

@@ -1,0 +1,68 @@
+// Notices an unfinished restore, and lost topics that a start would quietly create anew. It runs before anything is
+// written, so that a wrong `kafka.bootstrap` leaves no trace, and a repair finds everything as the accident left it.
+import Config
+import KafkaTransport
+import Settings
+import SnapshotStore
+import Worker
+
+struct LostTopicCheck: Sendable {
+    let configuration: Configuration
+    /// `--rebuild` accepts that the intake reads all sources again. It cannot make up for the other losses.
+    var allowsRebuild = false
+
+    /// `existing` holds the partition count of each topic.
+    func problem(_ existing: [String: Int32]) throws(TransportFailure) -> TopicPreparation.Problem? {
+        let (outputs, client) = (configuration.outputs, ClientOptions(configuration, instance: configuration.instance))
+        let loss = try loss(existing, client)
+        // During a restore, topics are missing for a moment.
+        if existing[outputs.versions] != nil && (loss != nil || existing[outputs.journal] == nil) {
+            let reader = try client.reader("marker", endsAtLastStableOffset: true)
+            defer { reader.close() }
+            if let problem = try RestoreMarker.problem(group: client.group, in: outputs.versions, reader) {
+                return .upgradeRefused(Refusal(problem))
+            }
+        }
+        // No repair works without the inputs, so the operator is first told to create them.
+        guard let loss, configuration.inputTopics.allSatisfy({ existing[$0] != nil }) else { return nil }
+        return .refused(loss, .topic)
+    }
+
+    /// Describes what is lost, if anything is.
+    private func loss(_ existing: [String: Int32], _ client: ClientOptions) throws(TransportFailure) -> String? {
+        let outputs = configuration.outputs
+        let reader = try client.reader("loss-check")
+        defer { reader.close() }
+        func isEmpty(_ topic: String) throws(TransportFailure) -> Bool {
+            for partition in existing.partitions(of: topic) {
+                // A topic that was created a moment ago may be unknown to its leader.
+                do throws(TransportFailure) { if try reader.range(of: partition).end > 0 { return false } } catch {
+                    if case .missing(let text) = error { throw .retriable(text) }
+                    throw error
+                }
+            }
+            return true
+        }
+        if try isEmpty(outputs.versions) && configuration.hasSnapshots && isEmpty(outputs.journal) {
+            return "there is no journal, but snapshots: \(client.bootstrap) has no record in '\(outputs.journal)' or "
+                + "'\(outputs.versions)', so the cluster is lost, unless kafka.bootstrap or outputs.topics is wrong"
+        }
+        if try BackupFolder(configuration.settings).onlyState != nil && isEmpty(outputs.journal) {
+            return "there is no journal and no snapshot, but a backup"
+        }
+        let checksIntake = !configuration.sources.isEmpty && !allowsRebuild
+        if try checksIntake && isEmpty(outputs.intake) && !isEmpty(outputs.events) && !isEmpty(outputs.journal) {
+            return "the topic '\(outputs.intake)' has lost its records, so the intake would forget all merges, and "
+                + "read its sources a second time"
+        }
+        return nil
+    }
+}
+
+extension Configuration {
+    /// Whether this machine has any snapshot of the group.
+    package var hasSnapshots: Bool {
+        let storage = try? FileSnapshotStorage(following: settings.snapshots.folder.value, diagnosticsFolder: "")
+        return (try? storage?.names(ofGroup: settings.kafka.group))?.isEmpty == false
+    }
+}

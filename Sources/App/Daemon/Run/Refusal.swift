@@ -1,0 +1,53 @@
+// Why the daemon cannot continue, and the note in which it leaves that reason for `rfmd status`.
+import Config
+import Glibc
+import Model
+import Settings
+import TextIO
+import Worker
+
+package struct Refusal: Sendable {
+    package var reason: String
+    package var exitCode: Int32
+    /// Set if the remedy is a `Repair`. Otherwise `reason` ends with the remedy.
+    package var loss: Loss?
+
+    package init(_ reason: String, exitCode: Int32 = ExitCode.failure, loss: Loss? = nil) {
+        (self.reason, self.exitCode, self.loss) = (reason, exitCode, loss)
+    }
+}
+
+/// The one thing to do about a loss.
+package struct Repair: Sendable, Equatable {
+    /// A shell command line that works as it is, from any folder.
+    package var command: String
+    /// A sentence on what the command loses.
+    package var cost: String
+
+    package init(command: String, cost: String) { (self.command, self.cost) = (command, cost) }
+
+    /// The repair as a paragraph, with the command on a line of its own.
+    package var text: String { "To repair this, run:\n\n  \(command)\n\n\(TextTable.wrapped(cost, indent: 0))\n" }
+}
+
+/// A text file in the snapshot folder that exists from a fatal error until the next start, restore or recount.
+package struct RefusalNote {
+    private let path: String
+
+    package init(_ settings: Settings) {
+        path = "\(settings.snapshots.folder.value)/.\(settings.kafka.group.percentEncoded)-last-refusal"
+    }
+
+    /// Nil if there is no note, or if this user may not read it.
+    package var text: String? { Files.contents(of: path) }
+
+    /// A failure is ignored: the folder may be the very reason for the refusal, and the log says the same.
+    func write(_ reasons: [String], _ repair: Repair?) {
+        var text = "rfmd stopped at \(CivilTime.text(TrustedClock().now())), because it cannot continue:\n\n"
+        for reason in reasons { text += "  \(TextTable.wrapped(ShellText.escaped(reason), indent: 2))\n\n" }
+        text += repair?.text ?? "Fix that, and start rfmd again.\n"
+        try? AtomicFile(path).write { $0.buffer.append(text: text) }
+    }
+
+    package func remove() { unlink(path) }
+}
