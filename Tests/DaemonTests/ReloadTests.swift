@@ -40,16 +40,39 @@ import Worker
 
     @Test(arguments: [
         ("instance: a", "instance: c", "instance"), ("b:9092", "b:9093", "kafka.bootstrap"),
-        ("group: g", "group: h", "kafka.group"), ("client.rack: x", "client.rack: y", "kafka.properties"),
+        ("client.rack: x", "client.rack: y", "kafka.properties"),
         ("http://r", "http://s", "schema_registry"), (":9469", ":9470", "http.listen"),
         ("topic: direct", "topic: other", "inputs"), ("direct }", "direct, intake: true }", "inputs"),
         ("tier: tiers", "tier: other", "outputs.topics"), ("structured", "binary", "outputs.format"),
         ("every: 1m", "every: 2m", "snapshots"), ("keep: 2", "keep: 3", "snapshots"),
-        ("workers: 1", "workers: 2", "workers"), ("workers: 1", "partitions: 3", "partitions"),
-        ("emit_from: earliest", "emit_from: first-start", "emit_from"),
+        ("workers: 1", "workers: 2", "workers"),
     ]) func keysThatRequireARestartAreReported(old: String, new: String, key: String) throws {
         let keys = try load([(old, new)]).keysRequiringRestart(after: load([]))
         #expect(keys.count == 1 && keys[0].hasPrefix(key), "\(keys)")
+    }
+
+    /// The daemon's topics have 12 partitions.
+    private func problems(_ changes: (String, String)...) throws -> [String] {
+        let running = try load([])
+        return try load(changes).reloadProblems(after: running, writingTo: running.outputs, partitions: 12)
+    }
+
+    @Test(arguments: [
+        ("workers: 1", "partitions: 3", "'partitions: 3' needs a move, because the topics have 12"),
+        ("emit_from: earliest", "emit_from: first-start", "emit_from is fixed at the first start"),
+        ("group: g", "group: h", "take the state along as docs/tasks/move.md"),
+        ("tier: tiers", "tier: tiers, journal: other", "take the state along as docs/tasks/move.md"),
+        ("folder: /tmp", "folder: /var/tmp", "move everything in /tmp to /var/tmp"),
+    ]) func noRestartIsAdvisedWhereItWouldNotHelp(old: String, new: String, advice: String) throws {
+        let found = try problems((old, new), ("instance: a", "instance: b"))
+        #expect(found.count == 1 && found[0].contains(advice) && !found[0].contains("Restart rfmd"), "\(found)")
+    }
+
+    @Test func aRestartIsAdvisedWhereItHelps() throws {
+        let advice = "these keys are only read at start-up: workers. Restart rfmd, or revert them"
+        #expect(try problems(("workers: 1", "workers: 2")) == [advice])
+        #expect(try problems(("b:9092", "c:9092")).first?.contains("another cluster, follow docs/tasks/move.md") == true)
+        #expect(try problems(("workers: 1", "partitions: 12")) == [])
     }
 
     /// Moving a line or spelling out a default value does not count as a change.

@@ -1,10 +1,52 @@
-// Finds the configuration changes that a reload cannot apply, because their keys are read only at startup.
+// Finds the configuration changes that a reload cannot apply, and says what applies them instead.
 import Codec
 import Intake
 import Settings
 import Worker
 
 extension Configuration {
+    /// Returns why a daemon that runs with `running` cannot reload this configuration. `started` and `partitions`
+    /// describe the topics that it writes to.
+    package func reloadProblems(after running: Configuration, writingTo started: OutputTopics, partitions: Int32)
+        -> [String]
+    {
+        let problems = changesBeyondRestart(after: running, partitions: partitions)
+        let keys = keysRequiringRestart(after: running, writingTo: started)
+        // A restart would apply the other changes too, so it is advised only once they are gone.
+        if !problems.isEmpty || keys.isEmpty { return problems }
+        let advice = "these keys are only read at start-up: \(keys.joined(separator: ", ")). Restart rfmd, or revert them"
+        if settings.kafka.bootstrap == running.settings.kafka.bootstrap { return [advice] }
+        return ["\(advice). If the new brokers are another cluster, follow docs/tasks/move.md instead"]
+    }
+
+    /// Describes the changes that a restart would ignore, or after which it would not find the state.
+    private func changesBeyondRestart(after running: Configuration, partitions: Int32) -> [String] {
+        var problems: [String] = []
+        if let wanted = eventPartitions, wanted != running.eventPartitions, wanted != partitions {
+            problems.append(
+                "'partitions: \(wanted)' needs a move, because the topics have \(partitions) and a restart ignores it: "
+                    + "follow docs/tasks/move.md, or revert it")
+        }
+        if writtenEmitFrom != running.writtenEmitFrom {
+            problems.append("emit_from is fixed at the first start, and a restart ignores it: revert it")
+        }
+        if stateNames != running.stateNames {
+            problems.append(
+                "a restart would not find the state under the new kafka.group or outputs.topics: revert them, or take "
+                    + "the state along as docs/tasks/move.md describes")
+        }
+        let (old, new) = (running.settings.snapshots.folder.value, settings.snapshots.folder.value)
+        if old != new {
+            problems.append(
+                "a restart would not find the snapshots in the new snapshots.folder: stop rfmd, move everything in "
+                    + "\(old) to \(new), and start rfmd again")
+        }
+        return problems
+    }
+
+    /// The names under which Kafka holds the state.
+    private var stateNames: [String] { [settings.kafka.group, outputs.journal, outputs.versions] }
+
     /// Returns the keys that differ from `running` and require a restart. Rules and input mappings can be reloaded. The
     /// keys of `cockpit`, `deliver` and `destinations` that only other processes read are not compared. `started`
     /// holds the topic names that the process started with and still writes to. They can differ from those in
@@ -17,7 +59,6 @@ extension Configuration {
         }
         compare("instance") { $0.settings.instance?.value }
         compare("kafka.bootstrap") { $0.settings.kafka.bootstrap }
-        compare("kafka.group") { $0.settings.kafka.group }
         compare("kafka.properties") {
             $0.settings.kafka.properties.map { [$0.name, $0.value.value] }.sorted { $0[0] < $1[0] }
         }
@@ -47,13 +88,8 @@ extension Configuration {
             keys.append("outputs.topics")
         }
         compare("outputs.format") { $0.settings.outputs.format }
-        compare("snapshots") { configuration in
-            let snapshots = configuration.settings.snapshots
-            return [snapshots.folder.value, String(snapshots.interval), String(snapshots.keep)]
-        }
+        compare("snapshots") { [$0.settings.snapshots.interval, Int64($0.settings.snapshots.keep)] }
         compare("workers") { $0.settings.workers }
-        compare("partitions") { $0.settings.partitions }
-        compare("emit_from") { $0.writtenEmitFrom }
         return keys
     }
 

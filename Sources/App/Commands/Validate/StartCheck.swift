@@ -13,7 +13,7 @@ import Worker
 enum StartCheck {
     /// The daemon would start, and log these warnings.
     case passed(warnings: [String])
-    case refused(Refusal)
+    case refused(DaemonRefusal)
     /// The brokers could not be asked, for this reason.
     case unavailable(String)
 

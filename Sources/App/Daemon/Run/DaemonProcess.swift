@@ -88,7 +88,7 @@ package struct DaemonProcess {
                 logger.notice(.stoppingBeforeStart, "stopping before the workers have started")
                 logger.notice(.stopped, "stopped")
                 return ExitCode.success
-            case .failed(let text): return fail([Refusal(text)])
+            case .failed(let text): return fail([DaemonRefusal(text)])
             case .refused(let refusal): return fail([refusal])
             }
         }
@@ -98,11 +98,11 @@ package struct DaemonProcess {
     private enum Stop: Error {
         case requested
         case failed(String)
-        case refused(Refusal)
+        case refused(DaemonRefusal)
     }
 
     /// Logs each refusal, and returns the exit code. The gravest loss comes last, and only it names a command.
-    private func fail(_ refusals: [Refusal]) -> Int32 {
+    private func fail(_ refusals: [DaemonRefusal]) -> Int32 {
         let gravest = refusals.compactMap(\.loss).max()
         let repair = gravest.flatMap(awaitRepair)
         let ordered = refusals.filter { $0.loss != gravest } + refusals.filter { $0.loss == gravest }
@@ -297,7 +297,7 @@ package struct DaemonProcess {
     }
 
     private func reportOutcome(_ endings: [WorkerEnding], _ totals: [(String, String)]) -> Int32 {
-        var refusals: [Refusal] = []
+        var refusals: [DaemonRefusal] = []
         for ending in Set(endings.map { "\($0)" }).compactMap({ text in endings.first { "\($0)" == text } }) {
             switch ending {
             case .stopped: break
@@ -310,10 +310,10 @@ package struct DaemonProcess {
                 let reason =
                     "fenced by another process with the instance name '\(configuration.instance)'. If such a process exists, give each process its own "
                         + "name with the 'instance' key. Otherwise, a slow network delivered a request twice: restart rfmd. Kafka reports: \(text)"
-                refusals.append(Refusal(reason))
-            case .refused(let text, let loss): refusals.append(Refusal(text, loss: loss))
-            case .defect(let text): refusals.append(Refusal(text))
-            case .misconfigured(let text): refusals.append(Refusal(text, exitCode: ExitCode.configuration))
+                refusals.append(DaemonRefusal(reason))
+            case .refused(let text, let loss): refusals.append(DaemonRefusal(text, loss: loss))
+            case .defect(let text): refusals.append(DaemonRefusal(text))
+            case .misconfigured(let text): refusals.append(DaemonRefusal(text, exitCode: ExitCode.configuration))
             }
         }
         guard refusals.isEmpty else { return fail(refusals) }

@@ -20,7 +20,7 @@ struct LostTopicCheck: Sendable {
             let reader = try client.reader("marker", endsAtLastStableOffset: true)
             defer { reader.close() }
             if let problem = try RestoreMarker.problem(group: client.group, in: outputs.versions, reader) {
-                return .upgradeRefused(Refusal(problem))
+                return .upgradeRefused(DaemonRefusal(problem))
             }
         }
         // No repair works without the inputs, so the operator is first told to create them.

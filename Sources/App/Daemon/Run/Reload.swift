@@ -98,17 +98,13 @@ final class Reload {
         guard let target else {
             return reject(["rfmd is still starting: restart it to use the new configuration"])
         }
-        let keys = next.keysRequiringRestart(after: running, writingTo: target.service.environment.outputs)
-        if !keys.isEmpty {
-            return reject([
-                "these keys are only read at start-up: \(keys.joined(separator: ", ")). Restart rfmd, or revert them"
-            ])
-        }
+        let (service, environment) = (target.service, target.service.environment)
+        let problems = next.reloadProblems(after: running, writingTo: environment.outputs, partitions: environment.partitions)
+        if !problems.isEmpty { return reject(problems) }
         let problem = VersionCompatibility.problem(of: next.compiled, after: running.compiled)
         if let problem {
             return reject([problem + ". If there are no customers yet, restart rfmd to apply the change"])
         }
-        let (service, environment) = (target.service, target.service.environment)
         let fit = service.fitStatus?.inForce?.fit
         let hasFit = !next.rules.needsFit || fit != nil && fit?.shortfall(for: next.compiled) == nil
         if hasFit && !next.settings.cockpit.allowsEditing { return checkFit(next) }

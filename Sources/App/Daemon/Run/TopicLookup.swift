@@ -13,7 +13,7 @@ package final class TopicLookup {
         case noBroker(String)
         /// The check failed, but will be retried in case the brokers' metadata is incomplete.
         case retrying(String)
-        case refused(Refusal)
+        case refused(DaemonRefusal)
     }
 
     private let executor = ThreadExecutorFactory().makeExecutor("question", .normal)
@@ -61,13 +61,13 @@ package final class TopicLookup {
         case .failure(.upgradeRefused(let refusal)): return .refused(refusal)
         case .failure(.refused(let text, let loss)):
             let since = failingSince ?? now
-            if now - since >= TopicLookup.failureGraceMilliseconds { return .refused(Refusal(text, loss: loss)) }
+            if now - since >= TopicLookup.failureGraceMilliseconds { return .refused(DaemonRefusal(text, loss: loss)) }
             (failingSince, retryAt) = (since, now + 500)
             return .retrying(text)
         case .failure(.transport(.abort(let text))), .failure(.transport(.fenced(let text))),
             .failure(.transport(.missing(let text))), .failure(.transport(.fatal(let text))),
             .failure(.transport(.denied(let text))):
-            return .refused(Refusal(text))
+            return .refused(DaemonRefusal(text))
         }
     }
 

@@ -17,7 +17,7 @@ package struct TopicPreparation: Sendable {
     package enum Problem: Error {
         case refused(String, Loss? = nil)
         /// The existing state cannot be taken over. Trying again would only repeat a long replay.
-        case upgradeRefused(Refusal)
+        case upgradeRefused(DaemonRefusal)
         /// A request to the brokers failed. The caller retries if the failure is retriable.
         case transport(TransportFailure)
     }

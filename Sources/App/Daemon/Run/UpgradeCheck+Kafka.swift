@@ -58,9 +58,9 @@ extension IdentityCheck {
 extension TopicPreparation.Problem {
     fileprivate init(_ failure: WorkerFailure) {
         switch failure {
-        case .refused(let text, let loss): self = .upgradeRefused(Refusal(text, loss: loss))
-        case .defect(let text), .transport(.denied(let text)): self = .upgradeRefused(Refusal(text))
-        case .misconfigured(let text): self = .upgradeRefused(Refusal(text, exitCode: ExitCode.configuration))
+        case .refused(let text, let loss): self = .upgradeRefused(DaemonRefusal(text, loss: loss))
+        case .defect(let text), .transport(.denied(let text)): self = .upgradeRefused(DaemonRefusal(text))
+        case .misconfigured(let text): self = .upgradeRefused(DaemonRefusal(text, exitCode: ExitCode.configuration))
         // Retrying may help, because each attempt creates new clients, as a worker does for each session.
         case .transport(let cause): self = .transport(.retriable(cause.text))
         }

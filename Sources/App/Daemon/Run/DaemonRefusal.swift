@@ -6,7 +6,7 @@ import Settings
 import TextIO
 import Worker
 
-package struct Refusal: Sendable {
+package struct DaemonRefusal: Sendable {
     package var reason: String
     package var exitCode: Int32
     /// Set if the remedy is a `Repair`. Otherwise `reason` ends with the remedy.

@@ -1,0 +1,74 @@
+// Tests which command rfmd names for each loss in the table of docs/tasks/recover.md, and how it spells that command.
+import Daemon
+import Testing
+import Worker
+
+@testable import Commands
+
+@Suite struct RepairChoiceTests {
+    private static let night: Int64 = 1_772_334_000_000
+    private let whole = RepairChoice.Rehearsal.planned(time: night, losses: [], doubts: [])
+    private var choice = RepairChoice(commands: OperatorCommands(), bootstrap: "b:9092", group: "g", sessionSeconds: 46)
+
+    private func command(_ loss: Loss, _ rehearsal: RepairChoice.Rehearsal = .nothingToRestore) -> String {
+        choice.repair(of: loss) { rehearsal }.command
+    }
+
+    @Test(arguments: [Loss.shard, .source, .topic]) mutating func aCopyIsAlwaysRestored(loss: Loss) {
+        (choice.hasBackup, choice.hasErasure) = (true, true)
+        #expect(command(loss, whole) == "rfmd restore")
+        #expect(command(loss, .planned(time: 0, losses: [], doubts: ["t: some"])) == "rfmd restore")
+        #expect(command(loss, .planned(time: 0, losses: ["t: some"], doubts: [])) == "rfmd restore --accept-loss")
+        // A plan that cannot be made is no reason to give up the copy.
+        #expect(command(loss, .failed("denied")) == "rfmd restore")
+    }
+
+    @Test func theCostSaysWhatThePlanLacks() {
+        func cost(_ rehearsal: RepairChoice.Rehearsal) -> String { choice.repair(of: .topic) { rehearsal }.cost }
+        #expect(cost(whole).hasPrefix("This restores the state of 2026-03-01T03:00:00.000Z, and loses no record"))
+        #expect(cost(.planned(time: 0, losses: ["a", "b"], doubts: [])).contains("and loses: a; b."))
+        #expect(cost(.planned(time: 0, losses: [], doubts: ["c"])).contains("and may lose: c."))
+        #expect(cost(.failed("denied")).contains("could not check what it lacks: denied."))
+        #expect(cost(.nothingToRestore).contains("if you keep one elsewhere, run 'rfmd restore FILE'"))
+    }
+
+    @Test mutating func aLostShardWithoutAnIntactBackupIsRebuilt() {
+        choice.hasSnapshots = true
+        #expect(command(.shard, whole) == "rfmd run --rebuild")
+        choice.hasBackup = true
+        #expect(command(.shard) == "rfmd run --rebuild")
+        #expect(command(.source) == "rfmd run --rebuild")
+    }
+
+    @Test mutating func aRecountIsTheLastResort() {
+        #expect(command(.topic) == "rfmd recount --accept-loss")
+        (choice.hasIdentity, choice.hasErasure, choice.emitsFromFirstStart) = (true, true, false)
+        let repair = choice.repair(of: .shard) { .nothingToRestore }
+        #expect(repair.command == "rfmd recount --accept-loss --keep-merges")
+        #expect(repair.cost.hasPrefix("First set emit_from: first-start"))
+        choice.hasSnapshots = true
+        #expect(command(.shard) == "rfmd run --rebuild")
+    }
+
+    @Test mutating func aWholeStateIsNeverReplacedByAnOlderOne() {
+        (choice.hasBackup, choice.hasSnapshots) = (true, true)
+        #expect(command(.unreadRecords, whole) == "rfmd run --rebuild")
+        #expect(
+            command(.committedOffsets, whole)
+                == "sleep 46 && kafka-consumer-groups.sh --bootstrap-server b:9092 --delete --group g")
+        #expect(command(.partitioning, whole) == "rfmd backup move.rfmbackup && rfmd restore move.rfmbackup")
+        choice.hasBackupFolder = true
+        #expect(command(.partitioning, whole) == "rfmd backup && rfmd restore")
+    }
+
+    @Test mutating func theCommandFitsTheInstallation() {
+        choice.commands.configPath = "/srv/my shop.yaml"
+        #expect(command(.unreadRecords) == "rfmd run --rebuild --config '/srv/my shop.yaml'")
+        choice.commands = OperatorCommands(units: ["rfmd", "rfmd-deliver"])
+        #expect(
+            command(.topic, whole) == "systemctl reset-failed rfmd; systemctl stop rfmd rfmd-cockpit rfmd-deliver && "
+                + "rfmd restore && systemctl start rfmd rfmd-deliver")
+        #expect(command(.unreadRecords).hasPrefix("echo RFMD_OPTS=--rebuild >> /etc/default/rfmd; "))
+        #expect(command(.unreadRecords).hasSuffix("; sed -i '/^RFMD_OPTS=--rebuild$/d' /etc/default/rfmd"))
+    }
+}
