@@ -37,7 +37,7 @@ extension BrokerTests {
 
         private func expectRefusal(_ daemon: DaemonProcess, _ fixture: DaemonFixture, _ before: [StoredRecord]) throws {
             #expect(try daemon.waitForExit(seconds: 90) == 1)
-            for part in [fixture.inputs[0], "deleted and recreated", "a new kafka.group"] {
+            for part in [fixture.inputs[0], "deleted and recreated"] {
                 #expect(daemon.log.contains(part), "expected '\(part)' in:\n\(daemon.log.suffix(2_000))")
             }
             #expect(try fixture.events().count == before.count)
@@ -48,7 +48,11 @@ extension BrokerTests {
             try daemon.stop()
             try recreateInput(fixture)
             try expectRefusal(try fixture.startDaemon(), fixture, before)
-            try expectRefusal(try fixture.startDaemon(arguments: ["--rebuild"]), fixture, before)
+            let refused = try fixture.startDaemon(arguments: ["--rebuild"])
+            try expectRefusal(refused, fixture, before)
+            // There is no backup, but the snapshots hold what the former topic had.
+            try refused.runRepair(containing: " restore ")
+            try fixture.startDaemon().awaitReady().stop()
         }
 
         /// The daemon must exit even though librdkafka 2.0.2 may hang while destroying a client whose topic was

@@ -39,6 +39,8 @@ extension BrokerTests {
             try fixture.awaitDrained(daemon)
             try daemon.stop()
             #expect(try validate("").status == 0)
+            let resized = try validate("partitions: 5", "--connect")
+            #expect(resized.status == 0 && resized.errorText.contains(/warning: 'partitions: 5' is ignored.*move.md/))
             let refused = try validate("erasure: { within: 2d }")
             #expect(refused.status == 1 && refused.errorText.contains("kafka-configs.sh"), "\(refused.errorText)")
             #expect(try validate("erasure: { within: 2d }", "--acls").status == 0)

@@ -47,12 +47,12 @@ extension BrokerTests {
             let fixture = try DaemonFixture("more", inputs: inputs.map { "more-\(UUID().uuidString.prefix(6)).\($0)" })
             let (daemon, _) = try startAndDrain(fixture)
             try runTopicsTool(fixture, ["--alter", "--topic", fixture.inputs[0], "--partitions", "3"])
-            try expectFatalExit(daemon, mentioning: [fixture.inputs[0], "more than 2 partitions", "a new kafka.group"])
-            try expectFatalExit(
-                try fixture.startDaemon(),
-                mentioning: inputs.count == 1
-                    ? [fixture.outputs.journal, "3 partitions", "had 2", "a new kafka.group"]
-                    : fixture.inputs + ["same number"])
+            try expectFatalExit(daemon, mentioning: [fixture.inputs[0], "more than 2 partitions", " restore "])
+            let refused = try fixture.startDaemon()
+            if inputs.count > 1 { return try expectFatalExit(refused, mentioning: fixture.inputs + ["same number"]) }
+            try expectFatalExit(refused, mentioning: [fixture.outputs.journal, "3 partitions", "had 2"])
+            try refused.runRepair(containing: " backup ")
+            try fixture.startDaemon().awaitReady().stop()
         }
 
         /// The daemon falls behind, and input records are deleted before it has read them.
@@ -73,9 +73,10 @@ extension BrokerTests {
                 "to 1499 of \(fixture.inputs[0])[0] were deleted before they were read", "--rebuild",
             ]
             try expectFatalExit(daemon, mentioning: messageParts)
-            try expectFatalExit(try fixture.startDaemon(), mentioning: messageParts)
+            let refused = try fixture.startDaemon()
+            try expectFatalExit(refused, mentioning: messageParts)
             let before = try fixture.events().count
-            daemon = try fixture.startDaemon(arguments: ["--rebuild"]).awaitReady()
+            daemon = try refused.startNamedRebuild().awaitReady()
             try fixture.awaitDrained(daemon)
             try daemon.stop()
             #expect(try fixture.events().count > before)

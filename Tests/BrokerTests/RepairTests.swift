@@ -154,7 +154,8 @@ extension BrokerTests {
             let events = try fixture.events().count
             let refused = try fixture.startDaemon(configure)
             #expect(try refused.waitForExit() == 1)
-            #expect(refused.log.contains(/Z are missing, and opt-outs and erasures.*rfmd restore/), "\(refused.log)")
+            #expect(refused.log.contains(/Z are missing, and opt-outs and erasures/), "\(refused.log)")
+            #expect(try refused.namedRepair().contains(isBackup ? " restore " : " run --rebuild "))
             let log = try run("--rebuild", kills: true)
             #expect(log.contains(/the 2 customers of its newest state. The records from about \S+Z to \S+Z/), "\(log)")
             try run()
@@ -172,7 +173,7 @@ extension BrokerTests {
             try #require(fixture.read(fixture.outputs.events).first?.offset == 0)
             let refused = try fixture.startDaemon(configure, arguments: ["--rebuild"])
             #expect(try refused.waitForExit() == 1)
-            #expect(refused.log.contains(/rfmd restore \S+rfmbackup/), "\(refused.log)")
+            #expect(try refused.namedRepair().contains(" restore "))
             #expect(try !rfmd("recount", "--keep-orders", status: 1).contains("deleted: "))
             #expect(try rfmd("recount").contains("nothing is saved first"))
             try FileManager.default.removeItem(at: fixture.folder.url(".\(fixture.group)-last-recount"))

@@ -103,18 +103,16 @@ extension BrokerTests {
             let partition = TopicPartition(topic: fixture.inputs[0], partition: 0)
             // A static member leaves the group only when its session times out.
             try wait(for: "the group to be empty") { groupOffsets.set(partition, to: 17) }
+            #expect(groupOffsets.set(TopicPartition(topic: fixture.inputs[0], partition: 1), to: 18))
             let daemon = try fixture.startDaemon()
             try expectRefusal(daemon, mentioning: ["\(partition)", "17", "\(offset)"])
-            // The command in the error message must work exactly as printed.
-            let command = try #require(daemon.log.firstMatch(of: /reset the offset: (\S+) (.*--execute)/))
-            let words = command.2.split(separator: " ").map(String.init)
-            var toolOutput = ""
-            try wait(for: "the command to work", context: toolOutput) {
-                let tool = try Kafka.tool(String(command.1), words)
-                toolOutput = tool.outputText + tool.errorText
-                return groupOffsets.committed([partition]) == [partition: offset]
-            }
-            try fixture.startDaemon().awaitReady().stop()
+            // One command must repair every partition.
+            try daemon.runRepair(containing: "kafka-consumer-groups.sh")
+            let repaired = try fixture.startDaemon().awaitReady()
+            var generator = EventGenerator(seed: 25, customers: 100, meanInterval: 600_000)
+            try fixture.producer().send((0..<100).map { _ in generator.next() }, to: fixture.inputs[0])
+            try fixture.awaitDrained(repaired)
+            try repaired.stop()
             try Auditor(fixture).run(collector)
         }
 
@@ -122,7 +120,9 @@ extension BrokerTests {
             let (fixture, collector) = try runAndStop("gone")
             try collector.stop()
             try fixture.cluster.delete(fixture.outputs.journal)
-            try expectRefusal(try fixture.startDaemon(), mentioning: ["its journal is empty", "--rebuild"])
+            let refused = try fixture.startDaemon()
+            try expectRefusal(refused, mentioning: ["its journal is empty"])
+            try refused.startNamedRebuild().awaitReady().stop()
         }
 
         /// With the default topic names, two groups can easily end up with the same journal.
@@ -170,13 +170,13 @@ extension BrokerTests {
             let trimmed = try runUntilTrimmed(fixture)
             #expect(trimmed > 0)
             try deleteSnapshots(fixture)
+            let refused = try fixture.startDaemon()
             try expectRefusal(
-                try fixture.startDaemon(),
-                mentioning: ["there is no usable snapshot", "--rebuild", "the records that the inputs still contain"])
+                refused, mentioning: ["there is no usable snapshot", "neither a snapshot nor an input holds"])
             let before = try fixture.events().count
             let deadLetters = try fixture.read(fixture.outputs.deadLetters).count
 
-            let rebuilt = try fixture.startDaemon(arguments: ["--rebuild"]).awaitReady()
+            let rebuilt = try refused.startNamedRebuild().awaitReady()
             try rebuilt.awaitLog("code=shard_rebuilt")
             try fixture.awaitDrained(rebuilt)
             try rebuilt.stop()

@@ -71,7 +71,8 @@ import Worker
     @Test func aRestartIsAdvisedWhereItHelps() throws {
         let advice = "these keys are only read at start-up: workers. Restart rfmd, or revert them"
         #expect(try problems(("workers: 1", "workers: 2")) == [advice])
-        #expect(try problems(("b:9092", "c:9092")).first?.contains("another cluster, follow docs/tasks/move.md") == true)
+        #expect(
+            try problems(("b:9092", "c:9092")).first?.contains("another cluster, follow docs/tasks/move.md") == true)
         #expect(try problems(("workers: 1", "partitions: 12")) == [])
     }
 

@@ -44,7 +44,11 @@ import Worker
     }
 
     private static func isRefused(_ ending: WorkerEnding) -> Bool {
-        if case .refused(let text, .unreadRecords?) = ending { text.contains("before the intake had read") } else { false }
+        if case .refused(let text, .unreadRecords?) = ending {
+            text.contains("before the intake had read")
+        } else {
+            false
+        }
     }
 
     @Test func intakeRefusesToStartAfterALoss() {

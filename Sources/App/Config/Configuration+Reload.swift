@@ -14,7 +14,8 @@ extension Configuration {
         let keys = keysRequiringRestart(after: running, writingTo: started)
         // A restart would apply the other changes too, so it is advised only once they are gone.
         if !problems.isEmpty || keys.isEmpty { return problems }
-        let advice = "these keys are only read at start-up: \(keys.joined(separator: ", ")). Restart rfmd, or revert them"
+        let advice =
+            "these keys are only read at start-up: \(keys.joined(separator: ", ")). Restart rfmd, or revert them"
         if settings.kafka.bootstrap == running.settings.kafka.bootstrap { return [advice] }
         return ["\(advice). If the new brokers are another cluster, follow docs/tasks/move.md instead"]
     }

@@ -74,7 +74,8 @@ struct RepairChoice: Sendable {
         let outcome: String
         switch rehearsal {
         case .nothingToRestore: return nil
-        case .failed(let reason): outcome = "restores the newest state, but rfmd could not check what it lacks: \(reason)"
+        case .failed(let reason):
+            outcome = "restores the newest state, but rfmd could not check what it lacks: \(reason)"
         case .planned(let time, let losses, let doubts):
             let start = "restores the state of \(CivilTime.text(time))"
             if !losses.isEmpty {

@@ -29,7 +29,10 @@ package struct DaemonProcess {
     package static let stallLimitMilliseconds: Int64 = 20_000
     static let timeoutExtensionSeconds: UInt64 = 60
 
-    package init(_ configuration: Configuration, from path: String, allowsRebuild: Bool, findRepair: @escaping @Sendable (Loss) -> Repair, onReady: @escaping () -> Void) {
+    package init(
+        _ configuration: Configuration, from path: String, allowsRebuild: Bool,
+        findRepair: @escaping @Sendable (Loss) -> Repair, onReady: @escaping () -> Void
+    ) {
         self.configuration = configuration
         self.allowsRebuild = allowsRebuild
         self.findRepair = findRepair
@@ -309,7 +312,7 @@ package struct DaemonProcess {
             case .fenced(let text):
                 let reason =
                     "fenced by another process with the instance name '\(configuration.instance)'. If such a process exists, give each process its own "
-                        + "name with the 'instance' key. Otherwise, a slow network delivered a request twice: restart rfmd. Kafka reports: \(text)"
+                    + "name with the 'instance' key. Otherwise, a slow network delivered a request twice: restart rfmd. Kafka reports: \(text)"
                 refusals.append(DaemonRefusal(reason))
             case .refused(let text, let loss): refusals.append(DaemonRefusal(text, loss: loss))
             case .defect(let text): refusals.append(DaemonRefusal(text))

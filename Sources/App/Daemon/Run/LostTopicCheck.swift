@@ -1,6 +1,7 @@
 // Notices an unfinished restore, and lost topics that a start would quietly create anew. It runs before anything is
 // written, so that a wrong `kafka.bootstrap` leaves no trace, and a repair finds everything as the accident left it.
 import Config
+import Intake
 import KafkaTransport
 import Settings
 import SnapshotStore
@@ -24,7 +25,8 @@ struct LostTopicCheck: Sendable {
             }
         }
         // No repair works without the inputs, so the operator is first told to create them.
-        guard let loss, configuration.inputTopics.allSatisfy({ existing[$0] != nil }) else { return nil }
+        let inputs = configuration.directInputs + configuration.inputSources.map(\.topic)
+        guard let loss, inputs.allSatisfy({ existing[$0] != nil }) else { return nil }
         return .refused(loss, .topic)
     }
 
@@ -43,15 +45,15 @@ struct LostTopicCheck: Sendable {
             }
             return true
         }
-        if try isEmpty(outputs.versions) && configuration.hasSnapshots && isEmpty(outputs.journal) {
+        if configuration.hasSnapshots, try isEmpty(outputs.versions), try isEmpty(outputs.journal) {
             return "there is no journal, but snapshots: \(client.bootstrap) has no record in '\(outputs.journal)' or "
                 + "'\(outputs.versions)', so the cluster is lost, unless kafka.bootstrap or outputs.topics is wrong"
         }
-        if try BackupFolder(configuration.settings).onlyState != nil && isEmpty(outputs.journal) {
+        if BackupFolder(configuration.settings).onlyState != nil, try isEmpty(outputs.journal) {
             return "there is no journal and no snapshot, but a backup"
         }
         let checksIntake = !configuration.sources.isEmpty && !allowsRebuild
-        if try checksIntake && isEmpty(outputs.intake) && !isEmpty(outputs.events) && !isEmpty(outputs.journal) {
+        if checksIntake, try isEmpty(outputs.intake), try !isEmpty(outputs.events), try !isEmpty(outputs.journal) {
             return "the topic '\(outputs.intake)' has lost its records, so the intake would forget all merges, and "
                 + "read its sources a second time"
         }

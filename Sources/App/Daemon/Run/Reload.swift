@@ -99,7 +99,8 @@ final class Reload {
             return reject(["rfmd is still starting: restart it to use the new configuration"])
         }
         let (service, environment) = (target.service, target.service.environment)
-        let problems = next.reloadProblems(after: running, writingTo: environment.outputs, partitions: environment.partitions)
+        let problems = next.reloadProblems(
+            after: running, writingTo: environment.outputs, partitions: environment.partitions)
         if !problems.isEmpty { return reject(problems) }
         let problem = VersionCompatibility.problem(of: next.compiled, after: running.compiled)
         if let problem {

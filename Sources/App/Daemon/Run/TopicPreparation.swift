@@ -66,7 +66,7 @@ package struct TopicPreparation: Sendable {
     package var checkIdentity: @Sendable ([String: Int32]) -> Problem? = { _ in nil }
     /// Runs last, once the topics exist and every check has passed.
     var finish: @Sendable () throws(TransportFailure) -> Void = {}
-    /// Runs first, with the existing topics. 
+    /// Runs first, with the existing topics.
     var lostTopicCheck: LostTopicCheck?
     var retention: ErasureRetention?
     /// If this is false, the existing topics are only checked.
@@ -151,7 +151,8 @@ package struct TopicPreparation: Sendable {
             return .failure(
                 .refused(
                     "the input topic '\(inputs[0])' has \(result.partitions.counted("partition")), but '\(outputs.events)', which holds the events of other inputs, "
-                        + "has \(events): set intake: true on that input. To give rfmd more partitions, follow docs/tasks/move.md"))
+                        + "has \(events): set intake: true on that input. To give rfmd more partitions, follow docs/tasks/move.md"
+                ))
         }
         if let journal = existing[outputs.journal], journal < result.partitions {
             return .failure(

@@ -145,6 +145,7 @@ final class WorkerSession {
         guard let added = partitions.filter({ $0.partition >= expectedCount }).map(\.topic).min() else { return }
         throw .refused(
             "the input topic '\(added)' now has more than \(expectedCount.counted("partition")), so customers no longer map to the "
-                + "partitions that hold their state. Kafka cannot remove partitions, so first give all inputs the same count", .partitioning)
+                + "partitions that hold their state. Kafka cannot remove partitions, so first give all inputs the same count",
+            .partitioning)
     }
 }

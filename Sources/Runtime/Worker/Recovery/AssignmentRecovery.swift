@@ -108,7 +108,8 @@ struct AssignmentRecovery {
                 guard case .transport(.missing) = error else { throw error }
                 if session.ports.clock.elapsed() > until {
                     throw .refused(
-                        "the journal '\(journal.topic)' no longer exists, and no shard can be recovered without it", .shard)
+                        "the journal '\(journal.topic)' no longer exists, and no shard can be recovered without it",
+                        .shard)
                 }
             }
             do throws(TransportFailure) { try context.pause() } catch { throw .transport(error) }

@@ -63,7 +63,9 @@ struct ShardRestore {
     /// Returns the error to report when the state cannot be restored. It is no loss while a snapshot may become readable.
     func refusal(lost reason: String) -> WorkerFailure {
         let text = "shard \(index) cannot be recovered: \(reason)"
-        guard let failure = transientFailure else { return .refused(text, lacksUnreadRecords ? .unreadRecords : .shard) }
+        guard let failure = transientFailure else {
+            return .refused(text, lacksUnreadRecords ? .unreadRecords : .shard)
+        }
         return .refused(
             "\(text). A snapshot that may contain the missing state cannot be read: \(failure.text). Fix that problem or delete the file, then start rfmd again"
         )

@@ -100,7 +100,8 @@ final class FaultInjector {
                 if !duplicatedInstances.contains(process.instance) && !mayBeLateRequest {
                     world.report("\(process.name) was fenced although no other process took its name: \(text)")
                 }
-            case .refused(let text, _) where options.hasRestores && text.contains("a restore of this group has not"): break
+            case .refused(let text, _) where options.hasRestores && text.contains("a restore of this group has not"):
+                break
             case .refused(let text, _):
                 world.statistics.refusals += 1
                 let isRecreatedInput = mustRefuseToStart && text.contains("was deleted and recreated")
