@@ -34,14 +34,14 @@ private struct EditedShop {
         daemon = try DaemonProcess(fixture.yaml).awaitReady()
     }
 
-    mutating func publish(_ kind: Edit.Kind, _ name: String, _ change: Edit.Change, at time: Int64 = 1) throws {
+    mutating func publish(_ kind: Edit.Kind, _ name: String, _ change: Edit.Change) throws {
         revision += 1
         let file = try Configuration.load(
             text: Array(fixture.yaml.utf8), file: "test", origin: .operatorFile, isForKafka: false)
         let (nonce, object) = (Digest(high: 0, low: UInt64(revision)), Edit.Object(kind: kind, name: name))
         let edit = Edit(object: object, change: change, base: file.base(of: object))
         let (key, value) = EditLog(group: fixture.topics.group).record(
-            of: Revision(number: revision, nonce: nonce, author: "li", time: time, edits: [edit]), id: nonce)
+            of: Revision(number: revision, nonce: nonce, author: "li", time: 1, edits: [edit]), id: nonce)
         try fixture.topics.producer().send([NewRecord(key: key, value: value)], to: fixture.topics.outputs.versions)
         try daemon.awaitLog("revision=\(revision) author=li")
     }
@@ -157,35 +157,52 @@ extension BrokerTests {
         }
 
         /// No cockpit runs.
-        @Test func aMovedEditStaysDeletedAfterAReloadOrARestart() throws {
-            var shop = try EditedShop(["hook": "webhook"]) { try $0.add("hook") }
+        @Test func aMovedEditNeverReturnsUnnoticed() throws {
+            var shop = try EditedShop(["hook": "webhook"]) { try $0.add("hook", "events: [warnings]") }
             let (yaml, daemon, folder) = (shop.fixture.yaml, shop.daemon, shop.fixture.topics.folder)
-            func rfmd(_ arguments: String...) throws -> String {
+            func rfmd(_ arguments: String..., on file: String) throws -> String {
                 let result = try Command.run(
-                    try Repository.binary(), arguments + ["--config", try folder.write(yaml, to: "first.yaml")])
+                    try Repository.binary(), arguments + ["--config", try folder.write(file, to: "first.yaml")])
                 return result.outputText + result.errorText
             }
-            func edited() throws -> [Substring] { try rfmd("edits").matches(of: /tag (\w+) .*: in force/).map(\.1) }
+            func edited() throws -> [Substring] { try rfmd("edits", on: yaml).matches(of: /(\w+) \(revision/).map(\.1) }
             func file(_ tags: String...) -> String {
                 yaml + "tags:\n" + tags.map { "  - { name: \($0), when: spend_total > 5 }\n" }.joined()
             }
+            let playbook = "trigger: { ladder: tier, to: high_value }, to: hook"
+            let playbooks = "playbooks: [{ name: thanks, \(playbook) }]\n"
             for name in ["one", "two"] { try shop.publish(.tag, name, .set("when: spend_total > 5")) }
-            // Every file of this test is older than this edit, as on a machine that has missed an update.
-            try shop.publish(
-                .tag, "kept", .set("when: spend_total > 5"), at: TrustedClock.systemClocks().real + 3_600_000)
-            #expect(try rfmd("whatif", folder.write(file("one"), to: "next.yaml")).contains("edit of the tag 'one'"))
-            let prompt = try rfmd("edits", "--discard")
+            try shop.publish(.playbook, "thanks", .set("{ \(playbook) }"))
+            let moved = file("one", "two") + playbooks
+            #expect(
+                try rfmd("whatif", folder.write(moved, to: "next.yaml"), on: yaml).contains("edit of the tag 'one'"))
+            let prompt = try rfmd("edits", "--discard", on: yaml)
             #expect(prompt.contains("'rfmd reload'") && !prompt.contains("cannot be undone"))
+            #expect(try rfmd("edits", "--discard", "--overridden", "--yes", on: moved).contains("'one' stays"))
+            let elsewhere = moved.replacing(
+                "snapshots: { folder: \(folder.url.path)", with: "snapshots: { folder: other")
+            #expect(try rfmd("edits", "--discard", "--overridden", "--yes", on: elsewhere).contains("cannot tell"))
 
-            #expect(try daemon.reload(file("one", "two", "kept")) == nil)
-            #expect(try edited() == ["one", "two", "kept"], "a daemon with the first file still needs them")
+            #expect(try daemon.reload(moved) == nil)
+            try daemon.awaitLog("code=edit_overridden", count: 3)
+            #expect(try edited() == ["one", "two", "thanks"], "a daemon with the first file still needs them")
             #expect(!daemon.log.contains("is added"))
-            #expect(try daemon.reload(file("two")) == nil)
-            #expect(try edited() == ["two", "kept"])
-            #expect(daemon.log.contains("the tag 'one' is removed"))
+            #expect(try daemon.reload(file("two") + playbooks) == nil)
+            #expect(daemon.log.contains(/code=edit_returned.*the tag 'one'/))
+
+            let refusal = "overridden edit of the playbook 'thanks'"
+            #expect(try daemon.reload(file("two"))?.contains(refusal) == true)
+            #expect(try rfmd("validate", "--connect", on: yaml).contains(refusal))
             try daemon.stop()
+            let refused = try DaemonProcess(yaml)
+            #expect(try refused.waitForExit() == 78 && refused.log.contains(refusal))
+
+            let withoutTags = try DaemonProcess(yaml + playbooks).awaitReady()
+            try withoutTags.stop()
+            #expect(withoutTags.log.contains(/code=edit_returned.*the tag 'two'/))
+            #expect(try rfmd("edits", "--discard", "--overridden", "--yes", on: yaml).contains("Discarded 1 "))
+            #expect(try edited() == ["one", "two"])
             try DaemonProcess(yaml).awaitReady().stop()
-            #expect(try edited() == ["kept"])
         }
 
         @Test func anActionGoesWhereTheRulesThatMadeItSay() throws {

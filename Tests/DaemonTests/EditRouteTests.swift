@@ -35,7 +35,6 @@ final class EditedShop: RuleEditor {
     private let loaded: Mutex<LiveConfiguration>
     /// Runs between the check of the next draft and its publication.
     let rival = Mutex<(@Sendable () throws -> Void)?>(nil)
-    let daemon = Mutex(DaemonReport())
     let logged = Mutex<[String]>([])
     let isKafkaDown = Atomic(false)
     let segments = SegmentStore(":memory:")
@@ -50,7 +49,7 @@ final class EditedShop: RuleEditor {
     private static func load(_ text: String) throws -> LiveConfiguration {
         let configuration = try Configuration.load(
             text: Array(text.utf8), file: "f", origin: .operatorFile, isForKafka: false)
-        return LiveConfiguration(configuration, changedAt: TrustedClock.systemClocks().real)
+        return LiveConfiguration(configuration)
     }
 
     static func replay(_ text: String) throws -> StaticShard {
@@ -83,7 +82,6 @@ final class EditedShop: RuleEditor {
         options.onCampaignChange = { user, method, name in
             self.logged.withLock { $0.append("\(user ?? "") \(method) \(name)") }
         }
-        options.daemonReport = { self.daemon.withLock { $0 } }
         return Cockpit(shards, options, campaignRecorder: recorder.withLock { $0 })
     }
 
@@ -118,7 +116,7 @@ final class EditedShop: RuleEditor {
 }
 
 extension [String: Any] {
-    fileprivate func rows(_ key: String) -> [[String: Any]] { self[key] as? [[String: Any]] ?? [] }
+    func rows(_ key: String) -> [[String: Any]] { self[key] as? [[String: Any]] ?? [] }
 }
 
 private func lines(of response: HTTPResponse) throws -> [Substring] {
@@ -128,15 +126,15 @@ private func lines(of response: HTTPResponse) throws -> [Substring] {
     return String(decoding: bytes, as: UTF8.self).trimmingPrefix("\u{FEFF}").split(whereSeparator: \.isNewline)
 }
 
-private func change(_ kind: String, _ name: String, _ definition: String) -> String {
+func change(_ kind: String, _ name: String, _ definition: String) -> String {
     #""changes":[{"kind":"\#(kind)","name":"\#(name)","definition":\#(definition)}]"#
 }
 
-private func tier(_ orders: Int) -> String {
+func tier(_ orders: Int) -> String {
     change("ladder", "tier", #"{"rungs":[{"name":"top","when":"orders_total >= \#(orders)"},{"name":"rest"}]}"#)
 }
 
-private func tag(_ name: String, _ rule: String = "orders_total > 1") -> String {
+func tag(_ name: String, _ rule: String = "orders_total > 1") -> String {
     change("tag", name, #"{"when":"\#(rule)"}"#)
 }
 
@@ -179,7 +177,7 @@ private func tag(_ name: String, _ rule: String = "orders_total > 1") -> String 
         try send(["where": "false"], 422)
         try send([:], 200)
         #expect(try send([:], 409) == "name")
-        shop.cockpit.retireEdits()
+        shop.cockpit.retireFinishedCampaigns()
         let sent = try #require(shop.version.playbooks.last)
         #expect(
             sent.name == "11_sale-\(Digest(of: Array(name.utf8)).short)" && sent.arms[0].parameters == ["label": name])
@@ -191,7 +189,7 @@ private func tag(_ name: String, _ rule: String = "orders_total > 1") -> String 
         let old = EditDraft.Change(
             object: .init(kind: .playbook, name: "old"), definition: #"{"trigger":{"once":"2001-01-01T00:00:00Z"}}"#)
         try shop.cockpit.applyEdits([old], comment: "", by: Principal(name: "梅", role: .manager))
-        shop.cockpit.retireEdits()
+        shop.cockpit.retireFinishedCampaigns()
         #expect(shop.version.playbooks.map(\.name) == ["back"])
     }
 
@@ -409,25 +407,11 @@ private func tag(_ name: String, _ rule: String = "orders_total > 1") -> String 
         }
         for (name, year) in [("old", 2020), ("new", 2030)] { try send(name, year: year) }
         try shop.post(change("pause", "old", "{}"))
-        shop.cockpit.retireEdits()
+        shop.cockpit.retireFinishedCampaigns()
         #expect(shop.published?.edits.revisions.latestEdits.map(\.object.name) == ["new"])
         try shop.post(#""undo":4"#, expecting: 422)
         let problem = #expect(throws: Problem.self) { try send("old", year: 2020) }
         #expect(problem?.status == 409)
-    }
-
-    @Test func anEditThatIsRetiredAlongsideAOneOffCanReturn() throws {
-        let old = EditDraft.Change(
-            object: .init(kind: .playbook, name: "old"), definition: #"{"trigger":{"once":"2001-01-01T00:00:00Z"}}"#)
-        try shop.cockpit.applyEdits([old], comment: "", by: .localProcess)
-        try shop.post(tier(7))
-        let mistake = EditedShop.text.replacing(">= 8", with: ">= 6")
-        try shop.rewriteFile(mistake)
-        shop.shards.start([try EditedShop.replay(mistake)])
-        for _ in 0..<2 { shop.cockpit.retireEdits() }
-        try shop.rewriteFile(EditedShop.text)
-        try shop.post(#""undo":\#(shop.head)"#)
-        #expect(shop.threshold == "orders_total >= 7" && shop.version.playbooks.map(\.name) == ["back"])
     }
 
     @Test func anUnchangedValueKeepsItsVariable() throws {
@@ -439,39 +423,5 @@ private func tag(_ name: String, _ rule: String = "orders_total > 1") -> String 
         let stored = String(decoding: try #require(shop.published).edits.revisions[0].encoded, as: UTF8.self)
         #expect(stored.contains("${RFMD_TEST_TOP:-8}") && !stored.contains(">= 8"))
         #expect(shop.threshold == "orders_total >= 8" && shop.version.ladders[0].rungs[1].labels == ["en": "Others"])
-    }
-
-    /// The local daemon runs only some of the shards. With nil, it cannot be asked.
-    @Test(arguments: [true, false, nil]) func aMovedPlaybookWaitsForTheOtherDaemons(isReloaded: Bool?) throws {
-        let cockpit = shop.cockpit
-        let moved = EditedShop.text.replacing(
-            "crm }]", with: "crm }, { name: p, trigger: { ladder: tier, to: rest } }]")
-        try shop.post(change("playbook", "p", #"{"trigger":{"ladder":"tier","to":"rest"}}"#))
-        shop.shards.start([try EditedShop.replay(moved)])
-        try shop.rewriteFile(moved)
-        shop.daemon.withLock { $0.configurationLoadedAt = isReloaded.map { $0 ? shop.file.changedAt : 0 } }
-        cockpit.retireEdits()
-        #expect(shop.head == 1, "a daemon with the old file still needs the edit")
-    }
-
-    /// With 7, the engineer has copied the edit into the file.
-    @Test(arguments: [6, 7]) func anOverriddenEditIsRetiredOnlyAfterTheDaemonsReload(orders: Int) throws {
-        func text(_ orders: Int) -> String { EditedShop.text.replacing(">= 8", with: ">= \(orders)") }
-        try shop.post(tier(7))
-        shop.shards.start([try EditedShop.replay(text(7))])
-        try shop.rewriteFile(text(orders))
-        shop.cockpit.retireEdits()
-        #expect(try shop.states() == ["overridden"])
-        if orders == 7 {
-            shop.daemon.withLock {
-                $0.configurationLoadedAt = shop.file.changedAt
-                $0.shards[0] = .init(lagRecords: 0, lagSeconds: 0, snapshotAgeSeconds: 0)
-            }
-        } else {
-            shop.shards.start([try EditedShop.replay(text(orders))])
-        }
-        for _ in 0..<2 { shop.cockpit.retireEdits() }
-        try shop.rewriteFile(text(8))
-        #expect(try shop.states() == ["in_force", "overridden"] && shop.threshold == "orders_total >= 8")
     }
 }

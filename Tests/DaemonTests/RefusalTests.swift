@@ -1,6 +1,7 @@
 // Provokes each refusal that the page translates. The page recognises them by their wording.
 import Analysis
 import Codec
+import Config
 import Foundation
 import HTTPServer
 import History
@@ -10,6 +11,7 @@ import TestSupport
 import Testing
 
 @testable import Cockpit
+@testable import Daemon
 
 @Suite final class RefusalTests {
     private let shop: EditedShop
@@ -54,6 +56,7 @@ import Testing
         try refuseHistory()
         try refuseSegments()
         try refuseSending()
+        try refuseUnloadedFile()
         #expect(provoked == Set(phrases.map(\.key)))
     }
 
@@ -86,6 +89,17 @@ import Testing
         expect("unchanged", in: try set("pause", ["back"], "{}"))
         shop.isKafkaDown.store(true, ordering: .relaxed)
         expect("unconfirmed", in: try tag("recency > 4", 503))
+    }
+
+    private func refuseUnloadedFile() throws {
+        let folder = try TemporaryFolder()
+        defer { withExtendedLifetime(folder) {} }
+        let text = EditedShop.text + "snapshots: { folder: \(folder.url.path) }\n"
+        try shop.rewriteFile(text)
+        let loaded = try #require(shop.file as? LiveConfiguration).file
+        try PortraitNames(loaded).save(to: loaded.portraitNamesPath)
+        try shop.rewriteFile(text + "tags: [{ name: a, when: recency > 3 }]")
+        expect("unloaded", "a", in: try tag("recency > 4", 409))
     }
 
     private func refuseSegments() throws {

@@ -110,8 +110,10 @@ import Worker
         let outdated = DaemonStatus(scrapedAt: 0, metrics: "rfmd_config_last_reload_successful 0", readiness: readiness)
         #expect(outdated.text(at: "here").contains("the last reload was rejected"))
         let edited = DaemonStatus(
-            scrapedAt: 0, metrics: "rfmd_edits_unusable 1\nrfmd_edits_in_force 2", readiness: readiness)
+            scrapedAt: 0, metrics: "rfmd_edits_unusable 1\nrfmd_edits_in_force 2\nrfmd_edits_overridden 3",
+            readiness: readiness)
         #expect(edited.text(at: "here").contains("edits are left out"))
+        #expect(edited.text(at: "here").contains(/overridden +3 edits; .* 'rfmd edits --discard --overridden'/))
         #expect(edited.text(at: "here").contains("with 2 edits") && !text.contains("edits"))
         #expect(
             text.contains("3,001 (1,500 per second): 3,000 accepted, 0 duplicate, 0 skipped, 1 rejected"), "\(text)")

@@ -16,6 +16,7 @@ from shop import Answer
 from visit import Place, Visit, expect
 
 MARKUP = "<img src=x> 双11/a?b#c"
+NO_EDITS: Answer = {"objects": [], "overridden": [], "history": []}
 
 
 def card(name: str) -> str:
@@ -180,7 +181,7 @@ def own_campaigns_from_a_selection(place: Place) -> None:
 
 def own_campaigns_follow_the_filter(place: Place) -> None:
     """Campaigns without a matching customer are hidden, and a new one goes to the whole filter."""
-    edits = {"settled": True, "destinations": [{"name": "crm", "kind": "webhook"}], "objects": [], "history": []}
+    edits = {"settled": True, "destinations": [{"name": "crm", "kind": "webhook"}], **NO_EDITS}
     holdout = group("holdout", 10)
     arms = [arm(group("action", 40), holdout)]
     answer = listed("") | {"campaigns": [campaign(f"c{n}", "one_off", holdout, arms, matching=n) for n in (0, 7)]}
@@ -208,7 +209,7 @@ def own_campaigns_sent_to_a_segment(place: Place) -> None:
 
     trigger = {"once": hours(0)}
     destinations = [{"name": "crm", "kind": "webhook"}]
-    edits: Answer = {"settled": True, "destinations": destinations, "objects": [], "history": []}
+    edits: Answer = {"settled": True, "destinations": destinations, **NO_EDITS}
     answer = listed("") | {"quiet_until": hours(2)}
 
     def advance(status: str, entered: int, delivered: int | None, **more: object) -> None:

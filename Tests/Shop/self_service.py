@@ -77,21 +77,33 @@ def rename_tier(shop: ManagedShop, user: Manager) -> None:
 
 
 def override_and_restore(shop: ManagedShop, users: list[Manager]) -> None:
-    """A mistake in the file replaces the renamed tier. Undo brings it back, but only once the file is restored."""
-    def last() -> dict:
-        return json.loads(shop.cockpit("/v1/edits"))["history"][0]
+    """A mistake in the file replaces the renamed tier, and restoring the file brings it back. Once a manager has
+    discarded it, only Undo does."""
+    def change_threshold_in_file(old: int, new: int) -> None:
+        shop.change_file(f"spend_total > {old}", f"spend_total > {new}")
+        shop.wait("the changed file", lambda: ("> 1001" in shop.cockpit("/v1/edits")) == (new == 1001))
 
     edited = shop.agreed_rules()
-    shop.change_file("spend_total > 1000", "spend_total > 1001")
-    shop.wait("the edit's retirement", lambda: last()["author"] == "rfmd")
+    change_threshold_in_file(1000, 1001)
+    change_threshold_in_file(1001, 1000)
+    assert shop.agreed_rules() == edited
+    change_threshold_in_file(1000, 1001)
+    mistaken = shop.agreed_rules()
     for user in users:
         user.go("rules")
         expect(user.main).to_contain_text(user.words("edit.overridden", name=user.words("ladder.tier")))
-        user.button("edit.undo", n=last()["revision"]).click()
-        expect(user.page.locator("#note")).to_contain_text(user.words("refusal.file"))
         user.inspect("overridden")
-    shop.change_file("spend_total > 1001", "spend_total > 1000")
-    shop.wait("the restored file", lambda: "> 1001" not in shop.cockpit("/v1/edits"))
+    users[-1].button("edit.overridden.discard").click()
+    users[-1].inspect("discard")
+    users[-1].confirm()
+    assert shop.agreed_rules() == mistaken
+    for user in users:
+        user.go("rules")
+        expect(user.button("edit.overridden.discard")).to_have_count(0)
+        user.button("edit.undo", n=json.loads(shop.cockpit("/v1/edits"))["revision"]).click()
+        expect(user.page.locator("#note")).to_contain_text(user.words("refusal.file"))
+    change_threshold_in_file(1001, 1000)
+    assert shop.agreed_rules() != edited
     undo(shop, users[0])
     assert shop.agreed_rules() == edited
     expect(users[0].main.locator("header .warning")).to_have_count(0)

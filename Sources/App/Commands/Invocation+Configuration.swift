@@ -33,11 +33,14 @@ extension Invocation {
     func addingEdits(to file: Configuration) -> Configuration {
         guard file.settings.cockpit.allowsEditing, value("state") == nil else { return file }
         do {
-            let edited = file.edited(by: try VersionsTopic.read(Configuration.load(configPath)))
-            for object in edited.states.filter({ $1 == .overridden }).keys.map({ "\($0.kind) '\($0.name)'" }).sorted() {
-                printError("The file overrides the cockpit's edit of the \(ShellText.escaped(object)).\n")
+            let published = try VersionsTopic.read(Configuration.load(configPath))
+            for edit in file.overriddenEdits(in: published.edits) {
+                printError("The file overrides the cockpit's edit of \(edit.object.title).\n")
             }
-            return edited.configuration
+            for edit in OverrideChanges(published.edits, under: file).returning {
+                printError("The file brings back the cockpit's overridden edit of \(edit.object.title).\n")
+            }
+            return file.edited(by: published).configuration
         } catch {
             let reason = (error as? SettingsProblems)?.problems.first?.message ?? failureText(error)
             printError("rfmd \(command): warning: using the file's rules without the cockpit's edits: \(reason)\n")

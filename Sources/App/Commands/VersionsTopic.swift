@@ -37,12 +37,10 @@ struct VersionsTopic {
         try write([VersionsRecord(record).encoded(group: client.group)])
     }
 
-    /// Reverts all edits and pauses.
-    func discard(_ log: EditLog, of file: Configuration) throws(TextFailure) {
-        let edits = log.revisions.latestEdits.map(\.object).map {
-            Edit(object: $0, change: .revert, base: file.base(of: $0))
-        }
-        let revision = log.next(edits, by: "rfmd edits", at: TrustedClock.systemClocks().real)
+    /// Reverts some of the log's edits and pauses.
+    func discard(_ edits: [Edit], in log: EditLog, of file: Configuration) throws(TextFailure) {
+        let reverts = edits.map { Edit(object: $0.object, change: .revert, base: file.base(of: $0.object)) }
+        let revision = log.next(reverts, by: "rfmd edits", at: TrustedClock.systemClocks().real)
         try write([log.record(of: revision, id: revision.nonce)])
         if try !read().edits.revisions.contains(revision) {
             throw TextFailure(text: "the edits have changed: try again")

@@ -88,10 +88,7 @@ extension Configuration {
     package func applying(_ edits: [Edit]) -> EditedConfiguration {
         var result = EditedConfiguration(configuration: self)
         let edits = edits.filter { $0.change != .revert }
-        for edit in edits {
-            let applies = edit.object.kind == .pause || edit.base == base(of: edit.object)
-            result.states[edit.object] = applies ? .inForce : .overridden
-        }
+        for edit in edits { result.states[edit.object] = overrides(edit) ? .overridden : .inForce }
         var kept: [Edit] { edits.filter { $0.object.kind != .pause && result.states[$0.object] == .inForce } }
         var attempt = merging(kept)
         while let problem = attempt.problems.first, let last = kept.last {

@@ -441,11 +441,7 @@ package enum OptionTable {
                 Option("value", help: "print only the record's value, byte for byte (for show)"),
                 Option("json", help: "print JSON, one object per line"),
             ], operands: "list|show|replay [PARTITION:OFFSET...]", operandCount: 1...10_000),
-        CommandSpec(
-            "edits", "print the rules that were edited in the cockpit, as YAML", group: .operations,
-            details: "To move the edits into the configuration file, replace its keys with the printed ones.",
-            options: [config, Option("discard", help: "end all edits and pauses, to turn editing off"), yes]),
-        backup, restore, recount, resume, erase, merge,
+        edits, backup, restore, recount, resume, erase, merge,
         CommandSpec(
             "bench", "run benchmarks on this machine", group: .operations,
             details: """

@@ -88,6 +88,8 @@ package enum LogCode: String, Sendable, CaseIterable {
     case fitInForce = "fit_in_force"
     case revisionRead = "revision_read"
     case editUnusable = "edit_unusable"
+    case editOverridden = "edit_overridden"
+    case editReturned = "edit_returned"
     case fitIgnored = "fit_ignored"
     case fitMissing = "fit_missing"
     case fitHeldBack = "fit_held_back"

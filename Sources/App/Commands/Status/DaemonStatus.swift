@@ -4,6 +4,7 @@
 // The output uses three rfmd terms. A shard is the customer state of one partition. The intake is the stage that maps
 // source records and repartitions them by customer. A fit is a trained churn model plus population statistics.
 import Codec
+import Config
 import Daemon
 import Model
 import TextIO
@@ -105,6 +106,9 @@ struct DaemonStatus {
         }
         if scraped["edits_in_force"] ?? 0 > 0 {
             rows.append(["rules", "the file's, with \(counted("edits_in_force", "edit")); see 'rfmd edits'"])
+        }
+        if scraped["edits_overridden"] ?? 0 > 0 {
+            rows.append(["overridden", "\(counted("edits_overridden", "edit")); \(OverrideChanges.advice)"])
         }
         if scraped["fit_missing"] != nil { rows += fitRows }
         if scraped["actions_paused"] == 1 { rows.append(["actions", "paused: \(ActionPause.remedy)"]) }

@@ -105,6 +105,9 @@ struct ValidateCommand {
             do {
                 let published = try VersionsTopic.read(configuration)
                 if !allowsEditing, let reason = published.edits.problemWithoutEditing { return refuse(reason) }
+                if allowsEditing, let reason = OverrideChanges(published.edits, under: configuration).refusal {
+                    return refuse(reason)
+                }
                 let lines = EditsCommand.list(published, configuration)
                 return lines.isEmpty ? "" : "\n\(lines.joined(separator: "\n"))\n"
             } catch { return allowsEditing ? "\nThe cockpit's edits cannot be read: \(error.text)\n" : "" }

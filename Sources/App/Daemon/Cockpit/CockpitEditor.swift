@@ -54,7 +54,7 @@ final class CockpitEditor: RuleEditor {
     func retireInBackground(_ cockpit: Cockpit) {
         if isRetiring.exchange(true, ordering: .acquiring) { return }
         SystemThread.detached("edits") { [self] in
-            cockpit.retireEdits()
+            cockpit.retireFinishedCampaigns()
             isRetiring.store(false, ordering: .releasing)
         }
     }
@@ -70,6 +70,8 @@ extension LiveConfiguration: RuleFile {
     func consent(for destination: String) -> String? { file.settings.consent(for: destination) }
     func definitions(ofPreset name: String) -> Definitions? { Configuration.definitions(ofPreset: name) }
     func base(of object: Edit.Object) -> Digest? { file.base(of: object) }
+    func isLoadedByDaemon(_ object: Edit.Object) -> Bool { file.isLoadedByDaemon(object) }
+    func editsOverriddenInDaemon(in log: EditLog) -> [Edit] { file.editsOverriddenInDaemon(in: log) }
     func definition(_ text: String, of object: Edit.Object, expandsVariables: Bool) -> String {
         file[object]?.node.json(ofEdit: text, expandsVariables: expandsVariables) ?? text
     }

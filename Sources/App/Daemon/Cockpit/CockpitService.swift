@@ -55,7 +55,7 @@ package final class CockpitService {
         options.senderStatus = senderStatus
         let fits = FitCatalog()
         let client = ClientOptions(configuration, instance: "\(configuration.instance)-cockpit")
-        let live = LiveConfiguration(configuration, changedAt: options.startedAt)
+        let live = LiveConfiguration(configuration)
         editor = settings.allowsEditing ? CockpitEditor(live, fits, client, logger) : nil
         options.editor = editor
         fitWatcher = configuration.rules.needsFit || editor != nil ? .started(fits, client, configuration.outputs) : nil
@@ -121,9 +121,9 @@ package final class CockpitService {
         return campaigns.hasResults
     }
 
-    func apply(_ configuration: Configuration, changedAt: Int64) {
+    func apply(_ configuration: Configuration) {
         if editor == nil { stores.campaigns?.apply(configuration.campaigns) }
-        let live = LiveConfiguration(configuration, changedAt: changedAt)
+        let live = LiveConfiguration(configuration)
         if live.editing != nil { editor?.loaded.withLock { $0 = live } }
     }
 

@@ -5,19 +5,21 @@ import Glibc
 
 struct ConfigurationWatcher {
     private let path: String
-    /// The file's size and modification time when it was last read.
+    /// The file's inode, size and change time when it was last read. Unlike the modification time, `cp -p` cannot keep
+    /// the change time.
     private var revision: [Int]?
 
     init(_ path: String) { self.path = path }
 
     /// Returns the file's settings on the first call and after each change. Returns nil if the file is invalid, in
     /// which case the daemon rejects it too.
-    mutating func change() -> (configuration: Configuration, changedAt: Int64)? {
+    mutating func change() -> Configuration? {
         var status = stat()
         guard stat(path, &status) == 0 else { return nil }
-        let current = [Int(status.st_size), status.st_mtim.tv_sec, status.st_mtim.tv_nsec]
+        let current = [
+            Int(truncatingIfNeeded: status.st_ino), status.st_size, status.st_ctim.tv_sec, status.st_ctim.tv_nsec,
+        ]
         guard exchange(&revision, with: current) != current else { return nil }
-        let changedAt = Int64(status.st_ctim.tv_sec * 1_000 + status.st_ctim.tv_nsec / 1_000_000)
-        return try? (Configuration.load(path, isForKafka: false), changedAt)
+        return try? Configuration.load(path, isForKafka: false)
     }
 }

@@ -48,8 +48,6 @@ package final class DaemonMonitor: Sendable {
             let failedChecks = try fetch("/readyz?verbose").split(separator: "\n").filter { $0.hasPrefix("[-]") }
             report.address = address
             report.version = metrics.version
-            let loadedAt = metrics["config_last_reload_success_timestamp_seconds"]
-            report.configurationLoadedAt = loadedAt.flatMap { Int64(exactly: ($0 * 1_000).rounded()) }
             report.failedChecks = failedChecks.map { String($0.dropFirst(3)) }
             let now = Double(TrustedClock.systemClocks().real) / 1_000
             let snapshots = metrics.all("snapshot_last_success_timestamp_seconds")

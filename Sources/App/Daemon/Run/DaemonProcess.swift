@@ -189,8 +189,13 @@ package struct DaemonProcess {
             }
         }
         preparation.checkIdentity = { [configuration] in IdentityCheck.problem(existing: $0, configuration, client) }
-        preparation.finish = { [configuration, logger] () throws(TransportFailure) in
-            try OverriddenEdits(file: configuration).retireReturning(FitCatalog(), client, logger)
+        preparation.checkEdits = { [configuration, logger] () throws(TransportFailure) in
+            guard configuration.mayBringBackEdits else { return nil }
+            var published = PublishedState(group: client.group)
+            try published.read(configuration.outputs.versions, client.reader("edits"))
+            let changes = OverrideChanges(published.edits, under: configuration)
+            if changes.refusal == nil { changes.logReturns(to: logger) }
+            return changes.refusal
         }
         let lookup = TopicLookup(preparation)
         notifier.status("waiting for the brokers at \(client.bootstrap)")

@@ -12,18 +12,16 @@ final class LiveConfiguration: Sendable {
         /// Why edits are left out. An edit that the file has overridden is no problem.
         var problems: [String] = []
         var inForce = 0
+        var overridden: [Edit.Object] = []
     }
 
     let file: Configuration
     /// Nil if editing is off.
     let editing: EditableRules?
-    let changedAt: Int64
     /// The same few lists of edits are asked for every second.
     private let cache = Mutex<[[Edit]: EditedConfiguration]>([:])
 
-    init(_ file: Configuration, changedAt: Int64 = 0) {
-        (self.file, editing, self.changedAt) = (file, file.editableRules, changedAt)
-    }
+    init(_ file: Configuration) { (self.file, editing) = (file, file.editableRules) }
 
     func edited(_ edits: [Edit]) -> EditedConfiguration {
         cache.withLock { cache in
@@ -45,6 +43,7 @@ final class LiveConfiguration: Sendable {
         }
         return Edited(
             configuration: result.configuration, compiled: outcome.compiled, problems: problems.sorted(),
-            inForce: result.states.values.count { $0 == .inForce })
+            inForce: result.states.values.count { $0 == .inForce },
+            overridden: outcome.edits.filter(file.overrides).map(\.object))
     }
 }

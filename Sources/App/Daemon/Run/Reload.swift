@@ -124,21 +124,23 @@ final class Reload {
             VersionCompatibility.problem(of: edited, after: service.edited.compiled)
             ?? fits?.problem(of: edited, after: service.fitStatus?.inForce?.fit)
         if let problem { return reject([problem]) }
-        prepareTopics(next, service.environment.client, service.fits)
+        if let refusal = overrideChanges(under: next)?.refusal { return reject([refusal]) }
+        prepareTopics(next, service.environment.client)
     }
 
-    private func prepareTopics(_ next: Configuration, _ client: ClientOptions, _ fits: FitCatalog) {
+    private func overrideChanges(under next: Configuration) -> OverrideChanges? {
+        guard next.settings.cockpit.allowsEditing, let log = target?.service.fits.current?.edits else { return nil }
+        return OverrideChanges(log, under: next, after: running)
+    }
+
+    private func prepareTopics(_ next: Configuration, _ client: ClientOptions) {
         let known = running.outputs.eventTopics(of: running.version)
         let addsProfiles = next.version.writesProfiles && !running.version.writesProfiles
         let hasTopics = !addsProfiles && next.outputs.eventTopics(of: next.version).allSatisfy(known.contains)
-        if hasTopics && OverriddenEdits(file: next).saved == nil { return apply(next) }
+        if hasTopics { return apply(next) }
         do throws(TransportFailure) {
             let admin = try client.admin()
-            var preparation = TopicPreparation(next, admin)
-            preparation.finish = { [logger] () throws(TransportFailure) in
-                try OverriddenEdits(file: next).retireReturning(fits, client, logger)
-            }
-            attempt = Attempt(next: next, step: .preparingTopics(admin, TopicLookup(preparation)))
+            attempt = Attempt(next: next, step: .preparingTopics(admin, TopicLookup(TopicPreparation(next, admin))))
         } catch { reject([error.text]) }
     }
 
@@ -154,7 +156,10 @@ final class Reload {
         let before = PortraitNames(target.service.edited.configuration)
         target.service.apply(next)
         target.health.recordReload(next)
-        let changes = PortraitNames(target.service.edited.configuration).changes(since: before).map(\.text)
+        let overrides = overrideChanges(under: next)
+        overrides?.logReturns(to: logger)
+        let nameChanges = PortraitNames(target.service.edited.configuration).changes(since: before)
+        let changes = nameChanges.map(\.text) + (overrides?.notices ?? [])
         running = next
         saveNames()
         logger.notice(
@@ -167,8 +172,8 @@ final class Reload {
     private func saveNames() {
         hasSavedNames = true
         do throws(TextFailure) {
-            try OverriddenEdits(file: running).save(target?.service.fits.current?.edits, loadedFrom: path)
             try PortraitNames(running).save(to: running.portraitNamesPath)
+            running.removeFormerListOfOverriddenEdits()
         } catch {
             logger.warning(
                 .snapshotFolderUnwritable, "'rfmd validate' will not be able to warn before values are deleted",

@@ -197,7 +197,9 @@ package final class Service: Sendable {
     var editStatus: EditStatus? {
         guard let edits = fits.current?.edits else { return nil }
         if configured.withLock({ $0.editing != nil }) {
-            return EditStatus(edits: edits, inForce: edited.inForce, problems: edited.problems)
+            let edited = edited
+            return EditStatus(
+                edits: edits, inForce: edited.inForce, problems: edited.problems, overridden: edited.overridden)
         }
         if edits.problemWithoutEditing == nil { return nil }
         return EditStatus(edits: edits, inForce: 0, problems: ["restart this daemon with 'cockpit.editing: true'"])

@@ -64,8 +64,8 @@ package struct TopicPreparation: Sendable {
     var checkUpgrade: @Sendable (Int32) -> Problem? = { _ in nil }
     /// Runs before any topic is created. It receives the partition counts of the existing topics.
     package var checkIdentity: @Sendable ([String: Int32]) -> Problem? = { _ in nil }
-    /// Runs last, once the topics exist and every check has passed.
-    var finish: @Sendable () throws(TransportFailure) -> Void = {}
+    /// Runs last, once the topics exist and every other check has passed. Returns a reason to refuse the file.
+    var checkEdits: @Sendable () throws(TransportFailure) -> String? = { nil }
     /// Runs first, with the existing topics.
     var lostTopicCheck: LostTopicCheck?
     var retention: ErasureRetention?
@@ -210,7 +210,9 @@ package struct TopicPreparation: Sendable {
         }
         result.warnings += TopicPreparation.durabilityWarnings(
             requiredTopics.map(\.name), try admin.minReplicaCounts(), configurations)
-        try finish()
+        if let reason = try checkEdits() {
+            return .failure(.upgradeRefused(DaemonRefusal(reason, exitCode: ExitCode.configuration)))
+        }
         return .success(result)
     }
 

@@ -94,13 +94,13 @@ extension Cockpit {
         do { edited = try state.file.applying(revision.edits, after: state.inForce.edits) } catch {
             throw error.problem
         }
-        let newFit = draft.onlyPauses ? nil : try newFit(for: edited.compiled, state)
+        let newFit = draft.onlyPauses || draft.discardsOverridden ? nil : try newFit(for: edited.compiled, state)
         let published = state.adding(revision, after: newFit)
         let outcome = state.file.inForce(published)
         if let reason = outcome.skipped[revision.number] { throw .invalidEdit("changes", reason) }
         let version = outcome.compiled.version.with(published.fits.inForce(for: outcome.compiled)?.fit)
         var plan = Plan(revision: revision, edited: edited, version: version, newFit: newFit)
-        if !revision.edits.allSatisfy(\.object.isAboutPlaybook) {
+        if !draft.discardsOverridden && !revision.edits.allSatisfy(\.object.isAboutPlaybook) {
             let moves = try Moves(fitter.shards, rules: version.ruleset(with: version.fit))
             plan.needsConfirmation = moves.largestShare > Double(state.file.maxMovedPercent) / 100
         }
@@ -127,38 +127,16 @@ extension Cockpit {
         return FitRecord(fit, publishedAt: record.publishedAt)
     }
 
-    /// Reverts finished one-off campaigns, which frees their playbooks, and edits that the file has overridden, so that
-    /// they do not come back if the file changes back. Call it once a second, off the main thread.
-    package func retireEdits() {
+    /// Reverts finished one-off campaigns, which frees their playbooks. Call it once a second, off the main thread.
+    package func retireFinishedCampaigns() {
         guard let state = try? editState() else { return }
-        let (file, edits) = (state.file, state.inForce.edits)
-        let report = edits.contains { $0.base != file.base(of: $0.object) } ? options.daemonReport?() : nil
-        let running = edits.isEmpty ? nil : try? fitter.shards.scanShards { $0.version }
-        let retired = edits.filter { edit in
-            let (object, base) = (edit.object, file.base(of: edit.object))
-            if running != nil, let end = state.end(ofOneOff: object) { return end < shards.query { _ in }.asOf ?? .min }
-            if edit.base == base { return false }
-            let expected = state.inForce.compiled.version
-            guard let running, running.allSatisfy({ $0.agrees(with: expected, on: object) }) else { return false }
-            // If the edit was copied into the file, the shards look the same before and after the daemons' reload.
-            let rebased = edits.map { $0 == edit ? Edit(object: object, change: edit.change, base: base) : $0 }
-            return !file.applying(rebased).compiled.version.agrees(with: expected, on: object)
-                || haveDaemonsLoaded(file, report, shardCount: running.count)
-        }
-        if retired.isEmpty { return }
-        // One-off campaigns get a revision of their own, because theirs cannot be undone.
-        let finished = retired.filter { state.end(ofOneOff: $0.object) != nil }
-        let reverts = (finished.isEmpty ? retired : finished).map {
-            Edit(object: $0.object, change: .revert, base: file.base(of: $0.object))
-        }
+        let oneOffs = state.inForce.edits.map(\.object).filter { state.end(ofOneOff: $0) != nil }
+        // The shards' time says that a campaign is over only if none of them is missing.
+        guard !oneOffs.isEmpty, (try? fitter.shards.scanShards { $0.version }) != nil,
+            let now = shards.query({ _ in }).asOf
+        else { return }
+        let reverts = oneOffs.filter { state.end(ofOneOff: $0) ?? .max < now }.map { Edit(object: $0, change: .revert) }
+        if reverts.isEmpty { return }
         _ = try? state.editor.publish(state.published.edits.next(reverts, by: "rfmd", at: options.now()), after: nil)
-    }
-
-    /// Only the local daemon can be asked. Others get an hour to follow it, or a day if it does not respond.
-    private func haveDaemonsLoaded(_ file: any RuleFile, _ report: DaemonReport?, shardCount: Int) -> Bool {
-        guard let report, let loadedAt = report.configurationLoadedAt else {
-            return options.now() - file.changedAt > CivilTime.millisecondsPerDay
-        }
-        return loadedAt >= file.changedAt && (report.shards.count == shardCount || options.now() - loadedAt > 3_600_000)
     }
 }

@@ -19,11 +19,12 @@ struct EditDraft {
     var isConfirmed = false
     var changes: [Change] = []
     var undoes: Int?
+    var discardsOverridden = false
 
     private static let maxChanges = 64
     private static let maxCommentBytes = 1_000
 
-    var onlyPauses: Bool { undoes == nil && changes.allSatisfy { $0.object.kind == .pause && $0.definition != nil } }
+    var onlyPauses: Bool { !changes.isEmpty && changes.allSatisfy { $0.object.kind == .pause && $0.definition != nil } }
 
     /// Throws if somebody else has changed one of the objects since `revision`. A pause is never out of date.
     func edits(_ file: any RuleFile, _ log: EditLog) throws(Problem) -> [Edit] {
@@ -63,6 +64,16 @@ struct EditDraft {
             }
             for case .set(let text) in edits.map(\.change) { try EditDraft.refuseOneOff(text, "undo") }
         }
+        if discardsOverridden {
+            edits = file.editsOverriddenInDaemon(in: log).map {
+                Edit(object: $0.object, change: .revert, base: file.base(of: $0.object))
+            }
+        } else if let object = edits.map(\.object).first(where: { !file.isLoadedByDaemon($0) }) {
+            // The daemon would take the new edit for an overridden one, and return to the rule of its older file.
+            throw Problem(
+                409, "the configuration file is not in force yet",
+                "the daemon has not loaded the file's change to '\(object.name)': run 'rfmd reload' first")
+        }
         let objects = Set(edits.map(\.object))
         for rival in log.revisions.reversed() where rival.number > revision {
             guard let name = rival.edits.map(\.object).first(where: objects.contains)?.name else { continue }
@@ -97,8 +108,9 @@ extension EditDraft {
         guard let revision = root.member("revision")?.integer, revision >= 0 else {
             throw .invalidEdit("revision", "expected the 'revision' of GET /v1/edits")
         }
-        guard root.children.count(where: { ["changes", "preset", "undo"].contains($0.memberName) }) == 1 else {
-            throw .invalidEdit("changes", "expected exactly one of 'changes', 'preset' and 'undo'")
+        guard root.children.count(where: { ["changes", "preset", "undo", "discard"].contains($0.memberName) }) == 1
+        else {
+            throw .invalidEdit("changes", "expected exactly one of 'changes', 'preset', 'undo' and 'discard'")
         }
         self.init(revision: revision)
         for member in root.children {
@@ -115,6 +127,9 @@ extension EditDraft {
             case "undo":
                 undoes = member.integer
                 try expect(undoes != nil, "the number of a revision")
+            case "discard":
+                discardsOverridden = member.text == "overridden"
+                try expect(discardsOverridden, "\"overridden\"")
             case "preset":
                 changes = file.definitions(ofPreset: member.asText)?.map(Change.init) ?? []
                 try expect(!changes.isEmpty, "one of \(file.presets.joined(separator: ", "))")
@@ -122,7 +137,7 @@ extension EditDraft {
                 let items = member.isArray ? Array(member.children) : []
                 try expect((1...Self.maxChanges).contains(items.count), "a list of 1 to \(Self.maxChanges) changes")
                 for item in items { try add(item) }
-            default: try expect(false, "only revision, file, comment, confirm, changes, preset or undo")
+            default: try expect(false, "only revision, file, comment, confirm, changes, preset, undo or discard")
             }
         }
     }

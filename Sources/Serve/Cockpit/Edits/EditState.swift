@@ -37,13 +37,25 @@ struct EditState {
         json.string("name", edit.object.name)
         var previous = edits(of: edit.object, in: ..<revision.number).last
         if previous?.base != edit.base && edit.change != .revert { previous = nil }
-        for (key, change) in [("before", previous?.change), ("after", edit.change)] {
-            switch change {
-            case .set(let text): json.definition(key, file.definition(text, of: edit.object, expandsVariables: true))
-            case .remove: json.definition(key, nil)
-            case .revert, nil: json.definition(key, edit.base == nil ? nil : original[edit.object])
-            }
+        json.definition("before", definition(after: previous?.change ?? .revert, of: edit))
+        json.definition("after", definition(after: edit.change, of: edit))
+    }
+
+    /// Returns what a change makes of the edit's object.
+    private func definition(after change: Edit.Change, of edit: Edit) -> String? {
+        switch change {
+        case .set(let text): file.definition(text, of: edit.object, expandsVariables: true)
+        case .remove: nil
+        case .revert: edit.base == nil ? nil : original[edit.object]
         }
+    }
+
+    /// Whether the revision does nothing but end edits that the file had overridden.
+    private func discardsOverridden(_ revision: Revision) -> Bool {
+        !revision.edits.isEmpty
+            && revision.edits.allSatisfy { edit in
+                edit.change == .revert && edits(of: edit.object, in: ..<revision.number).last?.base != edit.base
+            }
     }
 
     fileprivate func write(historyBefore end: Int, to json: JSONWriter) {
@@ -59,6 +71,11 @@ struct EditState {
             json.bool("paused", object.kind == .playbook && inForce.edits.contains { $0.object == pause })
             if let problem { json.string("problem", problem) }
         }
+        json.objects("overridden", file.editsOverriddenInDaemon(in: published.edits)) { edit in
+            json.string("kind", edit.object.kind.rawValue)
+            json.string("name", edit.object.name)
+            json.definition("definition", definition(after: edit.change, of: edit))
+        }
         json.objects("history", published.edits.revisions.filter { $0.number < end }.suffix(50).reversed()) {
             revision in
             json.number("revision", Int64(revision.number))
@@ -66,6 +83,7 @@ struct EditState {
             json.timestamp("time", revision.time)
             json.string("comment", revision.comment)
             if let undoes = revision.undoes { json.number("undoes", Int64(undoes)) }
+            if discardsOverridden(revision) { json.bool("discards_overridden", true) }
             json.objects("changes", revision.edits) { edit in
                 write(edit, in: revision, to: json)
                 let next = edits(of: edit.object, in: (revision.number + 1)...).first

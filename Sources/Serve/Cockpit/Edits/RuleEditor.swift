@@ -15,8 +15,6 @@ package protocol RuleEditor: Sendable {
 package protocol RuleFile: Sendable {
     typealias Definitions = [(object: Edit.Object, json: String)]
 
-    /// When the file was written, in ms.
-    var changedAt: Int64 { get }
     var maxMovedPercent: Int { get }
     var presets: [String] { get }
     /// The destinations that can take actions.
@@ -25,6 +23,10 @@ package protocol RuleFile: Sendable {
     func consent(for destination: String) -> String?
     func definitions(ofPreset name: String) -> Definitions?
     func base(of object: Edit.Object) -> Digest?
+    /// Returns false if the daemon is known to run a file that defines the object differently.
+    func isLoadedByDaemon(_ object: Edit.Object) -> Bool
+    /// Returns the edits that the daemon's file overrides. That file differs from this one until the daemon reloads.
+    func editsOverriddenInDaemon(in log: EditLog) -> [Edit]
     /// The log names the file's environment variables in an edit's unchanged values. The page shows their values.
     func definition(_ text: String, of object: Edit.Object, expandsVariables: Bool) -> String
     func inForce(_ published: PublishedState) -> EditableRules.Outcome

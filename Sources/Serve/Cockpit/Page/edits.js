@@ -9,10 +9,10 @@ import { useDraftFit } from './sentences.js';
 
 /**
  * @typedef {{kind: string, name: string, definition: ?Object}} Edit
- * @typedef {{revision: number, file?: string, changes?: Edit[], preset?: string, undo?: number}} Draft `revision` and
- *   `file` are what the user saw when they began.
+ * @typedef {{revision: number, file?: string, changes?: Edit[], preset?: string, undo?: number,
+ *   discard?: 'overridden'}} Draft `revision` and `file` are what the user saw when they began.
  * @typedef {{revision: number, file: string, settled: boolean, objects: Object[], presets: string[],
- *   history: Object[]}} Edits
+ *   overridden: Edit[], history: Object[]}} Edits
  */
 
 const POLL_MS = 1000,

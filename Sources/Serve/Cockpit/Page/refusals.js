@@ -7,6 +7,7 @@ const PHRASES = {
   stale: /reload the page/,
   later: /undo that first/,
   file: /restore the file first/,
+  unloaded: /has not loaded the file's change to '(?<name>[^']+)'/,
   unchanged: /would change nothing|already paused/,
   number: /the number (has too many digits|is too large)/,
   whole: /a duration must be a whole number/,

@@ -3,7 +3,7 @@ import { address, ask, href, keep, typed } from './api.js';
 import { h, t, card, clock, day, rungName, topTier, zh, DAY } from './ui.js';
 import { inputField, openDialog, selectField } from './dialog.js';
 import { difference, differs, isOneOff, objectName } from './difference.js';
-import { editButton, review } from './edits.js';
+import { apply, editButton, review } from './edits.js';
 import { caution } from './fit.js';
 import { withReminder } from './templates.js';
 import { authorName, knownReason } from './refusals.js';
@@ -13,8 +13,7 @@ import { authorName, knownReason } from './refusals.js';
  * @typedef {{key?: string, ladder?: string, rung?: string, warning?: string, tag?: string}} Rule
  */
 
-const PAGE_SIZE = 5,
-  NOTICE_DAYS = 7;
+const PAGE_SIZE = 5;
 
 /** @type {(edits: Edits, rule: Rule) => (Object | undefined)} The ladder, warning or tag that a rule belongs to. */
 const objectOf = (edits, rule) => edits.objects.find(({ kind, name, definition }) => definition && rule[kind] === name);
@@ -88,8 +87,9 @@ const latest = (history, { kind, name }) =>
 /** @type {(entry: Object, days: number) => boolean} */
 const isWithin = ({ time }, days) => Date.now() - Date.parse(time) < days * DAY;
 
-/** @type {(entry: Object) => boolean} Whether the cockpit has retired edits that the file overrides. */
-const isOverride = ({ author, changes }) => author === 'rfmd' && !changes.some(isOneOff);
+/** @type {(entry: Object) => boolean} Whether it ends overridden edits. Release 0.4.0 did that by itself, as `rfmd`. */
+const isOverride = ({ discards_overridden, author, changes }) =>
+  discards_overridden || (author === 'rfmd' && !changes.some(isOneOff));
 
 /** @type {(entry: Object) => boolean} */
 const isOfRules = entry => !isOverride(entry) && entry.changes.every(({ kind }) => !['playbook', 'pause'].includes(kind));
@@ -100,16 +100,28 @@ export function isJustChanged(edits, rule) {
   return Boolean(last && isOfRules(last) && isWithin(last, 1) && last.changes.some(each => rule[each.kind] === each.name));
 }
 
+/** @type {(objects: Object[]) => string} */
+const namesOf = objects => objects.map(objectName).join(t('comma'));
+
+/** @type {(edits: Edits) => HTMLElement} It needs no preview, because the file decides these objects either way. */
+const discardOverriddenButton = ({ revision, file, overridden }) =>
+  editButton(t('edit.overridden.discard'), 'text', () => {
+    const title = t('edit.overridden.discard'),
+      text = t('edit.overridden.text', { name: namesOf(overridden) });
+    openDialog({ title, text, action: title }, () => apply({ revision, file, discard: 'overridden' }));
+  });
+
 /** @type {(edits: Edits, only?: string) => Array} Says which edits are not in force, of `only` one kind or of all. */
 export function editNotices(edits, only) {
   const { revision, file, settled, history } = edits,
-    // Leaving out a recent retirement uncovers the edit that it retired.
-    entries = history.filter(entry => !(isOverride(entry) && isWithin(entry, NOTICE_DAYS))),
-    changes = entries.flatMap(entry => entry.changes).filter(each => each.kind === (only ?? each.kind)),
+    isShown = ({ kind }) => kind === (only ?? kind),
+    changes = history.flatMap(entry => entry.changes).filter(isShown),
     inForce = ({ kind, name }) => objectOf(edits, { [kind]: name })?.definition ?? null,
-    overridden = changes.filter(each => each.state === 'overridden' && latest(entries, each) === each),
+    overridden = edits.overridden.filter(isShown),
     // An edit that was moved into the file is not lost.
-    lost = overridden.filter(each => differs(each.after, inForce(each))).map(objectName);
+    lost = overridden.filter(each => differs(each.definition, inForce(each))),
+    moved = overridden.filter(each => !lost.includes(each)),
+    sentence = (key, objects) => objects.length > 0 && [t(key, { name: namesOf(objects) }), ' '];
   const leftOut = ({ kind, name, problem }) => {
     // Undo would not do, because the edit before this one may be just as unusable.
     const draft = { revision, file, changes: [{ kind, name, definition: inForce({ kind, name }) }] },
@@ -119,7 +131,8 @@ export function editNotices(edits, only) {
   };
   return [
     !settled && !only && caution(t('edit.pending')),
-    lost.length > 0 && caution(t('edit.overridden', { name: lost.join(t('comma')) })),
+    overridden.length > 0 &&
+      caution(h('span', {}, sentence('edit.overridden', lost), sentence('edit.moved', moved), discardOverriddenButton(edits))),
     changes.filter(each => each.problem).map(leftOut),
   ];
 }

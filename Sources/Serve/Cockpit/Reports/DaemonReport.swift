@@ -27,8 +27,6 @@ package struct DaemonReport: Sendable {
     package var fetchError: String?
     package var address = ""
     package var version = ""
-    /// When the daemon last loaded its configuration, in milliseconds.
-    package var configurationLoadedAt: Int64?
     package var failedChecks: [String] = []
     /// The daemon's metrics, with the names used in the response.
     package var metrics: [(name: String, value: Double?)] = []
