@@ -130,7 +130,7 @@ let package = Package(
             [
                 "CMemory", "Model", "Rules", "Engine", "Codec", "Intake", "Worker", "KafkaTransport", "SnapshotStore",
                 "Registry", "Telemetry", "HTTPServer", "HTTPClient", "History", "Cockpit", "Settings", "Analysis",
-                "Delivery", "Feed", "TextIO", "Config", "Backup",
+                "Delivery", "Feed", "TextIO", "Config", "Backup", "Disk",
             ]),
         library(
             "App/Commands",

@@ -100,7 +100,7 @@ extension BrokerTests {
             #expect(
                 result.outputText.contains("deleted: the topic '\(fixture.outputs.events)'\n"), "\(result.outputText)")
             #expect(
-                result.outputText.contains(/deleted: [1-9] snapshots/), "\(result.outputText)")
+                result.outputText.contains(/set aside: [1-9] snapshots/), "\(result.outputText)")
 
             try producer.send([NewRecord("stale", "{}")], to: fixture.outputs.profiles)
             let after = try fixture.startDaemon {

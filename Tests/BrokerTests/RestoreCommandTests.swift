@@ -127,10 +127,10 @@ extension BrokerTests {
             #expect(try shop.rfmd("restore", shop.backup, "--yes", status: 1).contains("set intake: true"))
             let ends = try shop.fixture.read(input).map { ($0.partition, $0.offset + 1) }
             try admin.deleteRecords(before: Array(Dictionary(ends, uniquingKeysWith: max)))
-            let refusal = try shop.rfmd("restore", shop.backup, "--yes", status: 1)
+            let refusal = try shop.rfmd("restore", shop.backup, "--yes", "--exact", status: 1)
             #expect(
                 refusal.contains(/records between 20\S+Z and 20\S+Z were deleted/) && refusal.contains("--accept-loss"))
-            try shop.rfmd("restore", shop.backup, "--yes", "--accept-loss")
+            try shop.rfmd("restore", shop.backup, "--yes", "--exact", "--accept-loss")
             daemon = try shop.start()
             try shop.awaitOrders("a,1 b,1 c,0 d,0 e,0")
             try daemon.stop()
@@ -182,11 +182,10 @@ extension BrokerTests {
             try shop.awaitOrders("a,1 b,2 old,1")
             try daemon.stop()
 
-            // A snapshot that cannot be deleted stops the restore after it has replaced the topics.
-            let names = try FileManager.default.contentsOfDirectory(atPath: shop.fixture.folder.url.path)
-            let obstacle = shop.fixture.folder.url(try #require(names.first { $0.hasSuffix(".snapshot") }))
-            try FileManager.default.removeItem(at: obstacle)
-            try FileManager.default.createDirectory(at: obstacle, withIntermediateDirectories: false)
+            // Snapshots that cannot be set aside stop the restore after it has replaced the topics.
+            let plan = try shop.rfmd("restore", shop.backup, "--dry-run")
+            let obstacle = URL(fileURLWithPath: String(try #require(plan.firstMatch(of: /\/\S+\.aside/)?.0)))
+            try Data().write(to: obstacle)
             #expect(try shop.rfmd("restore", shop.backup, "--yes", status: 1).contains("has not finished"))
             try FileManager.default.removeItem(at: obstacle)
             daemon = try DaemonProcess(shop.yaml, arguments: ["--rebuild"])

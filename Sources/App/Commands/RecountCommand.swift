@@ -75,7 +75,7 @@ struct RecountCommand {
         if deletesProfiles { try deletion.deleteTopics([outputs.profiles]) }
         let topics = stateTopics(includingRequests: losses.ownsTopics)
         try deletion.deleteTopics(topics.filter { !keepsMerges || $0 != outputs.requests })
-        try deletion.deleteSnapshots()
+        try deletion.setSnapshotsAside()
         // This step comes last, because the daemon may resume from the old state if the recount is interrupted.
         try client.ask(deletion.supersedeDeadLetters())
         try restoreOrders?()

@@ -108,15 +108,17 @@ struct StateDeletion {
         }
     }
 
-    func deleteSnapshots() throws(TextFailure) {
-        let folder = configuration.settings.snapshots.folder.value
-        if access(folder, F_OK) != 0 { return }
-        do throws(SnapshotFailure) {
-            let count = try FileSnapshotStorage(folder: folder, instance: configuration.instance).removeAll(
-                group: client.group)
-            unlink(configuration.portraitNamesPath)
-            printOut("deleted: \(count.counted("snapshot")) in \(folder)\n")
-        } catch { throw TextFailure(text: error.text) }
+    /// The snapshots may be the last copy of something, so they are never deleted at once.
+    func setSnapshotsAside() throws(TextFailure) {
+        let folders = SnapshotFolders(configuration.settings)
+        let (description, folder) = (folders.describeCurrent(now: TrustedClock().now()), folders.nextFolder)
+        try folders.setAside()
+        unlink(configuration.portraitNamesPath)
+        if let description { printOut("set aside: \(description). \(StateDeletion.use(of: folder))\n") }
+    }
+
+    static func use(of folder: String) -> String {
+        "'rfmd restore --snapshots \(ShellText.word(folder))' returns to them."
     }
 }
 

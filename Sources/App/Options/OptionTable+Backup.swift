@@ -7,9 +7,13 @@ extension OptionTable {
             The file holds the customers, aliases, erasures, refusals, caps, fits, the cockpit's data and the \
             sender's waiting messages. Only its owner can read it. '-' is standard output. Without FILE, the \
             command writes into backup.folder, and deletes the backups there that have expired.
+
+            If Kafka has lost the journal, the command saves what the snapshots hold, and fails because that is \
+            incomplete.
             """,
         options: [
             configOption(defaultText: defaultConfig),
+            Option("snapshots", "DIR", help: "save the snapshots in this folder instead, without Kafka"),
             Option("verify", help: "read all of FILE instead, print what it holds, and fail if it is incomplete"),
             Option("scheduled", help: "do nothing unless backup.folder is set; rfmd-backup.timer runs this"),
         ], operands: "[FILE|-]", operandCount: 0...1)
@@ -17,6 +21,9 @@ extension OptionTable {
     static let restore = CommandSpec(
         "restore", "replace the state with a backup, on any cluster or partition count", group: .operations,
         details: """
+            Without FILE, this restores the newest state in backup.folder and snapshots.folder. If Kafka cannot \
+            supply what followed the backup, newer snapshots do. The snapshots are then set aside, not deleted.
+
             Stop every rfmd instance in the group first. The command checks the whole file, and prints what it will \
             do and what will be missing. On its next start, rfmd catches up with the inputs. If the command is \
             interrupted, run it again. '-' is standard input.
@@ -27,13 +34,15 @@ extension OptionTable {
             Option("accept-loss", help: "continue even if the inputs have deleted records that the backup lacks"),
             Option("from", "earliest|latest|TIME", help: "where to resume reading the inputs"),
             Option("old-config", "FILE", help: "copy what followed the backup from this configuration's cluster"),
-        ], operands: "FILE|-", operandCount: 1...1)
+            Option("exact", help: "restore the backup's customers, even if there are newer snapshots"),
+            Option("snapshots", "DIR", help: "use the snapshots in this folder, such as those that were set aside"),
+        ], operands: "[FILE|-]", operandCount: 0...1)
 
     static let recount = CommandSpec(
         "recount", "delete all state, so that the next start rebuilds it from the inputs", group: .operations,
         details: """
             Use this after fixing a wrong mapping. Stop every rfmd instance in the group first. The command \
-            deletes the group's committed offsets, the journal, the intake's topics and the snapshots. On its next \
+            deletes the group's committed offsets, the journal and the intake's topics, and sets the snapshots aside. On its next \
             start, rfmd reads all inputs from the beginning, and emits no events for past records.
 
             Erasures, refusals and contact caps are kept. If backup.folder is set, a backup is saved first.

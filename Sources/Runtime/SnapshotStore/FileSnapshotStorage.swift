@@ -142,17 +142,6 @@ package final class FileSnapshotStorage: SnapshotStorage {
         return try folder.names().filter { SnapshotName($0)?.group == groupPrefix }
     }
 
-    /// Removes all of a group's snapshots and returns how many there were. This covers every shard, and includes
-    /// snapshots of earlier states that a rebuild has replaced.
-    package func removeAll(group: String) throws(SnapshotFailure) -> Int {
-        let names = try names(ofGroup: group)
-        for name in names where folder.calls.unlink(folder.file(name)) != 0 && errno != ENOENT {
-            throw .failed("cannot be removed", folder.file(name))
-        }
-        try folder.sync()
-        return names.count
-    }
-
     package func saveDiagnostics(
         group: String, shard: Int32, batch: UInt64, bytes: [UInt8]
     ) throws(SnapshotFailure) -> String {

@@ -14,6 +14,19 @@ package enum SnapshotScan {
         }
     }
 
+    /// The beginning of the names of the group's snapshots.
+    package static func prefix(ofGroup group: String) -> String { SnapshotName.prefix(ofGroup: group) }
+
+    /// Lists the group's snapshots by name. A file whose header or footer cannot be read has no identity.
+    package static func identities(in folder: String, group: String)
+        -> [(name: String, shard: Int32, identity: SnapshotIdentity?)]
+    {
+        (FileCalls.system.names(folder) ?? []).sorted().compactMap { text in
+            guard let name = SnapshotName(text), name.group == prefix(ofGroup: group) else { return nil }
+            return (text, name.shard, (try? SnapshotFile("\(folder)/\(text)", .system))?.identity)
+        }
+    }
+
     /// Calls `body` with the index and the decompressed bytes of each chunk. The file may lack its footer. `body` is
     /// not called if the file no longer exists, is empty or belongs to another group.
     package static func read(

@@ -1,7 +1,9 @@
 // `rfmd backup` saves the whole state to a file, to standard output, or into `backup.folder`. It only reads from Kafka.
+// If Kafka has lost the journal, it saves what the snapshots hold.
 import Backup
 import Config
 import Daemon
+import Disk
 import Glibc
 import Intake
 import KafkaTransport
@@ -22,6 +24,8 @@ enum BackupCommand {
     static func run(_ invocation: Invocation) throws {
         let (file, isScheduled) = (invocation.operands.first, invocation.flags.contains("scheduled"))
         if isScheduled && file != nil { throw invocation.usageError("--scheduled takes no FILE") }
+        let snapshots = invocation.value("snapshots")
+        if snapshots != nil && file == nil { throw invocation.usageError("--snapshots needs the FILE to write") }
         if invocation.flags.contains("verify") {
             guard let file else { throw invocation.usageError("--verify needs the FILE to read") }
             return try BackupVerification.run(file)
@@ -33,22 +37,29 @@ enum BackupCommand {
             if file == "-" && isatty(STDOUT_FILENO) == 1 {
                 throw invocation.usageError("standard output is a terminal: redirect it, or name a file")
             }
-            let configuration = try invocation.configuration()
-            saved = (file, try write(file, configuration, isLenient: false))
+            let configuration = try invocation.configuration(isForKafka: snapshots == nil)
+            if try snapshots != nil || hasLostJournal(configuration) {
+                saved = (file, try salvage(to: file, configuration, snapshots: snapshots))
+            } else {
+                saved = (file, try write(file, configuration, isLenient: false))
+            }
             if saved.manifest.omissions.isEmpty { BackupFolder(configuration.settings).noteBackupElsewhere() }
         } else {
             try invocation.requireConfigurationFile()
-            let folder = BackupFolder(try Configuration.load(invocation.configPath, isForKafka: false).settings)
+            let settings = try Configuration.load(invocation.configPath, isForKafka: false).settings
+            let (folder, now) = (BackupFolder(settings), TrustedClock().now())
+            // The daemon does this too, but it may never have started since the repair.
+            for warning in SnapshotFolders(settings).deleteExpired(now: now) { printError("rfmd backup: \(warning)\n") }
             if folder.path == nil {
                 if isScheduled { return }
                 throw invocation.usageError("name a FILE, or set backup.folder in the configuration")
             }
             // Expired backups hold erased people, so they must go even if no new one can be made.
-            let now = TrustedClock().now()
             for warning in folder.rotate(now: now) + [folder.scheduleWarning].compactMap(\.self) {
                 printError("rfmd backup: \(warning)\n")
             }
-            saved = try save(invocation.configuration(), isLenient: false)
+            let configuration = try invocation.configuration()
+            saved = try save(configuration, isLenient: hasLostJournal(configuration))
             problems = folder.rotate(now: now)
         }
         let summary = BackupVerification.summary(saved.manifest)
@@ -69,10 +80,70 @@ enum BackupCommand {
         let (partial, complete) = (try folder.newPath(at: now, label: "partial"), try folder.newPath(at: now))
         let manifest = try write(partial, configuration, isLenient: isLenient)
         ServiceFile.handOver(partial, in: folder.path ?? "")
-        return (manifest.omissions.isEmpty && rename(partial, complete) == 0 ? complete : partial, manifest)
+        return (
+            manifest.omissions.isEmpty && FileReplacement.rename(partial, to: complete) ? complete : partial, manifest
+        )
     }
 
+    /// With `isLenient`, the snapshots alone are saved if Kafka has too little left to load any shard.
     static func write(_ path: String, _ configuration: Configuration, isLenient: Bool) throws -> BackupManifest {
+        do { return try writeFromKafka(path, configuration, isLenient: isLenient) } catch let error as NoState {
+            guard let found = SnapshotFolders(configuration.settings).current else { throw error }
+            do { return try write(path, configuration, from: found) } catch let cause {
+                throw NoState(description: "\(error); \(failureText(cause))")
+            }
+        }
+    }
+
+    private static func write(_ path: String, _ configuration: Configuration, from found: SnapshotFolders.Found) throws
+        -> BackupManifest
+    {
+        let folders = SnapshotFolders(configuration.settings)
+        let composed = try folders.compose(RestoreOptions(configuration), base: nil, with: found)
+        for problem in composed.problems { printError("rfmd: passing over a snapshot: \(problem)\n") }
+        return try composed.write(toFile: path) { writer in
+            writer.manifest.omissions += try ServiceFile.backUp(configuration.settings, to: writer)
+        }
+    }
+
+    /// Whether the daemon has left snapshots, but no partition of the journal has ever had a record.
+    private static func hasLostJournal(_ configuration: Configuration) throws -> Bool {
+        guard SnapshotFolders(configuration.settings).current?.newest.isDaemonsWork == true else { return false }
+        let client = ClientOptions(configuration, instance: "backup")
+        do throws(TransportFailure) {
+            let reader = try client.reader()
+            defer { reader.close() }
+            for partition in try client.topics().partitions(of: configuration.outputs.journal) {
+                if try reader.range(of: partition).end > 0 { return false }
+            }
+            return true
+        } catch { throw client.failure(error) }
+    }
+
+    /// Saves a state that Kafka has lost, or the snapshots in the given folder. The result is incomplete.
+    private static func salvage(to path: String, _ configuration: Configuration, snapshots: String?) throws
+        -> BackupManifest
+    {
+        if !StreamFile.isStream(path) && access(path, F_OK) == 0 {
+            throw TextFailure(text: "'\(path)' exists, and a backup from snapshots may hold less: choose another name")
+        }
+        if let snapshots {
+            return try write(path, configuration, from: SnapshotFolders(configuration.settings).require(in: snapshots))
+        }
+        printError("rfmd backup: the journal is empty, missing or may not be read, so the snapshots are saved\n")
+        guard StreamFile.isStream(path) else { return try write(path, configuration, isLenient: true) }
+        // The first attempt may fail halfway, and what has gone into a pipe cannot be taken back.
+        return try withExtendedLifetime(ScratchFolder()) { scratch in
+            let manifest = try write("\(scratch.path)/backup", configuration, isLenient: true)
+            try StreamFile.write(path) { sink throws(TextFailure) in
+                try StreamFile.copy("\(scratch.path)/backup", to: sink)
+            }
+            return manifest
+        }
+    }
+
+    static func writeFromKafka(_ path: String, _ configuration: Configuration, isLenient: Bool) throws -> BackupManifest
+    {
         var status = stat()
         if !StreamFile.isStream(path), stat(path, &status) == 0, status.st_size > 0, !BackupReader.isBackup(path) {
             throw TextFailure(text: "'\(path)' exists and is not a backup: choose another name")

@@ -30,19 +30,7 @@ final class KafkaRestorePorts: RestoreCluster, RestorePorts {
         partitionReader = try client.reader(nil, endsAtLastStableOffset: true)
     }
 
-    var options: RestoreOptions {
-        var options = RestoreOptions(
-            group: deletion.client.group, topics: configuration.outputs, version: configuration.version,
-            sources: configuration.sources.map(\.topic))
-        options.editing = configuration.editableRules
-        (options.ladders, options.optionalOutputs) = (configuration.possibleLadders, configuration.optionalOutputs)
-        options.partitions = configuration.eventPartitions
-        if configuration.settings.destinations.contains(where: { $0.kind != .postgres }) {
-            options.contactsCustomers = true
-        }
-        return options
-    }
-
+    var options: RestoreOptions { RestoreOptions(configuration) }
     var reader: any LogReader { partitionReader }
     func topics() throws(TransportFailure) -> [String: Int32] { try admin.topics() }
     func headers(of record: RawRecord) -> [RecordHeader] { partitionReader.headers(of: record) }
@@ -80,7 +68,7 @@ final class KafkaRestorePorts: RestoreCluster, RestorePorts {
     }
 
     func resetSnapshots() throws -> (any SnapshotStorage, ChunkSpool) {
-        try deletion.deleteSnapshots()
+        try deletion.setSnapshotsAside()
         return try (storage(), .file(in: folder))
     }
 
@@ -104,5 +92,19 @@ final class KafkaRestorePorts: RestoreCluster, RestorePorts {
             try beforeFinish()
         }
         deletion.deleteKeptFiles()
+    }
+}
+
+extension RestoreOptions {
+    init(_ configuration: Configuration) {
+        self.init(
+            group: configuration.settings.kafka.group, topics: configuration.outputs, version: configuration.version,
+            sources: configuration.sources.map(\.topic))
+        editing = configuration.editableRules
+        (ladders, optionalOutputs) = (configuration.possibleLadders, configuration.optionalOutputs)
+        partitions = configuration.eventPartitions
+        if configuration.settings.destinations.contains(where: { $0.kind != .postgres }) {
+            contactsCustomers = true
+        }
     }
 }

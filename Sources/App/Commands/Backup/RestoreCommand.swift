@@ -23,21 +23,28 @@ enum RestoreCommand {
         func connect(_ configuration: Configuration) throws -> KafkaRestorePorts {
             try ClientOptions(configuration, instance: "restore").ask(KafkaRestorePorts(configuration))
         }
+        let snapshots = try RestoreSource.Snapshots(invocation)
         let configuration = try invocation.configuration()
-        let open = try opener(invocation.operands[0])
+        let file = try invocation.operands.first.map(opener)
         let ports = try connect(configuration)
         let former = try invocation.value("old-config").map { try connect(Configuration.load($0)) }
         var options = ports.options
         options.former = former.map { ($0.configuration.outputs, $0.options.ladders, $0.options.optionalOutputs) }
         (options.from, options.acceptsLoss) = (from, invocation.flags.contains("accept-loss"))
-        let files = try ServiceFileRestore(configuration, cluster: ports.id)
+        let source = try RestoreSource(configuration, options, snapshots: snapshots)
+        var files = try ServiceFileRestore(configuration, cluster: ports.id)
         let restore = try adding("Nothing was changed.") {
-            let restore = try Restore(options, ports, formerCluster: former, open: open) {
-                try files.stage($0, $1.chunks)
+            let restore = try source.restore(file) { open in
+                files = try ServiceFileRestore(configuration, cluster: ports.id)
+                return try Restore(options, ports, formerCluster: former, open: open) {
+                    try files.stage($0, $1.chunks)
+                }
             }
+            guard let restore else { throw source.nothingFound }
             try ports.checkTopics(restore.plan)
             return restore
         }
+        printOut(source.steps.map { "\($0)\n" }.joined())
         printOut(
             RestorePlanText.text(of: restore.plan, files: files.plan, ports) + RestorePlanText.accessWarning(files))
         if invocation.flags.contains("dry-run") {
@@ -50,6 +57,7 @@ enum RestoreCommand {
         try invocation.confirm("Restore this backup?")
         let isMove = former != nil && former?.id != ports.id
         try adding("The restore has not finished. Fix the cause, and run the same command again.") {
+            try source.keepRemains()
             if isMove { try former?.deletion.awaitEmptyGroup() }
             restore.readerOffsets = try files.positions(isMove: isMove)
             printOut("Restoring. If this is interrupted, run the same command again.\n")
@@ -71,7 +79,7 @@ enum RestoreCommand {
 
     /// The file is read several times, through one descriptor, so that rotation cannot take it away. A pipe is first
     /// copied to a file, which has no name and so cannot outlive a kill.
-    private static func opener(_ path: String) throws -> () throws -> BackupReader {
+    static func opener(_ path: String) throws -> () throws -> BackupReader {
         let name = path == "-" ? "standard input" : "'\(path)'"
         var file = path == "-" ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC)
         func failure(_ action: String) -> TextFailure {

@@ -2,6 +2,7 @@
 import Backup
 import Codec
 import Config
+import Daemon
 import Delivery
 import Engine
 import Glibc
@@ -90,7 +91,12 @@ struct ErasureSearch {
         let (folder, group) = (configuration.settings.snapshots.folder.value, configuration.settings.kafka.group)
         guard names(in: folder, .snapshot) != nil else { return }
         do throws(SnapshotFailure) {
-            let places = try SnapshotScan.files(in: folder, group: group).map { searchSnapshot($0, group: group) }
+            var places = try SnapshotScan.files(in: folder, group: group).map { searchSnapshot($0, group: group) }
+            for aside in SnapshotFolders(configuration.settings).aside {
+                places += try SnapshotScan.files(in: aside, group: group).map { searchSnapshot($0, group: group) }
+                let backups = names(in: aside, .backup)?.filter { $0.contains(BackupFormat.suffix) } ?? []
+                places += backups.compactMap { searchBackup("\(aside)/\($0)") }
+            }
             add(places, otherwise: Place(kind: .snapshot, name: "\(places.count.counted("file")) in \(folder)"))
         } catch { report.places.append(Place(kind: .snapshot, name: folder, failure: error.text)) }
     }

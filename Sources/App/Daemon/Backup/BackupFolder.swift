@@ -74,7 +74,7 @@ package struct BackupFolder: Sendable {
     }
 
     /// The newest complete backup.
-    package var newest: String? { files.first { $0.kind.isEmpty }?.path }
+    package var newest: String? { completeBackups.first }
 
     /// The newest backup, if there is no snapshot and no recount has followed it.
     var onlyState: String? {
@@ -87,10 +87,16 @@ package struct BackupFolder: Sendable {
         close(open(marker, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600))
     }
 
-    /// Deletes surplus and abandoned files, and those that could outlast `erasure.within` if one nightly run is missed,
-    /// even if that leaves none. `now` is the start of this run. Returns the problems.
+    /// The age in ms beyond which a copy of the state could outlast `erasure.within` if one nightly run is missed.
+    var maxAge: Int64? { within.map { max($0 - 2 * Self.day, $0 / 3) } }
+
+    /// The paths of the backups that were complete when they were made, newest first.
+    package var completeBackups: [String] { files.filter(\.kind.isEmpty).map(\.path) }
+
+    /// Deletes surplus and abandoned files, and those beyond `maxAge`, even if that leaves none. `now` is the start of
+    /// this run. Returns the problems.
     package func rotate(now: Int64) -> [String] {
-        let maxAge = within.map { max($0 - 2 * Self.day, $0 / 3) } ?? .max
+        let maxAge = maxAge ?? .max
         var counts: [Substring: Int] = [:]
         return files.compactMap { file in
             // A file that a wrong clock has dated ahead must not displace today's.

@@ -18,6 +18,7 @@ package final class Service: Sendable {
     let intake: IntakeStage?
     private let intakeProgressReader: IntakeProgressReader?
     private let trimmer: JournalTrimmer
+    private let keeper: SnapshotKeeper
     let environment: Environment
     let fits = FitCatalog()
     private let configured: Mutex<LiveConfiguration>
@@ -58,6 +59,7 @@ package final class Service: Sendable {
         self.environment = environment
         let live = LiveConfiguration(configuration)
         configured = Mutex(live)
+        keeper = SnapshotKeeper(configuration, environment, logger: logger)
         trimmer = JournalTrimmer(
             environment.client, storage: storage,
             isCurrent: { identity, genesis in
@@ -67,6 +69,7 @@ package final class Service: Sendable {
                 guard let topicToTrim, let offset = identity.offset(in: topicToTrim) else { return [] }
                 return [(TopicPartition(topic: topicToTrim, partition: identity.shard), offset)]
             },
+            beforePruning: { [keeper] in try keeper.setAside(shard: $0, before: $1) },
             onFailure: { logger.warning(.journalTrimFailed, "the journal could not be trimmed", [("reason", $0)]) })
         let topics = configuration.version.mappings.map(\.topic)
         let partitionsPerWorker = (Int(environment.partitions) + settings.workers - 1) / settings.workers * topics.count
@@ -208,6 +211,7 @@ package final class Service: Sendable {
     package func start() {
         intake?.start()
         for worker in workers { worker.start() }
+        keeper.start()
         updateFitWatcher()
     }
 
@@ -256,5 +260,6 @@ package final class Service: Sendable {
         watchFits(false)
         intakeProgressReader?.stop()
         trimmer.stop()
+        keeper.stop()
     }
 }

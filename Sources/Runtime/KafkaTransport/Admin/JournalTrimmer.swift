@@ -25,6 +25,7 @@ package final class JournalTrimmer: Housekeeper {
     private let storage: any SnapshotStorage
     private let isCurrent: @Sendable (SnapshotIdentity, Digest) -> Bool
     private let inputOffsets: @Sendable (SnapshotIdentity) -> [(TopicPartition, Int64)]
+    private let beforePruning: @Sendable (Int32, Digest) throws -> Void
     private let onFailure: @Sendable (String) -> Void
     private let state = Mutex(State())
     private let wakeup = Wakeup()
@@ -34,17 +35,21 @@ package final class JournalTrimmer: Housekeeper {
     ///
     /// `inputOffsets` returns a snapshot's offsets in the input partitions that are trimmed along with the journal.
     ///
+    /// `beforePruning` receives the shard and its genesis. If it throws, nothing is deleted.
+    ///
     /// `onFailure` is called when the journal cannot be trimmed. The trim is retried after the next snapshot.
     package init(
         _ options: ClientOptions, storage: any SnapshotStorage,
         isCurrent: @escaping @Sendable (SnapshotIdentity, Digest) -> Bool,
         inputOffsets: @escaping @Sendable (SnapshotIdentity) -> [(TopicPartition, Int64)] = { _ in [] },
+        beforePruning: @escaping @Sendable (Int32, Digest) throws -> Void = { _, _ in },
         onFailure: @escaping @Sendable (String) -> Void
     ) {
         self.options = options
         self.storage = storage
         self.isCurrent = isCurrent
         self.inputOffsets = inputOffsets
+        self.beforePruning = beforePruning
         self.onFailure = onFailure
         SystemThread.detached("trimmer") { [self] in run() }
     }
@@ -85,6 +90,7 @@ package final class JournalTrimmer: Housekeeper {
     }
 
     private func pruneAndTrim(_ request: Request, _ admin: KafkaAdmin) throws(TransportFailure) {
+        do { try beforePruning(request.shard, request.genesis) } catch { throw .fatal(failureText(error)) }
         let oldest = storage.prune(group: request.group, shard: request.shard, keep: request.keep) {
             isCurrent($0, request.genesis)
         }

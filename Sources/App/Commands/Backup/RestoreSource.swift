@@ -1,0 +1,197 @@
+// Chooses what `rfmd restore` restores. That is the backup alone as long as Kafka can supply what followed it, and
+// otherwise the backup together with the newer snapshots on this machine.
+import Backup
+import Config
+import Daemon
+import Glibc
+import Model
+import Options
+import Settings
+import SnapshotStore
+import TextIO
+import Worker
+
+final class RestoreSource {
+    typealias Opener = ComposedBackup.Opener
+
+    enum Snapshots: Equatable {
+        /// Whichever are newest, if Kafka makes them necessary.
+        case newest
+        case ignored
+        case inFolder(String)
+
+        init(_ invocation: Invocation) throws {
+            let (folder, isExact) = (invocation.value("snapshots"), invocation.flags.contains("exact"))
+            if isExact && folder != nil { throw invocation.usageError("--exact and --snapshots exclude each other") }
+            self = isExact ? .ignored : folder.map(Self.inFolder) ?? .newest
+        }
+    }
+
+    private let configuration: Configuration
+    private let options: RestoreOptions
+    private let choice: Snapshots
+    private let folders: SnapshotFolders
+    private let scratch: ScratchFolder
+    /// What the plan says about the choice.
+    private var choices: [String] = []
+    /// Whether the copy beside the snapshots has supplied the edits, fits and erasures since the backup.
+    private(set) var hasNewerTopics = false
+
+    /// A backup of what Kafka still had when a restore without any backup began.
+    private static let remains = "remains\(BackupFormat.suffix)"
+
+    init(_ configuration: Configuration, _ options: RestoreOptions, snapshots: Snapshots = .newest) throws {
+        (self.configuration, self.options, choice) = (configuration, options, snapshots)
+        folders = SnapshotFolders(configuration.settings)
+        scratch = try ScratchFolder()
+    }
+
+    /// The sentences that this adds to the plan.
+    var steps: [String] {
+        guard let aside = folders.describeCurrent(now: TrustedClock().now()) else { return choices }
+        let age = folders.current.map { " Their state is from \(CivilTime.text($0.newest.time))." } ?? ""
+        return choices + ["Set aside \(aside).\(age)", "  \(StateDeletion.use(of: folders.nextFolder))"]
+    }
+
+    var nothingFound: TextFailure {
+        let places = choice == .ignored ? "" : ", and \(folders.path) has no snapshot"
+        let reason = "there is nothing to restore: backup.folder has no intact backup\(places). Name a FILE."
+        return TextFailure(text: (choices + [reason]).joined(separator: "\n"))
+    }
+
+    /// Returns the restore of `file`, or of the newest state if that is nil. Returns nil if there is no state. `plan`
+    /// may be called twice, and its last result counts.
+    func restore(_ file: Opener?, plan: (@escaping Opener) throws -> Restore) throws -> Restore? {
+        var sets = choice == .ignored ? [] : folders.all
+        if case .inFolder(let path) = choice { sets = [try folders.require(in: path)] }
+        guard let base = try file ?? newestBackup(before: sets.first) ?? sets.first.flatMap(remains) else {
+            return try sets.first.flatMap { try compose(nil, $0) }.map(plan)
+        }
+        let plain = try plan(base)
+        let gap = plain.plan
+        // `--from` leaves a gap on purpose.
+        let lacksInputs = !(gap.losses + gap.doubts).isEmpty && (options.from == nil || !gap.unreadable.isEmpty)
+        guard gap.backup.group == configuration.settings.kafka.group,
+            choice != .newest || lacksInputs || !gap.unreadable.isEmpty
+        else {
+            return plain
+        }
+        // The snapshots on this machine may be of quite another shop than a file that was brought here.
+        let usable = file != nil && choice == .newest ? sets.filter { $0.snapshots.continues(gap.backup) } : sets
+        let found = lacksInputs || choice != .newest ? usable.first : nil
+        for other in sets where other.folders != found?.folders && other.folders != folders.current?.folders {
+            guard lacksInputs, other.newest.isDaemonsWork, other.newest.time > gap.backup.time else { continue }
+            choices.append("Leave newer snapshots unused, which are of another state: \(other.folders[0]).")
+        }
+        return try compose(base, found).map(plan) ?? plain
+    }
+
+    /// Returns the newest backup in `backup.folder` that is intact. A folder that the operator has named needs a backup
+    /// from before its snapshots.
+    private func newestBackup(before found: SnapshotFolders.Found?) -> Opener? {
+        for path in BackupFolder(configuration.settings).completeBackups {
+            do {
+                let open = try RestoreCommand.opener(path)
+                let manifest = try open().verify()
+                if case .inFolder = choice, found?.snapshots.continues(manifest) != true { continue }
+                choices.append("Use the backup \(path).")
+                return open
+            } catch { choices.append("Pass over a backup: \(failureText(error)).") }
+        }
+        return nil
+    }
+
+    /// Saves what Kafka still has of the current state, such as the intake's part, because the restore replaces that.
+    private func remains(of found: SnapshotFolders.Found) throws -> Opener? {
+        choices.append("Use no backup, because backup.folder has none that fits.")
+        for folder in found.folders where access("\(folder)/\(Self.remains)", F_OK) == 0 {
+            return try RestoreCommand.opener("\(folder)/\(Self.remains)")
+        }
+        guard found.folders.contains(folders.path) else { return nil }
+        let path = "\(scratch.path)/\(Self.remains)"
+        do { _ = try BackupCommand.writeFromKafka(path, configuration, isLenient: true) } catch is BackupCommand.NoState
+        {
+            return nil
+        }
+        return try RestoreCommand.opener(path)
+    }
+
+    /// Call this before the first change, so that a repeated restore finds what this one has deleted from Kafka.
+    func keepRemains() throws {
+        let path = "\(scratch.path)/\(Self.remains)"
+        if access(path, F_OK) == 0 { try folders.setAside(copyOf: path, as: Self.remains) }
+    }
+
+    /// Returns nil if the disk has nothing that the base lacks.
+    private func compose(_ base: Opener?, _ found: SnapshotFolders.Found?) throws -> Opener? {
+        let composed = try folders.compose(options, base: base, with: found)
+        choices += composed.problems.map { "Pass over a snapshot: \($0)." }
+        hasNewerTopics = composed.hasNewerTopics
+        if let found, let (shards, times) = composed.fromSnapshots {
+            let period = Set([times.lowerBound, times.upperBound]).sorted().map(CivilTime.text).joined(
+                separator: " to ")
+            choices.append(
+                "Take the customers of \(shards.counted("partition")) from the snapshots in \(found.folders[0]), "
+                    + "with their orders, merges and opt-outs as of \(period).")
+            if base != nil { choices += explanations }
+        } else if case .inFolder(let path) = choice {
+            throw TextFailure(text: "no snapshot in \(path) is usable and newer than the backup")
+        }
+        guard composed.hasNews else { return nil }
+        if hasNewerTopics { choices.append("Take the erasures, edits and fits from the copy beside the snapshots.") }
+        let path = "\(scratch.path)/composed"
+        try composed.write(toFile: path)
+        return try RestoreCommand.opener(path)
+    }
+
+    private var explanations: [String] {
+        let rest =
+            "  They are newer than the backup, which supplies everything else. --exact restores the backup without them."
+        if configuration.sources.isEmpty { return [rest] }
+        return [
+            rest,
+            "  They lack the owners of orders, so send the orders since the backup again before their refunds arrive.",
+            "  Orders that are read again count once, but clicks may count twice.",
+        ]
+    }
+}
+
+extension SnapshotFolders {
+    func require(in folder: String) throws(TextFailure) -> Found {
+        if let found = find(in: [folder]) { return found }
+        throw TextFailure(text: "'\(folder)' has no readable snapshot of this group: check the path and kafka.group")
+    }
+
+    /// Fails if there is neither a base nor a snapshot that can be loaded.
+    func compose(_ options: RestoreOptions, base: ComposedBackup.Opener?, with found: Found?) throws -> ComposedBackup {
+        let copies = topicCopies(in: Set([path] + aside + (found?.folders ?? [])).sorted())
+        let composed = try ComposedBackup(options, base: base, snapshots: found?.snapshots, copies: copies)
+        if base != nil || composed.fromSnapshots != nil { return composed }
+        throw TextFailure(text: "no snapshot can be loaded: \(composed.problems.joined(separator: "; "))")
+    }
+}
+
+extension ComposedBackup {
+    @discardableResult func write(toFile path: String, addFiles: (BackupWriter) throws -> Void = { _ in })
+        throws(TextFailure) -> BackupManifest
+    {
+        try StreamFile.write(path) { (sink) throws(TextFailure) in
+            do {
+                let writer = try write(to: sink)
+                writer.manifest.release = programVersion
+                try addFiles(writer)
+                try writer.finish()
+                return writer.manifest
+            } catch { throw TextFailure(text: failureText(error)) }
+        }
+    }
+}
+
+extension RestoreCommand {
+    /// Plans `rfmd restore` without a file, and changes nothing. Returns nil if there is nothing to restore.
+    static func rehearse(_ configuration: Configuration) throws -> RestorePlan? {
+        let ports = try KafkaRestorePorts(configuration)
+        let source = try RestoreSource(configuration, ports.options)
+        return try source.restore(nil) { try Restore(ports.options, ports, open: $0) }?.plan
+    }
+}

@@ -1,0 +1,103 @@
+// Works out who is merged and who is erased, from a base and from snapshots that are each of a different age.
+//
+// A merge moves a customer from one shard to another. If the first shard's snapshot is from before the merge and the
+// second's from after it, the customer is in both. In the opposite case they are in neither, and only the base has them.
+import Codec
+import Engine
+import Intake
+import Model
+import Worker
+
+struct SurvivingPeople {
+    var erasedInBase = ErasedList()
+    var erased = ErasedList()
+    /// The base's aliases, as the snapshots have corrected them.
+    private(set) var aliases: [Digest: AliasTable.Alias] = [:]
+    /// The ids whose state a survivor has in a snapshot.
+    private var joined: Set<[UInt8]> = []
+    /// The ids whose state the base has in the relay topic.
+    private var relayed: Set<[UInt8]> = []
+    /// The erased ids that were found. Their announcements may have been lost with the cluster.
+    private(set) var unannounced: Set<[UInt8]> = []
+
+    var newErasures: [ErasedList.Record] { erased.records(missingFrom: erasedInBase) }
+
+    /// Adds a record of the base.
+    mutating func add(_ record: CopiedRecord, of topic: BackupTopic) {
+        if topic == .erased { record.withBytes { erasedInBase.load(key: $0, value: $1) } }
+        if topic == .relay, let id = record.key { relayed.insert(id) }
+        if topic == .intake, case .alias(let key, let alias)? = record.intakeState { aliases[key] = alias }
+    }
+
+    /// Returns true if all that the base holds under this id belongs to a person who has been erased since.
+    func isErasedSinceBase(_ id: [UInt8]) -> Bool { erased[id]?.erasedAt != erasedInBase[id]?.erasedAt }
+
+    /// Makes an alias of each former id in a snapshot. `isSameState` is false if a recount or a restore lies between
+    /// the base and the snapshot.
+    mutating func addMerges(of engine: Engine, isSameState: Bool) {
+        // A recount undoes wrong merges.
+        if !isSameState { aliases = aliases.filter { !$0.value.id.withUnsafeBytes(engine.hasCustomer) } }
+        let reader = CustomerReader(engine)
+        for ordinal in 0..<reader.customerCount {
+            let ids = reader.formerIDs(of: ordinal)
+            if ids.isEmpty || reader.withID(ordinal, { erased.covers($0, in: engine) }) { continue }
+            let survivor = reader.withID(ordinal) { Array($0) }
+            for id in ids {
+                // A snapshot does not say who asked for a merge. An explicit one would keep a guest from registering.
+                let link = AliasTable.Alias(id: id, into: survivor, isExplicit: false, openMerge: nil)
+                var alias = aliases[Digest(of: id)] ?? link
+                (alias.into, alias.openMerge) = (survivor, nil)
+                aliases[Digest(of: id)] = alias
+                joined.insert(id)
+            }
+        }
+    }
+
+    /// Drops the aliases of the erased, and returns the table of the others.
+    mutating func settleAliases() -> AliasTable {
+        for (key, alias) in aliases where !joined.contains(alias.id) && isErasedSinceBase(alias.id) {
+            aliases[key] = nil
+            noteErased(alias.id)
+        }
+        return AliasTable(aliases.values)
+    }
+
+    /// Removes the erased from a shard of the base, or from a snapshot, which may have them as returned customers.
+    mutating func removeErased(from engine: Engine, isOfBase: Bool) {
+        if erased.isEmpty { return }
+        let removed = engine.removeErased(from: 0) {
+            isOfBase ? isErasedSinceBase(Array($0)) : erased.covers($0, in: engine)
+        }
+        for id in removed where isErasedSinceBase(id) { noteErased(id) }
+    }
+
+    private mutating func noteErased(_ id: [UInt8]) { if erased[id]?.returnedAt == nil { unannounced.insert(id) } }
+
+    /// Gives a snapshot those customers of the base who had left it for a shard whose snapshot does not have them yet.
+    /// The erased must have been removed from `saved`.
+    func addUnjoined(of saved: Engine, to engine: Engine) throws {
+        // A conversion cannot begin while another change of rules is under way.
+        while saved.isSweeping { saved.finishSlice(advancingTo: nil) }
+        _ = saved.removeErased(from: 0) { id in
+            if engine.hasCustomer(id) || !saved.hasCustomer(id) || joined.contains(Array(id)) { return true }
+            // The base's own records in flight finish the other merges.
+            return aliases[Digest(of: id)].map { $0.openMerge == nil || relayed.contains($0.id) } ?? false
+        }
+        if saved.customerCount > 0 { try engine.adopt(converting: saved) }
+    }
+
+    /// Returns the control records that finish the merges of which the shard has seen only the beginning.
+    func endsOfMerges(in engine: Engine, _ table: AliasTable) -> [(id: [UInt8], record: ControlRecord)] {
+        // The intake ignores the state with which the shard replies, because the merge is closed.
+        let doubles = joined.filter { $0.withUnsafeBytes(engine.hasCustomer) }
+        let leaves = doubles.sorted { $0.lexicographicallyPrecedes($1) }.map { id in
+            var leave = ControlRecord(.leave)
+            leave.survivor = table.survivor(of: id)
+            return (id: id, record: leave)
+        }
+        var join = ControlRecord(.join)
+        join.isLast = true
+        let waiting = Set(table.openMerges.keys.map(table.survivor)).union(doubles)
+        return leaves + engine.suspendedIDs.filter { !waiting.contains($0) }.map { ($0, join) }
+    }
+}
