@@ -11,7 +11,24 @@ final class ContactAudit: ContactMemory {
     private let ledger = ContactLedger(group: World.group)
     private var inState: [[UInt8]: ContactHistory] = [:]
 
-    init(_ world: World) { world.versionsRecords.forEach(ledger.load) }
+    /// The contact caps of all rule sets.
+    private let caps: [ContactPolicy.Cap]
+
+    init(_ world: World) {
+        caps = world.versions.compactMap(\.contact.cap)
+        world.versionsRecords.forEach(ledger.load)
+    }
+
+    /// Returns true for an entry into the one-off campaign that a later entry has made unnecessary (docs/consent.md). The
+    /// state may hold it for longer than the ledger, for example after a merge.
+    private func mayBeForgotten(_ entry: ContactHistory.Entry, in history: [ContactHistory.Entry]) -> Bool {
+        let later = history.filter { $0.time >= entry.time && $0 != entry }
+        guard entry.playbook == SimulatedPlaybooks.oneOff.name, let age = later.last.map({ $0.time - entry.time })
+        else {
+            return false
+        }
+        return age >= PlaybookSource.maxOnceDelay && caps.allSatisfy { later.count >= $0.times || age >= $0.period }
+    }
 
     func recall(_ id: UnsafeRawBufferPointer) -> ContactHistory? { nil }
     func note(_ history: ContactHistory, for id: UnsafeRawBufferPointer) { inState[Array(id)] = history }
@@ -28,7 +45,9 @@ final class ContactAudit: ContactMemory {
             if !refusals.allSatisfy(own.statements.contains) {
                 throw Violation("shard \(shard.last.shard) has forgotten a refusal of \(name)")
             }
-            if id.withUnsafeBytes({ ledger.add(own, for: $0, writer: "audit") }) != nil {
+            var needed = own
+            needed.entries.removeAll { mayBeForgotten($0, in: ledger[id]?.entries ?? []) }
+            if id.withUnsafeBytes({ ledger.add(needed, for: $0, writer: "audit") }) != nil {
                 throw Violation("the contact ledger lacks a refusal or an entry of \(name)")
             }
         }
