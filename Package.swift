@@ -232,7 +232,7 @@ let package = Package(
         tests("ImportTests", ["Import", "Intake", "Codec", "Model", "TestSupport"]),
         tests("AnalysisTests", ["Analysis", "Codec", "Engine", "Rules", "Model", "TestSupport"]),
         tests("CodecTests", ["Codec", "Rules", "Model", "TestSupport"]),
-        tests("WorkerTests", ["Bench", "Worker", "Codec", "Rules", "Model", "TestSupport"]),
+        tests("WorkerTests", ["Bench", "Worker", "Intake", "Codec", "Rules", "Model", "TestSupport"]),
         tests(
             "SettingsTests",
             [
@@ -244,7 +244,7 @@ let package = Package(
             [
                 "TextIO", "Config", "Offline", "Daemon", "Commands", "Analysis", "Cockpit", "Codec", "HTTPServer",
                 "KafkaTransport", "Model", "Options", "Rules", "Settings", "Telemetry", "Worker", "Delivery",
-                "History", "TestSupport",
+                "History", "Intake", "TestSupport",
             ]),
         tests(
             "DeliveryTests",

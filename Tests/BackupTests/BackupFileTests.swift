@@ -1,4 +1,5 @@
 // Tests the backup file: what is written can be read, and nothing else can.
+import Codec
 import Foundation
 import Model
 import SnapshotStore
@@ -84,6 +85,17 @@ import Worker
         let last = CopiedRecord(key: nil, value: Array(#"{"type":"erase","customer_id":"gone"}"#.utf8))
         #expect(manifest.sources["shop"]?.map(\.offset) == [6, 0])
         #expect(manifest.sources["shop"]?.first?.previous?.digest == BackupManifest.Fingerprint(last).digest)
+    }
+
+    @Test func theVersionsTopicOfTheFirstFormatIsRead() throws {
+        let reader = try BackupReader(path: Repository.root.appending(path: "Tests/Backups/format-1.rfmbackup").path)
+        var records: [VersionsRecord?] = []
+        while let section = try reader.next() {
+            guard case .records(.versions, _) = section else { continue }
+            try reader.records { records.append(VersionsRecord(key: $0.key, value: $0.value, group: "rfmd")) }
+        }
+        #expect(!records.contains(nil) && records.contains(VersionsRecord(.complete(shard: 0), text: "1")))
+        #expect(records.contains { $0?.version?.digest.description == "92a073bde33aa3907d309bf9df157654" })
     }
 
     @Test func aNewerFormatIsNotCalledDamage() throws {

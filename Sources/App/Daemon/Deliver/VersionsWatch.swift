@@ -18,7 +18,7 @@ final class VersionsWatch: Sendable {
         var hasLedger = false
     }
 
-    private let known: KnownRefusals
+    let known: KnownRefusals
     private let configuration: Mutex<LiveConfiguration>
     /// Nil until the first read has ended or failed.
     let published = Mutex<PublishedState?>(nil)

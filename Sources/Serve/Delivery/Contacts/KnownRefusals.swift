@@ -21,7 +21,8 @@ package final class KnownRefusals: Sendable {
 
     /// Adds one record of `rfm.versions`.
     package func load(_ record: VersionsRecord) {
-        ledger.withLock { $0.load(record) }
+        // Most histories hold only entries into playbooks, which the sender never asks for.
+        if record.history?.statements.isEmpty == false { ledger.withLock { $0.load(record) } }
         pause.withLock { $0.add(record) }
     }
 
@@ -65,7 +66,7 @@ package final class KnownRefusals: Sendable {
         return claim.queuedAt < readAt || claim.queuedAt > now ? .skipped : wait
     }
 
-    private func refused(by customer: [UInt8], _ destination: Destination) -> [String] {
+    func refused(by customer: [UInt8], _ destination: Destination) -> [String] {
         let statements = ledger.withLock { $0[customer] }?.refusals.statements ?? []
         return statements.map(\.consent).filter { destination.watchedConsents.contains($0) }
     }
