@@ -102,14 +102,83 @@ import Testing
         #expect(resumed.filter { $0.hasPrefix("a") } == ["a trialSkipped sale \(reason)"])
     }
 
-    @Test func yearsOfCampaignsLeaveTheEntriesOf400Days() throws {
+    /// Installs the campaign of a week in place of the previous one, and lets that week pass.
+    @discardableResult
+    private func send(
+        week: Int, _ engine: Engine, againDays: Int64 = 0, cap: ContactPolicy.Cap? = nil,
+        beside others: [PlaybookSource] = [],
+        keepsOneOffs: Bool = false
+    ) throws -> [String] {
+        var sale = PlaybookSource(name: "sale\(week)", trigger: .once(try #require(engine.clock)))
+        var contact = ContactPolicy()
+        (sale.again, contact.cap) = (againDays * Merging.day, cap)
+        let rules = try Merging.rules(playbooks: others + [sale], contact: contact, keepsOneOffs: keepsOneOffs)
+        return try run(engine, rules, for: 7 * Merging.day).filter { $0.hasPrefix("a") }
+    }
+
+    private func entered(_ engine: Engine) -> [String] { engine.playbookStates[0].entries.map(\.playbook) }
+
+    @Test func theRulesOfTheLastReleaseKeepTheEntriesOf400Days() throws {
         let engine = try shop()
         var ledger = ContactHistory()
         for week in 0..<200 {
-            let sale = PlaybookSource(name: "sale \(week)", trigger: .once(try #require(engine.clock)))
-            _ = try run(engine, Merging.rules(playbooks: [sale]), for: 7 * Merging.day)
+            try send(week: week, engine, keepsOneOffs: true)
             ledger.add(ContactHistory(entries: engine.playbookStates[0].entries))
         }
         #expect(ledger.entries.count == 58 && ledger.entries == engine.playbookStates[0].entries)
+        #expect(engine.retention.isEmpty)
+    }
+
+    @Test(arguments: [(0, nil, 1), (30, nil, 5), (0, 7, 1), (0, 15, 3), (0, 22, 4)] as [(Int64, Int64?, Int)])
+    func aFinishedOneStaysOnlyForAgainAndTheCap(againDays: Int64, capDays: Int64?, kept: Int) throws {
+        var engine = try shop()
+        for week in 1...52 {
+            try send(
+                week: week, engine, againDays: againDays, cap: capDays.map { .init(times: 4, period: $0 * Merging.day) }
+            )
+            if week == 50 { engine = try engine.restored(rules: engine.rules) }
+        }
+        #expect(entered(engine) == (1...52).suffix(kept).map { "sale\($0)" })
+    }
+
+    @Test func theCapCountsFinishedOnes() throws {
+        let (engine, cap) = (try shop(), ContactPolicy.Cap(times: 2, period: 22 * Merging.day))
+        let sentIn = try (1...12).filter {
+            try send(week: $0, engine, cap: cap).contains("a actionDue sale\($0) action")
+        }
+        #expect(sentIn == [1, 2, 5, 6, 9, 10])
+    }
+
+    /// With `again: 0`, only the latest entry is left when the cap is added.
+    @Test(arguments: [(0, false), (30, true)] as [(Int64, Bool)])
+    func aNewCapCountsTheEntriesThatAreLeft(againDays: Int64, isCapped: Bool) throws {
+        let engine = try shop()
+        for week in 1...3 { try send(week: week, engine, againDays: againDays) }
+        let events = try send(week: 4, engine, cap: .init(times: 3, period: 30 * Merging.day))
+        #expect(events.contains("a trialSkipped sale4 cap") == isCapped)
+    }
+
+    @Test func aNameThatIsUsedAgainHeedsAgain() throws {
+        let engine = try shop()
+        for week in 1...3 { try send(week: week, engine, againDays: 30) }
+        #expect(try send(week: 1, engine, againDays: 30) == ["a trialSkipped sale1 again"])
+    }
+
+    @Test func aConfiguredOneAndAPausedPlaybookKeepTheirEntries() throws {
+        var old = PlaybookSource(name: "old", trigger: .once(time(ofDay: 12)))
+        var call = PlaybookSource(name: "call", trigger: .warning("silent"))
+        (old.again, call.again) = (0, 0)
+        let engine = try shop(Merging.engine(rules: Merging.rules(playbooks: [call])))
+        for week in 1...9 { try send(week: week, engine, beside: [old]) }
+        #expect(entered(engine) == ["call", "old", "sale9"])
+    }
+
+    @Test func aRestoredShardKnowsTheFinishedOnes() throws {
+        let saved = try shop()
+        for week in 1...3 { try send(week: week, saved, againDays: 15) }
+        let engine = Engine(rules: saved.rules, hashKey: 0)
+        try saved.divide(among: 0..<1, by: { _ in 0 }, { try engine.adopt($2, from: $1) })
+        try send(week: 4, engine)
+        #expect(entered(engine) == ["sale2", "sale3", "sale4"])
     }
 }

@@ -27,6 +27,8 @@ package final class Engine {
     var store = EntryStore()
     var portraits = PortraitStore()
     var playbookStates = PlaybookStore()
+    /// What all rules since the first with a one-off campaign need of the customers' entries. It is empty until then.
+    var retention = EntryRetention()
     var formerIDs = FormerIDs()
     /// The customers for whom the rules are not evaluated while they wait for the state of an id that is being merged
     /// into them, keyed by customer id.

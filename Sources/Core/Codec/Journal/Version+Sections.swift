@@ -34,6 +34,8 @@ extension Version {
         /// An empty section whose presence means that `writesProfiles` is true.
         case profiles
         case keptWindow
+        /// An empty section whose presence means that there is a one-off campaign, and that `keepsOneOffs` is false.
+        case forgetsOneOffs
     }
 
     var hasSections: Bool {
@@ -41,6 +43,8 @@ extension Version {
             || hasPlaybookSection || hasFeedbackSection || mergesCustomers || erasesCustomers
             || edition > .first || visitors != nil || writesProfiles || keptWindow > 0
     }
+
+    private var hasOneOffs: Bool { playbooks.contains { $0.onceTime != nil } }
 
     private var hasFeedbackSection: Bool { mappings.contains { !$0.feedback.isEmpty } }
 
@@ -121,6 +125,7 @@ extension Version {
         }
         if writesProfiles { buffer.appendSection(Section.profiles) {} }
         if keptWindow > 0 { buffer.appendSection(Section.keptWindow) { buffer.append(keptWindow) } }
+        if hasOneOffs && !keepsOneOffs { buffer.appendSection(Section.forgetsOneOffs) {} }
     }
 
     mutating func readSections(_ reader: inout ByteReader) throws(ByteReader.CorruptDataError) {
@@ -168,7 +173,9 @@ extension Version {
                     tags.append(TagSource(name: name, rule: try reader.readString()))
                 }
                 for mapping in mappings.indices { mappings[mapping].portrait = try PortraitMapping(&reader) }
-            case .playbooks: try readPlaybooks(&reader)
+            case .playbooks:
+                try readPlaybooks(&reader)
+                keepsOneOffs = hasOneOffs
             case .feedback: for index in mappings.indices { mappings[index].feedback = try FeedbackMapping(&reader) }
             case .identity: mergesCustomers = true
             case .erasure: erasesCustomers = true
@@ -180,6 +187,7 @@ extension Version {
                 for index in mappings.indices { mappings[index].anonymous = try reader.readSource() }
             case .profiles: writesProfiles = true
             case .keptWindow: keptWindow = try reader.read()
+            case .forgetsOneOffs: keepsOneOffs = false
             }
         }
     }

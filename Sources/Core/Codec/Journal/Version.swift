@@ -49,6 +49,9 @@ package struct Version: Sendable, Equatable {
     package var writesProfiles = false
     /// A window, in days, whose orders are retained although an edit removed it from the rules. 0 means none.
     package var keptWindow: UInt16 = 0
+    /// True only in the versions with a one-off campaign that 0.4.0 created. Under them, the engine keeps the entries
+    /// into finished campaigns, so that replaying their journal gives the same result.
+    package var keepsOneOffs = false
 
     package init(
         engineNumber: UInt32, ladders: [LadderSource], warnings: [WarningSource], halfLives: [Int64], zone: ZoneTable,
@@ -74,8 +77,10 @@ package struct Version: Sendable, Equatable {
             ladders: ladders, warnings: warnings, zone: zone, currencyExponent: money.exponent, halfLives: halfLives,
             scores: scores, fit: fit, readsSignsOfLife: readsSignsOfLife, schema: schema, tags: tags,
             playbooks: playbooks, contact: contact, mergesCustomers: mergesCustomers, edition: edition,
-            visitors: visitors, keptWindow: Int(keptWindow))
+            visitors: visitors, keptWindow: Int(keptWindow), keepsOneOffs: keepsOneOffs)
     }
+
+    package var retention: EntryRetention { EntryRetention(playbooks, contact) }
 
     /// Returns a copy of this version with a different fit.
     package func with(_ fit: Fit?) -> Version {

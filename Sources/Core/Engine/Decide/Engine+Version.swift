@@ -46,6 +46,10 @@ extension Engine {
         while let clock, visitors?.hasDue(at: clock) == true { expireVisitors(upTo: clock) }
         self.limits = limits
         installForVisitors(new)
+        if rules.forgetsOneOffs || new.forgetsOneOffs || !retention.isEmpty {
+            retention.add(rules.retention)
+            retention.add(new.retention)
+        }
         let old = (rules, names)
         rules = new
         names = RuleNames(new)

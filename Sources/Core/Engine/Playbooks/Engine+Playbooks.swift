@@ -232,6 +232,8 @@ private struct PlaybookPass {
         } else {
             state.entries.addUnlessKnown(entry)
         }
+        // While a one-off campaign is configured, its entry is what keeps it from being sent twice.
+        engine.retention.prune(&state.entries) { [engine] in engine.rules.retention.knows(playbook: $0.playbook) }
         engine.emitTrial(
             .trialEntered, source.name, arm: arm?.name ?? Assignment.holdoutName, at: now, triggeredAt: wait.since,
             features, decision)

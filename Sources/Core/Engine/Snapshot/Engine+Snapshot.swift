@@ -59,12 +59,18 @@ extension Engine {
         appendSuspensions(to: buffer)
         if let visitors { buffer.appendSection(HeaderSection.visitors) { visitors.beginSnapshot(into: buffer) } }
         if let catchUp { buffer.appendSection(HeaderSection.catchUp) { catchUp.appendHeader(to: buffer) } }
+        appendRetention(to: buffer)
     }
 
     private enum HeaderSection: UInt16 {
         case suspensions = 1
         case visitors
         case catchUp
+        case retention
+    }
+
+    private func appendRetention(to buffer: ByteBuffer) {
+        if !retention.isEmpty { buffer.appendSection(HeaderSection.retention) { retention.append(to: buffer) } }
     }
 
     private func appendSuspensions(to buffer: ByteBuffer) {
@@ -214,6 +220,7 @@ extension Engine {
         buffer.append(UInt64(table.count))
         appendCursorAndRates(to: buffer, pruneCursor: pruneCursor)
         appendSuspensions(to: buffer)
+        appendRetention(to: buffer)
         if let visitors { buffer.append(visitors.stateDigest()) }
         catchUp?.appendHeader(to: buffer)
         if var records = catchUp?.sortedRecords { CatchUp.appendChunk(of: &records, to: buffer, limit: .max) }
@@ -253,6 +260,7 @@ extension Engine {
                 case .suspensions: suspensions = try .init(encoded: try reader.readBytes(reader.remaining))
                 case .visitors: visitorsHeader = try reader.readBytes(reader.remaining)
                 case .catchUp: catchUp = try CatchUp(header: &reader)
+                case .retention: retention = try EntryRetention(&reader)
                 }
             }
             // Unused fields must be 0. A state must have only one encoding, or equal states would have different

@@ -107,3 +107,17 @@ package struct PlaybookSource: Sendable, Equatable {
             && (names + [name]).allSatisfy { (1...Limits.campaignNameBytes).contains($0.utf8.count) }
     }
 }
+
+extension EntryRetention {
+    /// What one rules version needs. The entry of a one-off campaign outlasts the time in which the campaign can be
+    /// added again and still fire. Any other playbook may only be paused, so its entries get the full lifetime.
+    package init(_ playbooks: [PlaybookSource], _ contact: ContactPolicy) {
+        var periods: [String: Int64] = [:]
+        for playbook in playbooks {
+            periods[playbook.name] =
+                playbook.onceTime == nil
+                ? ContactHistory.Entry.lifetime : max(playbook.again, PlaybookSource.maxOnceDelay)
+        }
+        self.init(periods: periods, capTimes: contact.cap?.times ?? 0, capPeriod: contact.cap?.period ?? 0)
+    }
+}

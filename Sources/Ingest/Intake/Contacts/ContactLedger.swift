@@ -2,7 +2,8 @@
 // They are stored in `rfm.versions`, which neither a recount nor a rebuild deletes.
 //
 // Each shard and the intake write under keys of their own, so compaction never lets one overwrite another. A reader
-// adds up all records of a digest.
+// adds up all records of a digest. Only the shards forget entries into finished one-off campaigns, because only they
+// know which campaigns are still configured.
 import Codec
 import Model
 
@@ -22,6 +23,10 @@ package final class ContactLedger: ContactMemory {
     /// An upper bound for the encoded size of one history.
     package var largestHistory: Int { largestRecord * tables.count }
     private var largestRecord = 0
+    /// What all rules versions in the topic need. It also covers the campaigns of earlier releases.
+    private var retention = EntryRetention()
+    /// What the shards' current rules need, or nil in a ledger that belongs to no worker.
+    private var configured: EntryRetention?
 
     /// `now` seeds a new salt. The salt is public, so it only has to differ between installations.
     package init(group: String = "", now: Int64 = 0) {
@@ -32,16 +37,54 @@ package final class ContactLedger: ContactMemory {
 
     /// Loads one record of `rfm.versions`, and ignores it if it does not belong to the ledger.
     package func load(_ record: VersionsRecord) {
-        if record.value == nil { return }
-        if case .complete(let shard) = record.key { completeShards.insert(shard) }
-        guard case .history(_, let salt, let digest) = record.key else { return }
-        guard var history = record.history else {
-            isDamaged = true
-            return
+        guard let value = record.value else { return }
+        switch record.key {
+        case .rules: if let version = record.version { retention.add(version.retention) }
+        case .complete(let shard): completeShards.insert(shard)
+        case .history(_, let salt, let digest):
+            guard let history = record.history else {
+                isDamaged = true
+                return
+            }
+            let table = tables.firstIndex { $0.salt == salt } ?? addTable(salt: salt)
+            store(self.history(digest, in: table).map { sum(history, $0).encoded } ?? value, digest, in: table)
+        default: break
         }
-        let table = tables.firstIndex { $0.salt == salt } ?? addTable(salt: salt)
-        if let known = self.history(digest, in: table) { history.add(known) }
-        store(history.encoded, digest, in: table)
+    }
+
+    /// Adds up two copies of a history. The one with the later entry shows which entries a shard has forgotten, so the
+    /// other cannot bring them back.
+    private func sum(_ new: ContactHistory, _ known: ContactHistory) -> ContactHistory {
+        let latest = known.entries.last?.time ?? .min > new.entries.last?.time ?? .min ? known : new
+        var sum = new
+        sum.add(known)
+        retention.prune(&sum.entries, isKept: latest.entries.contains)
+        return sum
+    }
+
+    /// Tells a worker's ledger the rules that its shards run from now on. The first call also shrinks the loaded
+    /// histories, which an earlier release may have written.
+    package func follow(_ version: Version) {
+        retention.add(version.retention)
+        guard exchange(&configured, with: version.retention) == nil, retention.hasOneOffs else { return }
+        largestRecord = 0
+        for table in tables.indices {
+            tables[table].histories = tables[table].histories.mapValues { bytes in
+                var history = bytes.withUnsafeBytes { ContactHistory(encoded: $0) } ?? ContactHistory()
+                let value = forgetFinished(&history) ? history.encoded : bytes
+                largestRecord = max(largestRecord, value.count)
+                return value
+            }
+        }
+    }
+
+    /// Returns true if it has removed an entry.
+    @discardableResult
+    private func forgetFinished(_ history: inout ContactHistory) -> Bool {
+        guard let configured else { return false }
+        let count = history.entries.count
+        retention.prune(&history.entries) { configured.knows(playbook: $0.playbook) }
+        return history.entries.count < count
     }
 
     package func isComplete(shard: Int32) -> Bool { completeShards.contains(shard) }
@@ -73,6 +116,7 @@ package final class ContactLedger: ContactMemory {
         var (history, news) = (known, news)
         news.statements.removeAll { new in !new.isRefusal && !known.statements.contains { $0.consent == new.consent } }
         history.add(news)
+        forgetFinished(&history)
         if (history.statements, history.inForce, history.entries) == (known.statements, known.inForce, known.entries) {
             return nil
         }

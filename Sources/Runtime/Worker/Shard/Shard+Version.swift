@@ -2,6 +2,7 @@
 // compatible with the active one. A rules version consists of the rules, the input mappings and the limits.
 import Codec
 import Engine
+import Intake
 import Model
 
 extension Shard {
@@ -31,6 +32,7 @@ extension Shard {
         // The installation itself can remove customers.
         engine.trackProfiles(known.version.writesProfiles && !isReplaying)
         engine.install(known.rules, limits: known.version.limits)
+        if !isReplaying { ledger?.follow(known.version) }
         applier = RecordApplier(engine: engine, version: known.version, controlTopic: applier.controlTopic)
         (previousVersion, versionDigest) = (versionDigest, known.digest)
         for input in inputs { removedInputs[input.partition.topic] = input }
