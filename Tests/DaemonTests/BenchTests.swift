@@ -13,7 +13,9 @@ import Testing
         let result = try bench(["--customers", "2000", "--events", "100000", "--json"])
         #expect(result.status == 0, "\(result.errorText)")
         let object = try #require(try JSONSerialization.jsonObject(with: result.output) as? [String: [String: Any]])
-        for part in ["engine", "decode", "workers", "snapshot", "restore", "deadlines", "question", "fit", "deliver"] {
+        for part in [
+            "engine", "decode", "workers", "snapshot", "restore", "deadlines", "question", "fit", "deliver", "ledger",
+        ] {
             let measurements = object.filter { $0.key.hasPrefix(part) }
             #expect(!measurements.isEmpty, "\(part)")
             #expect(measurements.values.contains { $0["ratio"] != nil && $0["divided_by"] != nil }, "\(part)")

@@ -480,7 +480,7 @@ package enum OptionTable {
             operands: "[BENCHMARK...]", operandCount: 0...10_000,
             operandChoices: [
                 "engine", "decode", "workers", "snapshot", "restore", "deadlines", "questions", "exports", "fit",
-                "deliver", "intake", "end-to-end", "latency", "asked", "visitors", "backup",
+                "deliver", "intake", "ledger", "end-to-end", "latency", "asked", "visitors", "backup",
             ]),
         CommandSpec("version", "print the version", group: .other),
         CommandSpec(

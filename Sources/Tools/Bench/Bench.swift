@@ -4,7 +4,7 @@ import Model
 
 package struct Bench {
     package enum Part: String, CaseIterable, Sendable {
-        case engine, decode, workers, snapshot, restore, deadlines, questions, exports, fit, deliver, intake
+        case engine, decode, workers, snapshot, restore, deadlines, questions, exports, fit, deliver, intake, ledger
         case endToEnd = "end-to-end"
         /// `asked` runs the latency benchmark while querying a cockpit (rfmd's web UI and query API).
         case latency, asked
@@ -60,6 +60,8 @@ package struct Bench {
             return try QueryBench(customers: customers, events: events, orderDays: 330).measureFit(of: adaptive)
         case .deliver: return try DeliverBench(customers: customers, events: events).measure()
         case .intake: return IntakeBench(count: customers).measure()
+        // Each customer gets 52 campaigns, so fewer of them do.
+        case .ledger: return try LedgerBench(customers: max(1, customers / 100)).measure()
         case .visitors:
             return try VisitorsBench(visitors: events, broker: try BenchBroker(bootstrap: bootstrap)).measure()
         case .backup: return try BackupBench(customers: customers, broker: BenchBroker(bootstrap: bootstrap)).measure()

@@ -17,6 +17,7 @@ final class WorkerRun {
     private final class EventCollector: WorkerObserver {
         let snapshots = Mutex<[(customers: Int, milliseconds: Int64)]>([])
         let problem = Mutex<String?>(nil)
+        let installedVersion = Mutex<String?>(nil)
 
         func observe(_ event: WorkerEvent, worker: Int) {
             switch event {
@@ -25,6 +26,7 @@ final class WorkerRun {
             case .snapshotFailed(_, let reason), .reset(let reason, _), .snapshotUnusable(_, let reason):
                 problem.withLock { $0 = reason }
             case .rejected(let reasons): problem.withLock { $0 = "records were rejected: \(reasons)" }
+            case .versionInstalled(_, let version): installedVersion.withLock { $0 = version }
             default: break
             }
         }
@@ -40,6 +42,7 @@ final class WorkerRun {
         ) {}
     }
 
+    static let group = "bench"
     static let version = Version(
         engineNumber: Engine.revision, ladders: Presets.fourTierLadders, warnings: Presets.fourTierWarnings,
         halfLives: [7 * CivilTime.millisecondsPerDay, 28 * CivilTime.millisecondsPerDay], zone: .utc, clockMode: .event,
@@ -57,7 +60,7 @@ final class WorkerRun {
         self.cluster = cluster
         partition = TopicPartition(topic: MemoryCluster.input, partition: Int32(number))
         var options = WorkerOptions(
-            number: number, group: "bench", partitions: 2, topics: MemoryCluster.outputs, format: .structured,
+            number: number, group: WorkerRun.group, partitions: 2, topics: MemoryCluster.outputs, format: .structured,
             source: "/rfmd/bench/bench", version: WorkerRun.version, emitFrom: .min, snapshotInterval: snapshotEvery,
             snapshotsKept: 1, allowsRebuild: false)
         options.bounds = bounds
@@ -71,6 +74,13 @@ final class WorkerRun {
     }
 
     func start() { worker.start() }
+
+    /// Returns once the shard has installed the rules.
+    func reload(_ version: Version) throws(TextFailure) {
+        let name = version.digest.short
+        worker.reload(version)
+        try wait(for: "the rules \(name)") { collector.installedVersion.withLock { $0 } == name }
+    }
 
     /// The committed offset, which is the number of the first uncommitted record.
     var committedOffset: Int { Int(cluster.positions([partition])[partition] ?? 0) }
