@@ -68,6 +68,8 @@ import Testing
         "GET /link": .administrator,
         "GET /people": .administrator,
         "POST /people": .administrator,
+        "POST /people/confirm": .administrator,
+        "POST /tokens/confirm": .administrator,
         "GET /tokens": .administrator,
         "POST /tokens": .administrator,
         "DELETE /tokens": .administrator,

@@ -23,14 +23,29 @@ import Testing
         #expect(users.signIn("nobody", password: "geheim geheim") == .invalidCredentials)
         // The users survive a restart, and the file contains no password.
         let next = try self.users()
-        #expect(next.all.map(\.name) == ["bo", "小梅"])
+        #expect(next.listing == "bo\tlook\n小梅\twork\n")
         #expect(next.signIn("bo", password: "nur schauen") == .success(Principal(name: "bo", role: .viewer)))
         let text = try String(contentsOf: folder.url("people"), encoding: .utf8)
         #expect(text.contains("$argon2id$") && !text.contains("geheim") && !text.contains("schauen"))
         let permissions = try FileManager.default.attributesOfItem(atPath: folder.url("people").path)[.posixPermissions]
         #expect(permissions as? Int == 0o600)
         try next.remove("bo")
-        #expect(try self.users().all.count == 1)
+        #expect(try self.users().confirmedNames == ["小梅"])
+    }
+
+    @Test func aRestoredUserSignsInOnlyOnceConfirmed() throws {
+        let saved = try UserStore(folder.url("saved").path)
+        for name in ["mei", "li"] { try saved.set(name, password: "12345678", role: .manager) }
+        try users().restore(from: folder.url("saved").path, isCurrent: false)
+        let users = try users()
+        #expect(users.listing == "li\tmanage\tunconfirmed\nmei\tmanage\tunconfirmed\n")
+        #expect(users.signIn("mei", password: "12345678") == .invalidCredentials)
+        try users.confirm("mei")
+        #expect(users.signIn("mei", password: "12345678") == .success(Principal(name: "mei", role: .manager)))
+        // A new password does not vouch for the former role.
+        try users.set("li", password: "87654321", role: nil)
+        #expect(users.signIn("li", password: "87654321") == .success(Principal(name: "li", role: .editor)))
+        #expect(throws: TextFailure.self) { try users.confirm("nobody") }
     }
 
     @Test func aNameIsLockedOutAfterFiveFailures() throws {

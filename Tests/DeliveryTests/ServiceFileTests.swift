@@ -88,27 +88,119 @@ import Worker
         try staged(from: time).apply(outputs, ends: [tiers: end], erased: erased, now: 5_000, translate: translate)
     }
 
-    @Test func aRestoreBringsTokensBackUnlessEitherSideHasRevokedThem() throws {
-        func write(_ lines: String...) throws {
-            _ = try folder.write(lines.map { "\($0)\t\(Digest.zero)\n" }.joined(), to: "data/tokens")
+    /// Writes tokens from their names, access and times.
+    private func writeTokens(_ lines: String...) throws {
+        _ = try folder.write(lines.map { "\($0)\t\(Digest.zero)\n" }.joined(), to: "data/tokens")
+    }
+
+    private func writeUsers(_ names: String...) throws {
+        _ = try folder.write(names.map { "\($0)\twork\thash\n" }.joined(), to: "data/people")
+    }
+
+    /// Restores, and returns the lines of a file of tokens or users without their hashes.
+    private func restored(_ name: String, from time: Int64 = 1, confirming: Set<String> = []) throws -> [String] {
+        let files = try staged(from: time)
+        files.confirmedAccess = Set(files.doubtfulAccess.filter { confirming.contains($0.name) })
+        try files.apply(.replaced { _ in false }, ends: [tiers: 99], erased: ErasedList(), now: 5_000) { _ in [:] }
+        return try String(contentsOfFile: path(name), encoding: .utf8).split(separator: "\n").map { line in
+            line.split(separator: "\t").filter { $0 != "hash" && $0 != "\(Digest.zero)" }.joined(separator: " ")
         }
-        func restored() throws -> [String] {
-            try restore()
-            return try String(contentsOfFile: path("tokens"), encoding: .utf8).split(separator: "\n").map {
-                String($0.dropLast(33))
-            }
-        }
-        try write("a\tviewer\t1", "b\trevoked\t2", "c\teditor\t1")
+    }
+
+    @Test func aTokenThatOnlyTheBackupKnowsStaysOffUntilItIsConfirmed() throws {
+        try writeTokens("a\tviewer\t1", "b\trevoked\t2", "c\teditor\t1")
         try backUp()
-        try write("a\trevoked\t2", "b\tviewer\t1", "d\tviewer\t3")
-        #expect(try staged().revivedTokens == ["c"])
-        #expect(try restored() == ["a\trevoked\t2", "b\trevoked\t2", "c\teditor\t1", "d\tviewer\t3"])
-        #expect(try staged().revivedTokens.isEmpty)
-        try write("damaged")
-        #expect(try staged().revivedTokens == ["a", "c"])
-        #expect(try restored() == ["a\tviewer\t1", "b\trevoked\t2", "c\teditor\t1"])
+        try writeTokens("a\trevoked\t2", "b\tviewer\t1", "d\tviewer\t3")
+        #expect(try staged().doubtfulAccess.map(\.description) == [#"token "c""#])
+        #expect(try staged().survey.lostEntries == ["\(path("tokens")): new tokens"])
+        #expect(try restored("tokens") == ["a revoked 2", "b revoked 2", "c editor 1 unconfirmed", "d viewer 3"])
+        #expect(
+            try restored("tokens", confirming: ["a", "c"]) == [
+                "a revoked 2", "b revoked 2", "c editor 1", "d viewer 3",
+            ])
+        #expect(try staged().doubtfulAccess.isEmpty)
+        try writeTokens("damaged")
+        #expect(try restored("tokens", confirming: ["c"]) == ["a viewer 1 unconfirmed", "b revoked 2", "c editor 1"])
+
+        // A later move confirms only what had access at its backup.
+        try backUp(at: 2)
         try FileManager.default.removeItem(atPath: path(""))
-        #expect(try restored().count == 3)
+        let moved = try restored("tokens", from: 2, confirming: ["a", "c"])
+        #expect(moved == ["a viewer 1 unconfirmed", "b revoked 2", "c editor 1"])
+    }
+
+    @Test func usersOfTheBackupReturnOnlyIfTheirFolderWasLost() throws {
+        try add("a", next: 5)
+        try writeUsers("ann", "bo")
+        try backUp()
+        try writeUsers("ann")
+        #expect(try staged().plan.contains { $0.contains(#"no longer has the user "bo""#) })
+        #expect(try restored("people", confirming: ["bo"]) == ["ann work"])
+
+        // The cockpit has started in an empty folder, where the operator has created a user.
+        try FileManager.default.removeItem(atPath: path(""))
+        mkdir(path(""), 0o700)
+        _ = try history()
+        try writeUsers("new")
+        #expect(try restored("people", confirming: ["ann"]) == ["ann work", "bo work unconfirmed", "new work"])
+    }
+
+    @Test func theAccessOfARehearsalDoesNotOutliveTheRealRestore() throws {
+        try add("a", next: 5)
+        try writeTokens("till\tviewer\t1")
+        try writeUsers("ann", "left")
+        try backUp(at: 1)
+        try writeUsers("ann", "hired")
+        try backUp(at: 2)
+        try FileManager.default.removeItem(atPath: path(""))
+        #expect(try restored("people", confirming: ["ann", "left", "till"]) == ["ann work", "left work"])
+        #expect(try staged(from: 2).doubtfulAccess.map(\.name) == ["ann", "hired", "till"])
+        #expect(try restored("people", from: 2, confirming: ["ann", "hired"]) == ["ann work", "hired work"])
+        #expect(try restored("tokens", from: 2) == ["till viewer 1 unconfirmed"])
+    }
+
+    @Test func aLostFolderIsNamedWithTheStoresThatTheBackupDoesNotHaveYet() throws {
+        try backUp(at: 2)
+        #expect(try staged(from: 2).survey.untracedServices == [.cockpit, .sender])
+        try add("a", next: 5)
+        try backUp()
+        var survey = try staged().survey
+        #expect(survey.lostEntries + survey.repeats == [] && survey.untracedServices == [])
+        // The history is read from Kafka again.
+        unlink(path("history.db"))
+        #expect(try staged().survey.lostEntries == [])
+
+        try FileManager.default.removeItem(atPath: path(""))
+        survey = try staged().survey
+        let stores = ["ticks.db", "campaigns.db", "segments.db", "people", "tokens", "erp.db", "chat.db"]
+        #expect(survey.lostEntries.map { String($0.prefix { $0 != ":" }) } == stores.map(path))
+        try #require(survey.repeats.count == 2)
+        #expect(survey.repeats[0].contains(/^erp: .*actions.*keep their ids/))
+        #expect(survey.repeats[1].contains(/^chat: .*in doubt/))
+    }
+
+    @Test func everyStoreOfTheCockpitIsOnTheListThatBackupsUse() throws {
+        var opened: Set<String> = []
+        for file in try Repository.files("Sources/App/Daemon/Cockpit", suffixes: [".swift"]) {
+            let paths = try Repository.text(file).matches(of: /"\\\([\w.]*folder[\w.]*\)\/([\w.]+)"/)
+            opened.formUnion(paths.map { String($0.1) })
+        }
+        #expect(opened.subtracting(["lock"]) == Set(ServiceFile.cockpitStores.map(\.key)))
+    }
+
+    @Test func aReplacedStoreIsSetAsideEvenWithErasureAndNoLaterRestoreOverwritesIt() throws {
+        try add("a", next: 5)
+        try backUp()
+        for customer in ["first-7f3a", "second-7f3a"] {
+            unlink(path("ticks.db"))
+            try FollowUpStore(path("ticks.db")).add(
+                .init(reason: "r", episode: 1, by: nil, at: 1), of: Array(customer.utf8))
+            let files = try staged()
+            let copy = try #require(files.plan.joined().firstMatch(of: /set aside as (\S+\.aside), which the cockpit/))
+            try files.apply(.moved, ends: [:], erased: ErasedList(), now: 5_000) { $0 }
+            #expect(try Array(FollowUpStore(String(copy.1)).marks.keys) == [Array(customer.utf8)])
+        }
+        #expect(try FileManager.default.contentsOfDirectory(atPath: path("")).count { $0.hasSuffix(".aside") } == 2)
     }
 
     @Test func openFilesComeBackPrivateWithoutErasedPeopleAndAChatsMessagesInDoubt() throws {
@@ -128,7 +220,7 @@ import Worker
             var status = stat()
             #expect(stat(path(name), &status) == 0 && status.st_mode & 0o777 == 0o600)
         }
-        #expect(try String(contentsOfFile: path("people"), encoding: .utf8) == "ann\twork\thash\n")
+        #expect(try String(contentsOfFile: path("people"), encoding: .utf8) == "ann\twork\thash\tunconfirmed\n")
         let counts = try [queue().counts(), queue("chat").counts()]
         #expect(counts.map(\.waiting) == [1, 0] && counts.map(\.inDoubt) == [0, 1])
         #expect(try queue().offsets() == [tiers: 5])

@@ -96,7 +96,7 @@ def survive(site: Installation, shop: Shop, audit: Audit, size: int) -> None:
     for section in "snapshots", "cockpit", "deliver":
         shutil.rmtree(site.folder / site.settings[section]["folder"])
     site.queues_restored_at = len(site.received("erp"))
-    restore(site)
+    restore(site, "--keep-access")
     # These change their stage after each of two restores, so the third must find the later event.
     regulars = [shop.register(shop.guest()) for _ in range(20)]
     for person in regulars:

@@ -12,6 +12,15 @@ enum CockpitCommand {
 
     static func run(_ invocation: Invocation) throws -> Int32 {
         let role = try role(invocation)
+        if invocation.flags.contains("confirm") {
+            guard invocation.operands.dropLast() == ["user"], role == nil, !invocation.flags.contains("remove") else {
+                throw invocation.usageError("--confirm is for 'user NAME', without --role, --look or --remove")
+            }
+            return try confirm("user", at: "/people/confirm", invocation)
+        }
+        if invocation.operands.dropLast() == ["token", "confirm"], role == nil, !invocation.flags.contains("remove") {
+            return try confirm("token", at: "/tokens/confirm", invocation)
+        }
         if invocation.operands.first == "token" { return try token(invocation, role) }
         if invocation.operands.count > 2 { throw invocation.usageError("too many arguments") }
         // The subcommands use only the running cockpit's Unix socket, so they need no secrets.
@@ -38,6 +47,15 @@ enum CockpitCommand {
         throw invocation.usageError("--role: expected viewer, editor or manager, not '\(word)'")
     }
 
+    /// Gives the user or token in the last operand the access that a restore has withheld.
+    private static func confirm(_ noun: String, at path: String, _ invocation: Invocation) throws -> Int32 {
+        let name = invocation.operands.last ?? ""
+        let request = HTTPRequest(path, ["id": name], post: [])
+        _ = try CockpitClient(invocation.configuration(isForKafka: false)).send(request).successText()
+        printOut("The \(noun) '\(name)' has access.\n")
+        return ExitCode.success
+    }
+
     private static func token(_ invocation: Invocation, _ role: Role?) throws -> Int32 {
         let words = Array(invocation.operands.dropFirst())
         let action = words.first ?? "list"
@@ -45,7 +63,8 @@ enum CockpitCommand {
             (words.count == 2) == (action != "list"), !invocation.flags.contains("look"),
             !invocation.flags.contains("remove")
         else {
-            throw invocation.usageError("expected token create NAME [--role ROLE], token list or token revoke NAME")
+            throw invocation.usageError(
+                "expected token create NAME [--role ROLE], token list, token confirm NAME or token revoke NAME")
         }
         var request = HTTPRequest("/tokens", words.count == 2 ? ["id": words[1]] : [:])
         request.method = method

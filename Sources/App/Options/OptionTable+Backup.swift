@@ -27,11 +27,15 @@ extension OptionTable {
             Stop every rfmd instance in the group first. The command checks the whole file, and prints what it will \
             do and what will be missing. On its next start, rfmd catches up with the inputs. If the command is \
             interrupted, run it again. '-' is standard input.
+
+            Tokens and users that may have been revoked since the backup stay off until you confirm them. The \
+            command asks for each by name. With --yes it does not, and they stay off unless you add --keep-access.
             """,
         options: [
             configOption(defaultText: defaultConfig), yes,
             Option("dry-run", help: "show what would happen, and change nothing"),
             Option("accept-loss", help: "continue even if the inputs have deleted records that the backup lacks"),
+            Option("keep-access", help: "confirm all tokens and users, because none was revoked since the backup"),
             Option("from", "earliest|latest|TIME", help: "where to resume reading the inputs"),
             Option("old-config", "FILE", help: "copy what followed the backup from this configuration's cluster"),
             Option("exact", help: "restore the backup's customers, even if there are newer snapshots"),

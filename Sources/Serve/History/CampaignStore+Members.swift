@@ -78,6 +78,24 @@ extension CampaignStore {
             """, .text(name), .number(window))
     }
 
+    // MARK: Restoring
+
+    /// Reads the members of playbooks from a store that no cockpit has open, and changes nothing. A customer is a
+    /// member once in each phase, with their first entry. Erased members are left out.
+    package static func playbookMembers(in path: String, enteredAfter time: Int64) throws(DatabaseFailure)
+        -> [(playbook: String, member: CampaignMember)]
+    {
+        let database = try Database(store: path)
+        // A cockpit may have been killed before it wrote the schema.
+        if try database.number("PRAGMA user_version") == 0 { return [] }
+        return try database.rows(
+            """
+            SELECT c.name, m.customer, m.arm, m.entered_at FROM campaigns c CROSS JOIN members m
+            WHERE c.kind = ? AND m.campaign = c.id AND m.entered_at > ? AND typeof(m.customer) = 'blob'
+            """, .text(CampaignRecord.Kind.playbook.rawValue), .number(time)
+        ) { ($0.text(0), CampaignMember(customer: $0.bytes(1), arm: $0.text(2), enteredAt: $0.number(3))) }
+    }
+
     // MARK: Reports
 
     /// Returns a number that changes whenever the store is modified.

@@ -44,9 +44,10 @@ enum RestoreCommand {
             try ports.checkTopics(restore.plan)
             return restore
         }
-        printOut(source.steps.map { "\($0)\n" }.joined())
+        let keepsAccess = invocation.flags.contains("keep-access")
         printOut(
-            RestorePlanText.text(of: restore.plan, files: files.plan, ports) + RestorePlanText.accessWarning(files))
+            RestorePlanText(restore: restore, source: source, files: files, ports: ports, keepsAccess: keepsAccess).text
+        )
         if invocation.flags.contains("dry-run") {
             return printOut(
                 "This was a dry run: nothing was changed. Stop every daemon, the cockpit and the sender before the restore.\n"
@@ -55,11 +56,20 @@ enum RestoreCommand {
         try restore.checkLosses()
         try files.checkServicesAreStopped()
         try invocation.confirm("Restore this backup?")
+        let prompt = invocation.flags.contains("yes") ? nil : Prompt()
+        for credential in files.doubtfulAccess {
+            if keepsAccess || prompt?.agrees("Should the \(credential) still have access?") == true {
+                files.confirmedAccess.insert(credential)
+            }
+        }
         let isMove = former != nil && former?.id != ports.id
         try adding("The restore has not finished. Fix the cause, and run the same command again.") {
             try source.keepRemains()
             if isMove { try former?.deletion.awaitEmptyGroup() }
             restore.readerOffsets = try files.positions(isMove: isMove)
+            if restore.plan.lacksPlaybookEntries {
+                restore.recordedEntries = try files.playbookEntries(after: restore.plan.gapStart)
+            }
             printOut("Restoring. If this is interrupted, run the same command again.\n")
             try ports.run(restore) {
                 try finish(restore, files, ports, isMove: isMove)
@@ -70,7 +80,18 @@ enum RestoreCommand {
         if restore.plan.pausesActions {
             printOut("Actions and marketing destinations stay paused until 'rfmd resume'.\n")
         }
+        printUnconfirmedAccess(files, invocation)
         NextStep("start the daemon", invocation.startCommand).show()
+    }
+
+    private static func printUnconfirmedAccess(_ files: ServiceFileRestore, _ invocation: Invocation) {
+        let unconfirmed = files.doubtfulAccess.filter { !files.confirmedAccess.contains($0) }
+        if unconfirmed.isEmpty { return }
+        printOut("Some tokens or users are off. Once the cockpit runs, confirm those that should have access:\n")
+        for credential in unconfirmed {
+            let words = credential.isToken ? ["cockpit", "token", "confirm"] : ["cockpit", "user", "--confirm"]
+            printOut("  \(invocation.suggestedCommand(words, operands: [credential.name]))\n")
+        }
     }
 
     private static func adding<Result>(_ advice: String, _ body: () throws -> Result) throws -> Result {

@@ -1,36 +1,55 @@
-// The plan that `rfmd restore` prints before it changes anything.
+// The plan that `rfmd restore` prints before it changes anything: what it does, what will or may be missing, what may
+// be sent again, and who has no access afterwards.
 import Backup
 import Config
 import Daemon
 import KafkaTransport
 import Model
+import Settings
 import TextIO
 import Worker
 
-enum RestorePlanText {
-    private static func section(_ title: String, _ lines: [String]) -> String {
+struct RestorePlanText {
+    let restore: Restore
+    let source: RestoreSource
+    let files: ServiceFileRestore
+    let ports: KafkaRestorePorts
+    /// Whether the operator has confirmed all tokens and users beforehand.
+    let keepsAccess: Bool
+
+    private var plan: RestorePlan { restore.plan }
+    private var backup: BackupManifest { plan.backup }
+    private var configuration: Configuration { ports.configuration }
+    private var isElsewhere: Bool { backup.clusterID != ports.id }
+
+    var text: String {
+        let harm = [
+            section("These will be MISSING:", plan.losses + files.leftOut), section("These may be missing:", doubts),
+            section("Whatever people entered here since the backup will be MISSING:", files.survey.lostEntries),
+            section("These may be sent AGAIN:", repeats),
+        ].joined()
+        return [
+            "The backup is intact. It is from \(backup.timeText), and holds \(backup.customers.counted("customer")) of ",
+            "the group '\(backup.group)' in \(backup.partitions.counted("partition")).\n\n",
+            section("The restore will:", steps), section("Reading resumes:", plan.resumptions),
+            section("Files:", files.plan), harm.isEmpty ? reassurance : harm,
+            section("Before you run 'rfmd resume':", beforeResuming), access,
+        ].joined()
+    }
+
+    private func section(_ title: String, _ lines: [String]) -> String {
         lines.isEmpty ? "" : "\(title)\n\(lines.map { "  \($0)\n" }.joined())\n"
     }
 
-    static func accessWarning(_ files: ServiceFileRestore) -> String {
-        section(
-            "These tokens REGAIN ACCESS. Once the cockpit runs, repeat any 'rfmd cockpit token revoke NAME' since the backup:",
-            files.revivedTokens.map { IDText.word($0.utf8) })
-            + section(
-                "These users REGAIN ACCESS, with the backup's passwords and roles. Once the cockpit runs, repeat any "
-                    + "'rfmd cockpit user NAME [--remove]' since the backup:",
-                files.revivedUsers.map { IDText.word($0.utf8) })
-    }
-
-    static func text(of plan: RestorePlan, files: [String], _ ports: KafkaRestorePorts) -> String {
-        let (backup, client) = (plan.backup, ports.deletion.client)
-        let isElsewhere = backup.clusterID != ports.id
+    private var steps: [String] {
+        let client = ports.deletion.client
         var steps = [
             "\(plan.replacesState ? "REPLACE the" : "Create the") state of the group '\(client.group)' at \(client.bootstrap)"
                 + (isElsewhere ? ", which is another cluster." : "."),
             "Put the customers into \(plan.partitions.counted("partition")), with snapshots in \(ports.folder).",
         ]
-        if case let profiles = ports.configuration.outputs.profiles, plan.recreatedTopics.contains(profiles) {
+        steps += source.steps
+        if case let profiles = configuration.outputs.profiles, plan.recreatedTopics.contains(profiles) {
             steps.append("Recreate '\(profiles)', whose consumers must then restart and reload it.")
         }
         if plan.pausesActions {
@@ -38,23 +57,79 @@ enum RestorePlanText {
                 "PAUSE actions and marketing destinations until 'rfmd resume', because opt-outs or erasures may be missing."
             )
         }
+        return steps
+    }
+
+    private var doubts: [String] {
         var doubts = plan.doubts + plan.notes
-        if !plan.unreadable.isEmpty {
-            doubts += [
-                "What rfmd wrote since \(backup.timeText) cannot be read in \(plan.unreadable.joined(separator: ", ")).",
-                "Subscribers may get a change again under a new id, and no playbook starts for that time.",
-            ]
-            if isElsewhere && plan.originOffsets.isEmpty {
-                doubts.append("If the former cluster still runs, add --old-config.")
-            }
+        if plan.unreadable.isEmpty { return doubts }
+        doubts += entriesInLostTopics
+        doubts.append(
+            "What rfmd wrote since \(backup.timeText) cannot be read in \(plan.unreadable.joined(separator: ", ")). "
+                + "Subscribers lack what they had not read, and no playbook starts for that time.")
+        if plan.cannotRead("actions") && !configuration.settings.destinations.isEmpty {
+            doubts.append("Actions that wait in the sender's queues expire, because their withdrawals may be lost.")
         }
-        let missing =
-            section("These will be MISSING:", plan.losses) + section("These may be missing:", doubts)
-        return
-            "The backup is intact. It is from \(backup.timeText), and holds \(backup.customers.counted("customer")) of the "
-            + "group '\(backup.group)' in \(backup.partitions.counted("partition")).\n\n"
-            + section("The restore will:", steps) + section("Reading resumes:", plan.resumptions)
-            + section("Files:", files)
-            + (missing.isEmpty ? "Nothing will be missing, and no event will be repeated under a new id.\n\n" : missing)
+        if isElsewhere && plan.originOffsets.isEmpty {
+            doubts.append("If the former cluster still runs, add --old-config.")
+        }
+        return doubts
+    }
+
+    /// What people have entered, apart from that in the files of the cockpit and the sender.
+    private var entriesInLostTopics: [String] {
+        let outputs = configuration.outputs
+        let since = source.hasNewerTopics ? "since the daemon last ran on this machine" : "since the backup"
+        var lost: [String] = []
+        if plan.cannotRead("versions") {
+            if configuration.settings.cockpit.allowsEditing {
+                lost.append(
+                    "\(outputs.versions): edits of rules, pauses of playbooks, and one-off campaigns, sent or not, \(since)"
+                )
+            }
+            lost.append("\(outputs.versions): fits \(since), and opt-outs that no input or snapshot holds")
+        }
+        if plan.cannotRead("erased") { lost.append("\(outputs.erased): erasures \(since)") }
+        return lost
+    }
+
+    private var repeats: [String] {
+        var repeats = files.survey.repeats
+        if plan.unreadable.isEmpty { return repeats }
+        repeats.append("Changes since the backup: subscribers may get them again under new ids.")
+        if plan.lacksPlaybookEntries {
+            let exception =
+                files.survey.survivingCampaigns == nil
+                ? ""
+                : " The cockpit has recorded each customer's first entry into a playbook, and those are not repeated."
+            repeats.append(
+                "Actions that people have received since the backup: they may get them again under new ids.\(exception)"
+            )
+        }
+        return repeats
+    }
+
+    private var beforeResuming: [String] {
+        guard plan.pausesActions else { return [] }
+        let outlook = PlaybookOutlook(configuration, restore.published)
+        let editAdvice = plan.cannotRead("versions") ? outlook.adviceOnLostEdits : []
+        let entryAdvice = plan.lacksPlaybookEntries ? outlook.adviceOnLostEntries : []
+        return ["Repeat the opt-outs and erasures since the backup."] + outlook.playbooks + editAdvice + entryAdvice
+    }
+
+    private var reassurance: String {
+        let promise = "Nothing will be missing, and no event will be repeated under a new id"
+        let services = files.survey.untracedServices.map(\.title).joined(separator: " or ")
+        if services.isEmpty { return "\(promise).\n\n" }
+        return "\(promise), unless \(services) has lost files. "
+            + "The restore cannot tell, because it finds none in the backup or on this machine.\n\n"
+    }
+
+    private var access: String {
+        let title =
+            keepsAccess
+            ? "These REGAIN ACCESS with the backup's passwords and roles, because of --keep-access:"
+            : "These stay OFF until you confirm them, because they may have been revoked or changed since the backup:"
+        return section(title, files.doubtfulAccess.map(\.description))
     }
 }

@@ -28,11 +28,7 @@ extension Invocation {
         guard let prompt = Prompt() else {
             throw usageError("\(risk), and there is no terminal for a confirmation prompt: add --yes")
         }
-        let answer = prompt.ask("\(question) (yes/no)", suggestion: "no") {
-            ["y", "yes", "n", "no"].contains($0.lowercased()) ? nil : "Answer yes or no."
-        }
-        if answer?.lowercased().hasPrefix("y") == true { return }
-        throw failure("nothing was changed")
+        if !prompt.agrees(question) { throw failure("nothing was changed") }
     }
 }
 

@@ -48,6 +48,14 @@ struct Prompt {
         }
     }
 
+    /// Asks for yes or no. An empty answer and the end of input mean no.
+    func agrees(_ question: String) -> Bool {
+        let answer = ask("\(question) (yes/no)", suggestion: "no") {
+            ["y", "yes", "n", "no"].contains($0.lowercased()) ? nil : "Answer yes or no."
+        }
+        return answer?.lowercased().hasPrefix("y") == true
+    }
+
     /// Prints `text` without terminal control characters, because it may quote a file.
     func show(_ text: String) {
         write(

@@ -24,7 +24,20 @@ package struct ServiceFile {
 
     enum Kind: Equatable {
         case history, ticks, alerts, campaigns, segments, users, tokens
-        case queue(deduplicates: Bool)
+        case queue(destination: String, deduplicates: Bool)
+
+        /// What people enter into such a store, which no topic can bring back. A restore's plan names it.
+        var entries: String? {
+            switch self {
+            case .history, .alerts: nil
+            case .ticks: "follow-up marks and their notes"
+            case .campaigns: "campaigns that were made from a list or a file, with their members, costs and results"
+            case .segments: "saved segments"
+            case .users: "new users, and changes of passwords and roles"
+            case .tokens: "new tokens"
+            case .queue: "what 'rfmd deliver' was told to retry, discard or sync"
+            }
+        }
     }
 
     /// The name in a backup.
@@ -41,19 +54,28 @@ package struct ServiceFile {
 
     static func all(_ settings: Settings) -> [ServiceFile] {
         let (cockpit, sender) = (settings.cockpit.folder.value, settings.deliver.folder.value)
-        return cockpitStores.map {
-            ServiceFile(name: "cockpit/\($0)", folder: cockpit, path: "\(cockpit)/\($0)", kind: $1)
+        let stores = cockpitStores.map { name, kind in
+            ServiceFile(name: "cockpit/\(name)", folder: cockpit, path: "\(cockpit)/\(name)", kind: kind)
         }
-            + settings.destinations.map {
-                ServiceFile(
-                    name: DeliveryQueue.path(of: $0.name.value, in: "deliver"), folder: sender,
-                    path: DeliveryQueue.path(of: $0.name.value, in: sender),
-                    kind: .queue(deduplicates: $0.kind.implementation.traits.deduplicatesEvents))
-            }
+        let queues = settings.destinations.filter { $0.kind != .postgres }.map { destination in
+            let (name, traits) = (destination.name.value, destination.kind.implementation.traits)
+            return ServiceFile(
+                name: DeliveryQueue.path(of: name, in: Service.sender.rawValue), folder: sender,
+                path: DeliveryQueue.path(of: name, in: sender),
+                kind: .queue(destination: name, deduplicates: traits.deduplicatesEvents))
+        }
+        return stores + queues
     }
 
     var isDatabase: Bool { kind != .users && kind != .tokens }
+    var service: Service { Service.cockpit.owns(name) ? .cockpit : .sender }
     var exists: Bool { access(path, F_OK) == 0 || ![ENOENT, ENOTDIR].contains(errno) }
+
+    /// Opens this file of users or tokens, or a copy of it.
+    func credentials(at path: String) throws(TextFailure) -> any CredentialStore {
+        if kind == .users { return try UserStore(path) }
+        return try TokenStore(path)
+    }
 
     /// Writes a consistent copy of each file that exists on this machine. Returns a problem for each one that is damaged
     /// or unreadable, which must not keep the rest from being saved.
@@ -72,7 +94,7 @@ package struct ServiceFile {
 
     private func copy(at time: Int64) throws -> ByteSource {
         if !isDatabase {
-            if kind == .users { _ = try UserStore(path) } else { _ = try TokenStore(path) }
+            _ = try credentials(at: path)
             return try StreamFile.source(path)
         }
         let scratch = try ScratchFolder()

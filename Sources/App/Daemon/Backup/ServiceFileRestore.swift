@@ -1,5 +1,6 @@
-// Puts the files of the cockpit and the sender back, and fits their stored offsets to the cluster. An intact file that
-// has survived is newer than its copy, and stays. Each step can be repeated after a kill.
+// Puts the files of the cockpit and the sender back, and fits their stored offsets to the cluster. Each step can be
+// repeated after a kill.
+import Backup
 import Cockpit
 import Codec
 import Config
@@ -26,8 +27,19 @@ package final class ServiceFileRestore {
     /// Maps one reader's `positions` to its offsets in the topics that have moved or were renamed.
     package typealias Translation = ([TopicPartition: Int64]) -> [TopicPartition: Int64]
 
+    /// A user or a token.
+    package struct Credential: Hashable, CustomStringConvertible {
+        package let isToken: Bool
+        package let name: String
+
+        fileprivate init(_ file: ServiceFile, name: String) { (isToken, self.name) = (file.kind == .tokens, name) }
+
+        package var description: String { "\(isToken ? "token" : "user") \(name.debugDescription)" }
+    }
+
     private let configuration: Configuration
-    private let files: [ServiceFile]
+    package private(set) var survey: ServiceFileSurvey
+    private var files: [ServiceFile] { survey.files }
     /// Marks a file whose offsets already belong to this cluster.
     private let cluster: String
     private let scratch: ScratchFolder
@@ -35,14 +47,17 @@ package final class ServiceFileRestore {
     private let label = CivilTime.text(TrustedClock.systemClocks().real).replacing(":", with: "_")
     /// The paths of the copies that will be put back, by name.
     private var staged: [String: String] = [:]
-    /// One sentence for each file of the backup.
+    /// What happens to each file of the backup.
     package private(set) var plan: [String] = []
-    /// The names that regain access. Only the lost files knew whether it was withdrawn after the backup.
-    package private(set) var revivedTokens: [String] = []
-    package private(set) var revivedUsers: [String] = []
+    /// The files of the backup that have no place in this configuration.
+    package private(set) var leftOut: [String] = []
+    /// Who had access at the backup, but may have lost it since. Only the lost files knew.
+    package private(set) var doubtfulAccess: [Credential] = []
+    /// Those of them that the operator has confirmed. The others come back without access.
+    package var confirmedAccess: Set<Credential> = []
 
     package init(_ configuration: Configuration, cluster: String) throws(TextFailure) {
-        (self.configuration, files) = (configuration, ServiceFile.all(configuration.settings))
+        (self.configuration, survey) = (configuration, ServiceFileSurvey(ServiceFile.all(configuration.settings)))
         self.cluster = "\(cluster) at \(configuration.settings.kafka.bootstrap)"
         scratch = try ScratchFolder()
     }
@@ -50,43 +65,41 @@ package final class ServiceFileRestore {
     /// Takes a file of the backup, and decides whether it is needed. This writes only to a temporary folder.
     package func stage(_ name: String, _ chunks: (ByteSink) throws(TextFailure) -> Void) throws(TextFailure) {
         guard let file = files.first(where: { $0.name == name }) else {
-            return plan.append("\(name.debugDescription) is left out, because it belongs to no configured destination.")
+            return leftOut.append("\(name.debugDescription): its messages, because no such destination is configured")
         }
         let copy = "\(scratch.path)/\(plan.count)"
         try StreamFile.write(copy) { sink throws(TextFailure) in try chunks(sink) }
-        guard let reason = try explaining(file, { try reasonToReplace(file, with: copy) }) else {
+        let defect = try explaining(file) { try survey.add(file, copy: copy) }
+        plan.append(sentence(about: file, defect))
+        if defect == nil && file.isDatabase {
             unlink(copy)
-            return plan.append("\(file.path) is intact, and stays.")
+            return
         }
         staged[name] = copy
-        if file.kind == .users { revivedUsers = try UserStore(copy).all.compactMap(\.name) }
-        if file.kind == .tokens {
-            revivedTokens = try TokenStore(copy).names(missingFrom: try? TokenStore(file.path))
-            return plan.append("\(file.path) \(reason), and gets \(revivedTokens.count.counted("token")) back.")
-        }
-        plan.append("\(file.path) \(reason), and is \(file.exists ? "replaced" : "restored").")
-        if file.kind == .queue(deduplicates: false) {
-            plan.append("Its messages since the backup may have been sent, and are set aside as in doubt.")
-        }
+        if !file.isDatabase { try explaining(file) { try findDoubtfulAccess(in: copy, of: file) } }
     }
 
-    private func reasonToReplace(_ file: ServiceFile, with copy: String) throws -> String? {
-        guard file.exists else { return "is missing" }
-        guard access(file.path, R_OK | W_OK) == 0 else { throw TextFailure(text: "run this as its owner or as root") }
-        if file.kind == .tokens { return (try? TokenStore(file.path)) == nil ? "is damaged" : "is intact" }
-        if file.kind == .users { return (try? UserStore(file.path))?.isEmpty == false ? nil : "is empty or damaged" }
-        do throws(DatabaseFailure) {
-            let database = try Database(store: file.path)
-            try database.checkIntegrity()
-            let saved = try Database(copy)
-            if try database.identity() != saved.identity() { return "has started empty since the backup" }
-            // A rehearsal leaves a file from an earlier backup, which this one does not descend from.
-            guard let origin = try? database.number("SELECT max(at) FROM backups") else { return nil }
-            let isOutdated = try saved.number("SELECT max(at) > ?1 AND NOT max(at = ?1) FROM backups", .number(origin))
-            return isOutdated == 1 ? "comes from an older backup" : nil
-        } catch {
-            if error.isCorrupt { return "is damaged" }
-            throw error
+    private func sentence(about file: ServiceFile, _ defect: ServiceFileSurvey.Defect?) -> String {
+        guard let defect else { return "\(file.path) is intact, and stays." }
+        if defect == .missing { return "\(file.path) is missing, and is restored." }
+        let cleanUp = configuration.erasure == nil ? "" : ", which \(file.service.title) deletes within erasure.within"
+        return "\(file.path) \(defect.rawValue), and is replaced. "
+            + "It is set aside as \(SetAsideCopy.path(of: file.path, label: label))\(cleanUp)."
+    }
+
+    /// Tries the restore of a file of users or tokens in the temporary folder, to see whose access it would withhold.
+    private func findDoubtfulAccess(in copy: String, of file: ServiceFile) throws(TextFailure) {
+        let (trial, isIntact) = ("\(copy).trial", survey.defects[file.name] == nil)
+        if isIntact { try duplicate(file.path, as: trial) }
+        let store = try file.credentials(at: trial)
+        let unconfirmedBefore = store.unconfirmedNames
+        try store.restore(from: copy, isCurrent: survey.isCurrent(file))
+        if store.unconfirmedNames != unconfirmedBefore { survey.incomplete.insert(file.name) }
+        // A name that was still unconfirmed at the backup had no access to keep.
+        let hadAccess = try file.credentials(at: copy).confirmedNames
+        doubtfulAccess += hadAccess.intersection(store.unconfirmedNames).sorted().map { Credential(file, name: $0) }
+        for name in hadAccess.subtracting(store.confirmedNames).subtracting(store.unconfirmedNames).sorted() {
+            plan.append("It no longer has the \(Credential(file, name: name)), which is not brought back.")
         }
     }
 
@@ -121,6 +134,16 @@ package final class ServiceFileRestore {
         return positions
     }
 
+    /// Returns the entries into playbooks that the cockpit has recorded, if that record has survived.
+    package func playbookEntries(after time: Int64) throws(TextFailure) -> [RecordedEntry] {
+        guard let file = survey.survivingCampaigns else { return [] }
+        return try explaining(file) {
+            try CampaignStore.playbookMembers(in: file.path, enteredAfter: time).map { playbook, member in
+                RecordedEntry(customer: member.customer, playbook: playbook, arm: member.arm, time: member.enteredAt)
+            }
+        }
+    }
+
     /// Applies the published alert events to the copy of the open alerts, so that no episode begins or ends again.
     package func updateAlerts(of group: String, from events: () throws -> [[UInt8]]) throws {
         guard let file = files.first(where: { $0.kind == .alerts }), let copy = staged[file.name] else { return }
@@ -150,7 +173,8 @@ package final class ServiceFileRestore {
         throws(TextFailure)
     {
         try checkServicesAreStopped()
-        for file in usableFiles {
+        // Users and tokens go first. Once the databases are back, a repeated run cannot see that the folder was lost.
+        for file in usableFiles.filter({ !$0.isDatabase }) + usableFiles.filter(\.isDatabase) {
             try ServiceFile.createFolder(file.folder)
             let lock = try SenderLock(file.folder)
             defer { withExtendedLifetime(lock) {} }
@@ -194,7 +218,7 @@ package final class ServiceFileRestore {
                 try history(path).expectRepeats(after: now)
             }
         }
-        if case .queue(let deduplicates) = file.kind {
+        if case .queue(_, let deduplicates) = file.kind {
             let queue = try DeliveryQueue(path)
             try queue.readFirst(below: ends)
             if lost.contains(configuration.outputs.actions) { try queue.expireActions() }
@@ -228,16 +252,21 @@ package final class ServiceFileRestore {
     }
 
     private func install(_ copy: String, as file: ServiceFile) throws {
-        // Either side may know of a revocation: a file that a rehearsal has left is older than the backup.
-        if file.kind == .tokens, let survivor = try? TokenStore(file.path) {
-            return try survivor.merge(TokenStore(copy))
-        }
         // Nothing would erase anybody from a file that a killed restore has left.
         for name in Files.names(inFolder: file.folder) ?? [] where name.hasSuffix(".tmp") {
             if "\(file.folder)/\(name)".hasPrefix("\(file.path).") { unlink("\(file.folder)/\(name)") }
         }
-        try SetAsideCopy.make(of: file.path, label: label)
-        try StreamFile.write(file.path) { sink throws(TextFailure) in try StreamFile.copy(copy, to: sink) }
+        if survey.defects[file.name] != nil { try SetAsideCopy.make(of: file.path, label: label) }
+        if file.isDatabase { return try duplicate(copy, as: file.path) }
+        let store = try file.credentials(at: file.path)
+        try store.restore(from: copy, isCurrent: survey.isCurrent(file))
+        for name in store.unconfirmedNames where confirmedAccess.contains(Credential(file, name: name)) {
+            try store.confirm(name)
+        }
+    }
+
+    private func duplicate(_ source: String, as path: String) throws(TextFailure) {
+        try StreamFile.write(path) { sink throws(TextFailure) in try StreamFile.copy(source, to: sink) }
     }
 
     private func explaining<Result>(_ file: ServiceFile, _ body: () throws -> Result) throws(TextFailure) -> Result {

@@ -13,6 +13,10 @@ import Worker
 package final class Restore {
     package let plan: RestorePlan
     package var erased: ErasedList { lasting.erased }
+    /// The fits, edits and pauses that will be in force.
+    package var published: PublishedState { lasting.published }
+    /// The entries into playbooks after `plan.gapStart` that the outputs no longer show.
+    package var recordedEntries: [RecordedEntry] = []
     /// For each output partition of the origin, the offsets at which the cockpit and the sender would continue.
     package var readerOffsets: [TopicPartition: Set<Int64>] = [:]
     /// The offsets in the copied outputs that correspond to those.
@@ -168,6 +172,7 @@ package final class Restore {
             lasting.add(CopiedRecord(key: begun.key, value: begun.value), of: .versions, writer: options.group)
         }
         if canMark { try recreateTopics(ports) }
+        addRecordedEntriesToLedger()
         try lasting.write(over: stored, topics, writer)
 
         var offsets = plan.offsets
@@ -189,6 +194,16 @@ package final class Restore {
         if !options.sources.isEmpty { try add(.group(options.group), writer) }
         try writer.add(RestoreMarker.record(group: options.group, isSet: false), to: topics.versions)
         try writer.commit()
+    }
+
+    /// Also drops the entries of erased people, and any that a damaged file has made up.
+    private func addRecordedEntriesToLedger() {
+        recordedEntries.removeAll { !$0.isValid || erased[$0.customer] != nil }
+        if recordedEntries.isEmpty { return }
+        let ledger = lasting.ledger
+        for (key, value) in recordedEntries.compactMap({ $0.add(to: ledger) }) {
+            lasting.add(CopiedRecord(key: key, value: value), of: .versions, writer: options.group)
+        }
     }
 
     private func recreateTopics(_ ports: any RestorePorts) throws {
@@ -278,6 +293,8 @@ package final class Restore {
                     }
                 }
             }
+            // The producers of a direct input may use any partitioner. A shard ignores the entries of other shards' ids.
+            for entry in recordedEntries { try entry.announce(to: engine) }
             engine.dateTriggers { try? lasting.version(named: $0)?.ruleset() }
         }
     }

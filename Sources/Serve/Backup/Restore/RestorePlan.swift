@@ -26,6 +26,12 @@ package struct RestorePlan {
     package private(set) var notes: [String] = []
     /// rfmd's own topics whose gap cannot be read.
     package private(set) var unreadable: [String] = []
+    /// Whether the gap of the topic with this key in `outputs.topics` cannot be read.
+    package func cannotRead(_ key: String) -> Bool { backup.topics[key].map(unreadable.contains) ?? false }
+    /// Whether the outputs no longer show everybody who has entered a playbook in the gap.
+    package var lacksPlaybookEntries: Bool { cannotRead("trials") }
+    /// The time after which the backup may lack a decision. With the event clock, decisions are dated by their events.
+    package var gapStart: Int64 { min(backup.time, backup.shards.compactMap(\.record.clock).max() ?? .min) }
     package var pausesActions: Bool { options.contactsCustomers && !(losses + doubts + unreadable).isEmpty }
     private(set) var partitioning: Partitioning
     private(set) var movesCustomers = false

@@ -115,7 +115,7 @@ struct RouteCall {
                 return HTTPResponse(200, try tokens.create(id, role: role, now: cockpit.options.now()) + "\n")
             }
             if request.method == "DELETE" { try tokens.revoke(id, now: cockpit.options.now()) }
-            return HTTPResponse(200, tokens.listing.joined())
+            return HTTPResponse(200, tokens.listing)
         } catch { return HTTPResponse(422, "\(error.text)\n") }
     }
 

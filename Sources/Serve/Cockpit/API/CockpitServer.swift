@@ -55,9 +55,16 @@ package struct CockpitServer: Sendable {
     }
 
     /// Responds with each user's name and role.
-    func listUsers() -> HTTPResponse {
-        let lines = (users?.all ?? []).map { "\($0.name ?? "")\t\($0.role.verb)\n" }
-        return HTTPResponse(200, lines.joined())
+    func listUsers() -> HTTPResponse { HTTPResponse(200, users?.listing ?? "") }
+
+    func confirmUser(_ name: String) -> HTTPResponse { confirm(name, in: users) }
+    func confirmToken(_ name: String) -> HTTPResponse { confirm(name, in: authenticator.tokens) }
+
+    /// Gives a name the access that a restore has withheld.
+    private func confirm(_ name: String, in store: (any CredentialStore)?) -> HTTPResponse {
+        guard let store else { return HTTPResponse(404, "this cockpit stores no users or tokens\n") }
+        do throws(TextFailure) { try store.confirm(name) } catch { return HTTPResponse(422, "\(error.text)\n") }
+        return HTTPResponse(200, "")
     }
 
     /// Creates a user or changes their password. A request without a password removes the user.

@@ -38,6 +38,12 @@ extension Route {
         Route(.post, "/people", parameters: ["may"], role: .administrator, only: .socket, compatibility: .unchecked) {
             call throws(Problem) in try call.requireServer().changeUser(call.request)
         },
+        Route(.post, "/people/confirm", parameters: ["id"], role: .administrator, only: .socket) {
+            call throws(Problem) in try call.requireServer().confirmUser(call.id)
+        },
+        Route(.post, "/tokens/confirm", parameters: ["id"], role: .administrator, only: .socket) {
+            call throws(Problem) in try call.requireServer().confirmToken(call.id)
+        },
         Route(.get, "/tokens", parameters: [], role: .administrator, only: .socket) {
             call throws(Problem) in try call.manageTokens()
         },

@@ -4,7 +4,7 @@ import Intake
 import Model
 import Synchronization
 
-package final class TokenStore: Sendable {
+package final class TokenStore: CredentialStore, Sendable {
     /// A revoked token keeps its entry, so that a restore can tell it from a lost one.
     private enum Access: String { case viewer, editor, manager, revoked }
 
@@ -12,6 +12,9 @@ package final class TokenStore: Sendable {
         var access: Access
         var hash: String
         var changedAt: Int64
+        var isConfirmed = true
+
+        var hasAccess: Bool { access != .revoked && isConfirmed }
     }
 
     package typealias Observer = @Sendable (_ name: String, _ access: String) -> Void
@@ -23,23 +26,28 @@ package final class TokenStore: Sendable {
 
     package init(_ path: String, onChange: @escaping Observer = { _, _ in }) throws(TextFailure) {
         (self.path, self.onChange) = (path, onChange)
-        for row in try CredentialFile.read(path) {
+        for line in try CredentialFile.read(path) {
+            let row = line.fields
             guard row.count == 4, let access = Access(rawValue: row[1]), let time = Int64(row[2]),
                 (0..<1 << 47).contains(time), row[3].count == 32
             else { throw TextFailure(text: "\(path) is damaged: move it aside and recreate the tokens") }
-            entries.withLock { $0[row[0]] = Entry(access: access, hash: row[3], changedAt: time) }
+            let entry = Entry(access: access, hash: row[3], changedAt: time, isConfirmed: line.isConfirmed)
+            entries.withLock { $0[row[0]] = entry }
         }
     }
 
-    /// One line for each valid token, with its name, role and time of creation.
-    package var listing: [String] {
-        entries.withLock { $0 }.filter { $1.access != .revoked }
-            .map { "\($0)\t\($1.access.rawValue)\t\(CivilTime.text($1.changedAt))\n" }.sorted()
+    /// One line for each token that is not revoked, with its name, role and time of creation.
+    package var listing: String {
+        let lines = entries.withLock { $0 }.filter { $1.access != .revoked }.map { name, entry in
+            CredentialFile.Line(
+                fields: [name, entry.access.rawValue, CivilTime.text(entry.changedAt)], isConfirmed: entry.isConfirmed)
+        }
+        return CredentialFile.text(of: lines)
     }
 
     func principal(_ token: String) -> Principal? {
         let hash = TokenStore.hash(token)
-        return entries.withLock { $0.first { $1.hash == hash && $1.access != .revoked } }
+        return entries.withLock { $0.first { $1.hash == hash && $1.hasAccess } }
             .map { Principal(name: "token:\($0)", role: Role(granted: $1.access.rawValue) ?? .viewer) }
     }
 
@@ -59,17 +67,34 @@ package final class TokenStore: Sendable {
 
     package func revoke(_ name: String, now: Int64) throws(TextFailure) { try set(name, .revoked, "", now) }
 
-    /// The names of the valid tokens that `other` would gain by a merge.
-    package func names(missingFrom other: TokenStore?) -> [String] {
-        let known = other?.entries.withLock { $0 } ?? [:]
-        return entries.withLock { $0 }.filter { $1.access != .revoked && $1.changedAt > known[$0]?.changedAt ?? .min }
-            .keys.sorted()
+    package var confirmedNames: Set<String> { names(\.hasAccess) }
+    package var unconfirmedNames: Set<String> { names { !$0.isConfirmed } }
+
+    private func names(_ isIncluded: (Entry) -> Bool) -> Set<String> {
+        Set(entries.withLock { $0 }.filter { isIncluded($1) }.keys)
     }
 
-    /// Keeps the later change of each name in the two stores.
-    package func merge(_ other: TokenStore) throws(TextFailure) {
-        let others = other.entries.withLock { $0 }
-        try update { $0.merge(others) { $0.changedAt > $1.changedAt ? $0 : $1 } }
+    /// Keeps the later change of each name, because either side may know of a revocation.
+    package func restore(from path: String, isCurrent: Bool) throws(TextFailure) {
+        let saved = try TokenStore(path).entries.withLock { $0 }
+        try update { entries in
+            for (name, var entry) in saved {
+                let knownAt = entries[name]?.changedAt ?? .min
+                if knownAt > entry.changedAt || knownAt == entry.changedAt && isCurrent { continue }
+                entry.isConfirmed = entry.access == .revoked
+                entries[name] = entry
+            }
+        }
+    }
+
+    package func confirm(_ name: String) throws(TextFailure) {
+        var access = Access.revoked
+        try update { entries throws(TextFailure) in
+            access = entries[name]?.access ?? .revoked
+            if access == .revoked { throw TextFailure(text: "there is no token called '\(name)'") }
+            entries[name]?.isConfirmed = true
+        }
+        onChange(name, access.rawValue)
     }
 
     private func set(_ name: String, _ access: Access, _ token: String, _ now: Int64) throws(TextFailure) {
@@ -91,7 +116,12 @@ package final class TokenStore: Sendable {
         try entries.withLock { entries throws(TextFailure) in
             var next = entries
             try body(&next)
-            try CredentialFile.write(next.map { [$0, $1.access.rawValue, String($1.changedAt), $1.hash] }, to: path)
+            let lines = next.map { name, entry in
+                CredentialFile.Line(
+                    fields: [name, entry.access.rawValue, String(entry.changedAt), entry.hash],
+                    isConfirmed: entry.isConfirmed)
+            }
+            try CredentialFile.write(lines, to: path)
             entries = next
         }
     }

@@ -5,10 +5,11 @@ import Model
 import Synchronization
 import Worker
 
-package final class UserStore: Sendable {
+package final class UserStore: CredentialStore, Sendable {
     private struct User {
         var hash: String
         var role: Role
+        var isConfirmed = true
     }
 
     private struct State {
@@ -16,6 +17,8 @@ package final class UserStore: Sendable {
         /// The number of consecutive failed attempts for each name, and the time in milliseconds at which the lockout
         /// ends.
         var failedAttempts: [String: (count: Int, lockedUntil: Int64)] = [:]
+
+        func confirmedUser(_ name: String) -> User? { users[name].flatMap { $0.isConfirmed ? $0 : nil } }
     }
 
     package enum SignInResult: Equatable {
@@ -39,27 +42,31 @@ package final class UserStore: Sendable {
     package init(_ path: String) throws(TextFailure) {
         guard sodium_init() >= 0 else { throw TextFailure(text: "cannot initialise libsodium") }
         self.path = path
-        for parts in try CredentialFile.read(path) {
+        for line in try CredentialFile.read(path) {
+            let parts = line.fields
             guard parts.count == 3 else {
                 throw TextFailure(text: "\(path) is damaged: move it aside and recreate the users")
             }
-            state.withLock { $0.users[parts[0]] = User(hash: parts[2], role: Role(granted: parts[1]) ?? .viewer) }
+            let user = User(hash: parts[2], role: Role(granted: parts[1]) ?? .viewer, isConfirmed: line.isConfirmed)
+            state.withLock { $0.users[parts[0]] = user }
         }
     }
 
     package var isEmpty: Bool { state.withLock { $0.users.isEmpty } }
 
-    /// All users, sorted by name.
-    package var all: [Principal] {
-        state.withLock { state in
-            state.users.sorted { $0.key < $1.key }.map { Principal(name: $0.key, role: $0.value.role) }
-        }
+    /// One line for each user, with their name and role.
+    package var listing: String {
+        let users = state.withLock { $0.users }
+        return CredentialFile.text(of: users.map { .init(fields: [$0, $1.role.verb], isConfirmed: $1.isConfirmed) })
     }
+
+    package var confirmedNames: Set<String> { Set(state.withLock { $0.users }.filter(\.value.isConfirmed).keys) }
+    package var unconfirmedNames: Set<String> { Set(state.withLock { $0.users }.filter { !$1.isConfirmed }.keys) }
 
     // MARK: Managing users
 
     /// Creates a user, or replaces the password and role of an existing user. Without a role, the user becomes an
-    /// editor, but a manager remains a manager.
+    /// editor, but a confirmed manager remains a manager.
     package func set(_ name: String, password: String, role: Role?) throws(TextFailure) {
         guard !name.isEmpty, name.utf8.count <= UserStore.maxNameBytes, !name.utf8.contains(where: { $0 < 0x20 }),
             name.first != " ", name.last != " "
@@ -76,16 +83,37 @@ package final class UserStore: Sendable {
             throw TextFailure(text: "not enough memory to hash the password (64 MiB)")
         }
         try update { state in
-            state.users[name] = User(hash: hash, role: role ?? max(.editor, state.users[name]?.role ?? .editor))
+            let formerRole = state.confirmedUser(name)?.role ?? .editor
+            state.users[name] = User(hash: hash, role: role ?? max(.editor, formerRole))
             state.failedAttempts[name] = nil
         }
     }
 
     package func remove(_ name: String) throws(TextFailure) {
+        try requireUser(name)
+        try update { $0.users[name] = nil }
+    }
+
+    package func confirm(_ name: String) throws(TextFailure) {
+        try requireUser(name)
+        try update { $0.users[name]?.isConfirmed = true }
+    }
+
+    /// A removed user leaves no trace, so a current store gains nobody.
+    package func restore(from path: String, isCurrent: Bool) throws(TextFailure) {
+        if isCurrent { return }
+        let saved = try UserStore(path).state.withLock { $0.users }
+        try update { state in
+            for (name, user) in saved where state.users[name] == nil {
+                state.users[name] = User(hash: user.hash, role: user.role, isConfirmed: false)
+            }
+        }
+    }
+
+    private func requireUser(_ name: String) throws(TextFailure) {
         guard state.withLock({ $0.users[name] != nil }) else {
             throw TextFailure(text: "there is no user called '\(name)'")
         }
-        try update { $0.users[name] = nil }
     }
 
     /// Applies a change. The change takes effect only after it has been written to disk.
@@ -93,7 +121,10 @@ package final class UserStore: Sendable {
         try state.withLock { state throws(TextFailure) in
             var next = state
             body(&next)
-            try CredentialFile.write(next.users.map { [$0, $1.role.verb, $1.hash] }, to: path)
+            let lines = next.users.map { name, user in
+                CredentialFile.Line(fields: [name, user.role.verb, user.hash], isConfirmed: user.isConfirmed)
+            }
+            try CredentialFile.write(lines, to: path)
             state = next
         }
     }
@@ -113,7 +144,7 @@ package final class UserStore: Sendable {
             }
             let isLast = attempts.count + 1 >= UserStore.maxFailedAttempts
             state.failedAttempts[name] = (isLast ? 0 : attempts.count + 1, isLast ? now + UserStore.lockoutDuration : 0)
-            return (state.users[name], 0)
+            return (state.confirmedUser(name), 0)
         }
         if remainingLockout > 0 { return .lockedOut(seconds: (remainingLockout + 999) / 1_000) }
         // Verify a hash for unknown names too. Otherwise the response time would reveal which users exist.
