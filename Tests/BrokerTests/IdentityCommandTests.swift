@@ -223,7 +223,7 @@ extension BrokerTests {
 
             #expect(try shop.rfmd("erase", "new", "--yes").status == 78)
             try daemon.stop()
-            let lost = try shop.rfmd("recount").outputText
+            let lost = try shop.rfmd("recount", "--undo-merge", "old").outputText
             #expect(lost.contains("merge --yes") && lost.contains(" old new\n"), "\(lost)")
             let restarted = try shop.start()
             let request = NewRecord("new", #"{"type":"erase","event_id":"e1","customer_id":"new"}"#)

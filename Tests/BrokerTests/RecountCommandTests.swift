@@ -166,6 +166,20 @@ extension BrokerTests {
             #expect(try dlq("replay", "--all", "--force", "--dry-run").hasPrefix("1 dead letter would be replayed"))
         }
 
+        @Test func aRecountCreatesALostSnapshotFolder() throws {
+            let fixture = try DaemonFixture("lost-folder", partitions: 1)
+            let options = mappingOptions(fixture, amount: "total")
+            let yaml = fixture.yaml {
+                options(&$0)
+                $0.properties = [("session.timeout.ms", "2000"), ("heartbeat.interval.ms", "500")]
+            }
+            try DaemonProcess(yaml).awaitReady().stop()
+            let folder = fixture.folder.url.path
+            let path = try fixture.folder.write(yaml.replacing(folder, with: "\(folder)/new"), to: "rfmd.yaml")
+            let result = try Command.run(try Repository.binary(), ["recount", "--config", path])
+            #expect(result.status == 0 && result.outputText.contains("It then emits"), "\(result.errorText)")
+        }
+
         @Test func aTopicThatTheBrokersRefuseToDeleteIsReported() throws {
             let cluster = try TestCluster(brokers: 1, settings: [("delete.topic.enable", "false")])
             try cluster.start()

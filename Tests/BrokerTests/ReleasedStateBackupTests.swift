@@ -101,7 +101,8 @@ extension BrokerTests {
             // Without a journal, a recount still saves the snapshots that it is about to delete.
             try cluster.delete("released.journal")
             yaml = yaml.replacing("earliest", with: "first-start") + "backup: { folder: \(folder.url.path)/saved }\n"
-            let recount = try rfmd("recount")
+            #expect(try rfmd("recount").errorText.contains("the backup is incomplete"))
+            let recount = try rfmd("recount", "--accept-loss")
             let saved = try #require(recount.outputText.firstMatch(of: /saved: (.*partial.*)/), "\(recount.errorText)")
             #expect(try rfmd("backup", "--verify", String(saved.1)).outputText.contains(/customers +3\n/))
             #expect(try rfmd("restore", String(saved.1), "--yes").errorText.contains("--accept-loss"))

@@ -99,11 +99,13 @@ extension BrokerTests {
             try admin.deleteRecords(before: [(TopicPartition(topic: topic, partition: 0), offset)])
         }
 
+        private func snapshots() throws -> Set<String> {
+            let names = try FileManager.default.contentsOfDirectory(atPath: fixture.folder.url.path)
+            return Set(names.filter { $0.hasSuffix(".snapshot") })
+        }
+
         private func deleteSnapshots() throws {
-            for name in try FileManager.default.contentsOfDirectory(atPath: fixture.folder.url.path)
-            where name.hasSuffix(".snapshot") {
-                try FileManager.default.removeItem(at: fixture.folder.url(name))
-            }
+            for name in try snapshots() { try FileManager.default.removeItem(at: fixture.folder.url(name)) }
         }
 
         private func customers(_ columns: String) throws -> [String] {
@@ -210,14 +212,45 @@ extension BrokerTests {
             try send(3, "giver")
             try send(4, "giver", "gift", #","to":"new""#)
             try run { [self] in try rfmd("merge", "old", "new", "--yes") }
-            let events = try fixture.events().count
             try expire(fixture.outputs.requests)
             isCorrected = true
+            #expect(try rfmd("recount", "--undo-merge", "giver", status: 1).contains("an input still holds that merge"))
+            #expect(try rfmd("recount", "--undo-merge", "new", status: 1).contains("was not merged into another"))
             #expect(try rfmd("recount", "--keep-merges").contains("backup.folder"))
-            #expect(try rfmd("recount", "--keep-merges").contains("kept: 1 merge\n  \"old\" into \"new\"\n"))
+            #expect(try rfmd("recount", "--from-scratch").contains("kept: 1 merge\n  \"old\" into \"new\"\n"))
+            #expect(try snapshots() == [] && fixture.cluster.options.topics()[fixture.outputs.journal] == nil)
+            let events = try fixture.events().count
             try run()
             #expect(try customers("spend_total") == ["giver,10.00", "new,20.00"])
             #expect(try fixture.events().count == events)
+        }
+
+        @Test func aRecountChangesNothingWithoutItsBackupOrItsInputs() throws {
+            try send(1, "ann")
+            try run()
+            let before = try snapshots()
+            func expectRefusal(_ texts: String...) throws {
+                let refusal = try rfmd("recount", status: 1)
+                #expect(texts.allSatisfy(refusal.contains) && !refusal.contains("deleted: "), "\(refusal)")
+                #expect(try snapshots() == before)
+            }
+            _ = try files.write("no folder", to: "backups")
+            try expectRefusal("cannot be saved", "--accept-loss")
+            try FileManager.default.removeItem(at: files.url("backups"))
+            for topic in [fixture.outputs.journal, fixture.outputs.versions] { try fixture.cluster.delete(topic) }
+            try expectRefusal("rfmd restore", "--accept-loss")
+
+            // The cluster is lost, and the new input has more records than the old one had.
+            hasBackupFolder = false
+            for topic in [fixture.outputs.events, fixture.outputs.intake, fixture.inputs[0]] {
+                try fixture.cluster.delete(topic)
+            }
+            try fixture.cluster.create(fixture.inputs, partitions: 1)
+            for number in 2...3 { try send(number, "bo") }
+            try expectRefusal("was lost", "rfmd restore")
+            #expect(try !rfmd("recount", "--accept-loss").contains("no records have been deleted"))
+            try run()
+            #expect(try customers("orders_total").contains("bo,2"))
         }
 
         @Test func aKilledRecountKeepsTheOrdersThatTheInputsHaveLost() throws {
@@ -235,7 +268,6 @@ extension BrokerTests {
                 try send(6, "new")
                 try rfmd("merge", "old", "new", "--yes")
             }
-            let events = try fixture.events().count
             isCorrected = true
             fixture.hasProfiles = true
             let killed = try DaemonProcess(
@@ -246,13 +278,16 @@ extension BrokerTests {
             #expect(try rfmd("recount", "--accept-loss", status: 1).contains("--keep-orders"))
             try rfmd("recount", "--keep-orders", "--keep-merges")
             try run { [self] in
-                #expect(try fixture.events().count == events)
-                #expect(try newestProfiles() == ["ann": "3", "imported": "1", "new": "2"])
+                try wait(for: "the catch-up to end") { try newestProfiles().count == 4 }
+                #expect(try newestProfiles() == ["ann": "3", "imported": "1", "new": "2", "tester": "0"])
                 try send(90, "", "refund")
             }
             let left = try FileManager.default.contentsOfDirectory(atPath: fixture.folder.url.path)
             #expect(!left.contains { $0.hasPrefix("recount-") })
-            #expect(try customers("orders_total|spend_total") == ["ann,3,21.00", "imported,1,4.00", "new,2,11.00"])
+            #expect(
+                try customers("orders_total|spend_total") == [
+                    "ann,3,21.00", "imported,1,4.00", "new,2,11.00", "tester,0,0.00",
+                ])
         }
     }
 }

@@ -1,5 +1,5 @@
-// `rfmd recount` deletes all state, so that the daemon recomputes it from the inputs on its next start. The records
-// that it reads again count as backfill, so they cause no events.
+// `rfmd recount` deletes the customers' state, so that the daemon recomputes it from the inputs on its next start. It
+// leaves shards that know what subscribers were told, and the daemon ends by emitting the differences.
 import Backup
 import Codec
 import Config
@@ -16,114 +16,157 @@ import Worker
 
 struct RecountCommand {
     private let configuration: Configuration
-    private let acceptsLoss: Bool
+    private let invocation: Invocation
     private let client: any Brokers
     private let outputs: OutputTopics
+    private var acceptsLoss: Bool { invocation.flags.contains("accept-loss") }
+    private var keepsOrders: Bool { invocation.flags.contains("keep-orders") }
+    private var isFromScratch: Bool { invocation.flags.contains("from-scratch") }
     private var deletion: StateDeletion { StateDeletion(configuration: configuration, client: client) }
 
     static func run(_ invocation: Invocation) throws {
-        let configuration = try invocation.configuration()
-        let command = RecountCommand(configuration, acceptsLoss: invocation.flags.contains("accept-loss"))
-        do { try command.run(invocation) } catch {
+        for (one, other) in [("keep-orders", "from-scratch"), ("keep-merges", "undo-merges")]
+        where invocation.flags.isSuperset(of: [one, other]) {
+            throw invocation.usageError("--\(one) cannot be combined with --\(other)")
+        }
+        let command = RecountCommand(try invocation.configuration(), invocation)
+        do { try command.run() } catch {
             throw (error as? TransportFailure).map(command.client.failure) ?? TextFailure(text: failureText(error))
         }
         NextStep("start the daemon", invocation.startCommand).show()
     }
 
-    private init(_ configuration: Configuration, acceptsLoss: Bool) {
-        (self.configuration, self.acceptsLoss) = (configuration, acceptsLoss)
+    private init(_ configuration: Configuration, _ invocation: Invocation) {
+        (self.configuration, self.invocation) = (configuration, invocation)
         client = ClientOptions(configuration, instance: "recount")
         outputs = configuration.outputs
     }
 
-    private func run(_ invocation: Invocation) throws {
+    private func run() throws {
         if configuration.emitFrom != nil {
             throw TextFailure(
                 text:
                     "past events would be emitted again: set emit_from: first-start in the configuration, and keep that setting"
             )
         }
-        let losses = try RecountLosses(configuration)
+        let inputs = try RecountInputs(configuration)
+        let losses = try RecountLosses(configuration, inputs, invocation)
         try losses.check(acceptsLoss: acceptsLoss)
-        let keepsOrders = invocation.flags.contains("keep-orders")
-        let keepsMerges = invocation.flags.contains("keep-merges") && !losses.manualMerges.isEmpty
-        if keepsMerges && configuration.identity == nil { throw TextFailure(text: "--keep-merges needs 'identity'") }
-        try checkInputs(acceptsLoss: acceptsLoss || keepsOrders)
         let versions = try VersionsTopic(configuration)
         let isRestoring = try versions?.read().isRestoring == true
-        let isResumed = isRestoring && access(keptPath, F_OK) == 0
-        if isResumed && !keepsOrders {
-            throw TextFailure(text: "an interrupted recount has kept orders: add --keep-orders, or delete \(keptPath)")
-        }
+        let hasKeptFile = try isRestoring && findKeptFile()
+        // An interrupted run has passed these checks, and has since deleted some of what they look at.
+        let hasBegun = hasKeptFile || access(scratchMarkPath(inputs), F_OK) == 0
+        if !hasBegun && inputs.hasState { try losses.checkUndoing(invocation.all("undo-merge")) }
+        try inputs.check(acceptsLoss: acceptsLoss || hasBegun, keepsOrders: keepsOrders)
+        let isResumed = hasKeptFile && !isFromScratch
         try client.ask(deletion.awaitEmptyGroup())
         let kept = isResumed ? nil : TemporaryPath(keptPath)
-        if !isResumed { try save(keepsOrders: keepsOrders) }
-        let restoreOrders = keepsOrders ? try planRestore() : nil
+        let restore = isResumed ? try planRestore() : try saveAndPlan(inputs, hasBegun: hasBegun)
         // Nothing has changed so far. Kafka refuses to delete a group that has members, which protects a daemon that
         // has just started. If a later step fails, the command can safely be run again.
         try client.ask(deletion.deleteConsumerGroups())
         printOut("deleted: the committed offsets of the group '\(client.group)'\n")
-        kept?.keep()
         try BackupFolder(configuration.settings).noteRecount()
-        if keepsOrders { try versions?.write([RestoreMarker.record(group: client.group, isSet: true)]) }
+        if restore == nil {
+            close(open(scratchMarkPath(inputs), O_WRONLY | O_CREAT | O_CLOEXEC, 0o600))
+        } else {
+            kept?.keep()
+            try versions?.write([RestoreMarker.record(group: client.group, isSet: true)])
+        }
         if !losses.aliases.isEmpty || configuration.mayKeepContacts {
             try versions?.prepareRecount(configuration, aliases: losses.aliases)
         }
         printOut(losses.commands(invocation))
+        let keepsMerges = !losses.keptMerges.isEmpty
         if keepsMerges { try losses.requestMergesAgain(client, in: outputs.requests) }
         let deletesProfiles = try movesProfiles()
         if deletesProfiles { try deletion.deleteTopics([outputs.profiles]) }
         let topics = stateTopics(includingRequests: losses.ownsTopics)
         try deletion.deleteTopics(topics.filter { !keepsMerges || $0 != outputs.requests })
-        try deletion.setSnapshotsAside()
+        // A restore replaces the snapshots itself, once it has set its marker.
+        if restore == nil { try deletion.setSnapshotsAside() }
         // This step comes last, because the daemon may resume from the old state if the recount is interrupted.
         try client.ask(deletion.supersedeDeadLetters())
-        try restoreOrders?()
+        try restore?()
         // This record also voids the profile markers before it.
         if isRestoring || deletesProfiles {
             try versions?.write([RestoreMarker.record(group: client.group, isSet: false)])
         }
         deletion.deleteKeptFiles()
+        printOutlook(correctsSubscribers: restore != nil)
+    }
+
+    private func printOutlook(correctsSubscribers: Bool) {
         printOut(
-            "On its next start, rfmd rebuilds the state from the inputs without emitting events for past records.\n"
-                + (configuration.version.playbooks.isEmpty && !configuration.settings.cockpit.allowsEditing
-                    ? ""
-                    : "Playbooks lose their waits and open actions. Refusals, caps and 'again' still apply, or else actions pause until 'rfmd resume' (docs/consent.md).\n")
-                + (configuration.sources.isEmpty || keepsOrders
-                    ? ""
-                    : "Orders sent by 'rfmd import --send' were deleted too: send them again once rfmd has started. Refunds of those orders become dead letters; the import says how to replay them (rfmd dlq).\n")
+            "On its next start, rfmd rebuilds the state from the inputs without emitting events for past records.\n")
+        printOut(
+            correctsSubscribers
+                ? "It then emits one event for each rung, warning, tag or pending downgrade that differs from the last one published.\n"
+                : "Subscribers get no corrections, and grace periods are computed anew: load all customers again (rfmd deliver sync).\n"
         )
-    }
-
-    /// The file with the orders to keep. It is valid only while the `RestoreMarker` keeps the daemon out.
-    private var keptPath: String { deletion.keptPath(of: "recount") }
-
-    /// Saves what can be read of the state, and writes the orders to keep.
-    private func save(keepsOrders: Bool) throws {
-        unlink(keptPath)
-        var saved: (path: String, manifest: BackupManifest)?
-        var warnings = ["nothing is saved first, because backup.folder is not set"]
-        if configuration.settings.backup.folder != nil {
-            do { saved = try BackupCommand.save(configuration, isLenient: true) } catch let error
-                as BackupCommand.NoState
-            {
-                warnings = ["nothing is saved first: \(error)"]
-            } catch {
-                throw TextFailure(
-                    text: "the state cannot be saved: \(failureText(error)). Fix that, or unset backup.folder")
-            }
+        if !configuration.version.playbooks.isEmpty || configuration.settings.cockpit.allowsEditing {
+            printOut(
+                "Playbooks lose their waits\(correctsSubscribers ? "" : " and open actions"). Refusals, caps and 'again' still apply, or else actions pause until 'rfmd resume' (docs/consent.md).\n"
+            )
         }
-        if let saved { printOut("saved: \(saved.path)\n") }
-        for warning in saved?.manifest.omissions ?? warnings { printError("rfmd recount: warning: \(warning)\n") }
-        guard keepsOrders else { return }
-        let scratch = TemporaryPath(keptPath + ".all")
-        defer { withExtendedLifetime(scratch) {} }
-        let (path, manifest) =
-            try saved ?? (scratch.path, BackupCommand.write(scratch.path, configuration, isLenient: true))
-        try KeptOrders(configuration.withEdits(), manifest).reduce(path, to: keptPath, acceptsLoss: acceptsLoss)
+        if !configuration.sources.isEmpty && !keepsOrders {
+            printOut(
+                "Orders sent by 'rfmd import --send' were deleted too: send them again once rfmd has started. Refunds of those orders become dead letters; the import says how to replay them (rfmd dlq).\n"
+            )
+        }
     }
 
-    /// Checks that the kept orders can be restored, and returns the step that does it.
+    /// The reduced backup, with or without orders. It is valid only while the `RestoreMarker` keeps the daemon out.
+    private func keptPath(withOrders: Bool) -> String {
+        deletion.keptPath(of: "recount") + (withOrders ? "" : ".announced")
+    }
+
+    private var keptPath: String { keptPath(withOrders: keepsOrders) }
+
+    /// An empty file that shows that a recount without a restore was interrupted, so that the state is no longer whole.
+    /// It is named after the newest snapshot, so it says nothing once the daemon has written another.
+    private func scratchMarkPath(_ inputs: RecountInputs) -> String {
+        "\(deletion.keptPath(of: "recount")).begun-\(inputs.snapshotTime ?? 0)"
+    }
+
+    /// Returns true if an interrupted recount has left the file that this one would write.
+    private func findKeptFile() throws(TextFailure) -> Bool {
+        let other = keptPath(withOrders: !keepsOrders)
+        guard access(other, F_OK) == 0 else { return access(keptPath, F_OK) == 0 }
+        throw TextFailure(
+            text: keepsOrders
+                ? "an interrupted recount has kept no orders: leave out --keep-orders, or run 'rfmd restore' first"
+                : "an interrupted recount has kept orders: add --keep-orders, or delete \(other)")
+    }
+
+    /// Saves and reduces the state. Returns the step that restores the result, or nil if the daemon is to begin with
+    /// nothing.
+    private func saveAndPlan(_ inputs: RecountInputs, hasBegun: Bool) throws -> (() throws -> Void)? {
+        for withOrders in [false, true] { unlink(keptPath(withOrders: withOrders)) }
+        let saving = RecountSaving(configuration: configuration, inputs: inputs, acceptsLoss: acceptsLoss)
+        let saved = try saving.backUp(mayFail: acceptsLoss || hasBegun)
+        if isFromScratch { return nil }
+        var isDamaged = false
+        do {
+            guard let state = try saving.reduce(saved, to: keptPath, keepsOrders: keepsOrders) else { return nil }
+            isDamaged = !state.stateOmissions.isEmpty
+            if isDamaged {
+                saving.warn(
+                    "the state is damaged, so some corrections may be missing: load all customers again (rfmd deliver sync)"
+                )
+            }
+            return try planRestore()
+        } catch {
+            if keepsOrders { throw error }
+            // A damaged state is a reason for a recount, so it must not prevent one.
+            if isDamaged { return nil }
+            let reason = (error as? TransportFailure).map(client.failure)?.text ?? failureText(error)
+            throw TextFailure(text: "\(reason). Or use --from-scratch, after which subscribers get no corrections")
+        }
+    }
+
+    /// Checks that the reduced backup can be restored, and returns the step that does it.
     private func planRestore() throws -> () throws -> Void {
         let ports = try KafkaRestorePorts(configuration)
         var options = ports.options
@@ -151,31 +194,5 @@ struct RecountCommand {
         let counts = try client.topics()
         let next = configuration.directInputs.first.flatMap { counts[$0] } ?? configuration.eventPartitions
         return Set([next, counts[outputs.journal], counts[outputs.profiles]].compactMap(\.self)).count > 1
-    }
-
-    private func checkInputs(acceptsLoss: Bool) throws(TextFailure) {
-        let live = try LiveTopics(configuration)
-        defer { live.close() }
-        var lost: [String] = []
-        for topic in configuration.inputTopics {
-            let partitions = try live.records(of: topic, limit: 1)
-            var oldest: Int64?
-            for partition in partitions {
-                if let time = try partition.next()?.timestamp { oldest = min(oldest ?? time, time) }
-            }
-            let since = oldest.map { "records since \(CivilTime.text($0))" } ?? "no records"
-            if partitions.contains(where: \.isTruncated) {
-                lost.append("'\(topic)' holds \(since); earlier ones were deleted")
-            } else {
-                printOut("\(topic): no records have been deleted\(oldest == nil ? "" : "; it holds \(since)")\n")
-            }
-        }
-        if lost.isEmpty { return }
-        if !acceptsLoss {
-            throw TextFailure(
-                text: "\(lost.joined(separator: "; ")): the customer state from the deleted records would be lost. "
-                    + "Use --accept-loss to continue anyway, or --keep-orders to keep their orders")
-        }
-        for line in lost { printOut("\(line)\n") }
     }
 }

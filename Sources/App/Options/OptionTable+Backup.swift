@@ -46,17 +46,20 @@ extension OptionTable {
         "recount", "delete all state, so that the next start rebuilds it from the inputs", group: .operations,
         details: """
             Use this after fixing a wrong mapping. Stop every rfmd instance in the group first. The command \
-            deletes the group's committed offsets, the journal and the intake's topics, and sets the snapshots aside. On its next \
-            start, rfmd reads all inputs from the beginning, and emits no events for past records.
+            replaces the journal and the intake's topics, and sets the snapshots aside. On its next start, rfmd reads all inputs \
+            from the beginning in silence. It then emits one event for each rung, warning, tag or pending downgrade \
+            that differs from the last one published.
 
-            Erasures, refusals and contact caps are kept. If backup.folder is set, a backup is saved first.
+            Erasures, refusals, contact caps and explicit merges are kept. If backup.folder is set, a backup is \
+            saved first, and the command stops if that fails.
             """,
         options: [
             configOption(defaultText: defaultConfig),
-            Option(
-                "accept-loss",
-                help: "continue even if the inputs' oldest records have been deleted and cannot be counted again"),
-            Option("keep-merges", help: "keep the merges of 'rfmd merge'"),
+            Option("accept-loss", help: "continue even if the inputs have lost records, or the backup fails"),
             Option("keep-orders", help: "keep the orders that the inputs no longer hold, such as imported ones"),
+            Option("keep-merges", help: "keep the explicit merges, which is the default"),
+            Option("undo-merge", "ID", help: "make this merged id a customer of its own again (repeatable)"),
+            Option("undo-merges", help: "keep no merge that the inputs do not hold"),
+            Option("from-scratch", help: "leave no journal and no snapshot, and emit no corrections"),
         ])
 }

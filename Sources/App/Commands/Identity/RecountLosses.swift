@@ -1,5 +1,5 @@
-// Finds the erase requests and the merges that `rfmd recount` would lose. A recount deletes all state, including the
-// requests topic and the aliases (the ids that were merged into another customer).
+// Finds the erase requests that `rfmd recount` would lose, and the merges that it must request again. A recount deletes
+// the requests topic and the aliases (the ids that were merged into another customer).
 import Codec
 import Config
 import Delivery
@@ -12,11 +12,23 @@ import TextIO
 import Worker
 
 struct RecountLosses {
+    struct Merge: Hashable {
+        let id: String
+        let into: String
+
+        init(_ id: [UInt8], into: [UInt8]) {
+            (self.id, self.into) = (String(decoding: id, as: UTF8.self), String(decoding: into, as: UTF8.self))
+        }
+    }
+
     /// The erase requests that have not been carried out, according to the topic of erased ids.
     private var erasures: [(id: String, offset: Int64)] = []
-    private(set) var manualMerges: [[String]] = []
-    /// These are never kept, because a wrong mapping may have made them.
-    private var inputMerges: [[String]] = []
+    /// The explicit merges that only a new request brings back.
+    private(set) var keptMerges: [Merge] = []
+    /// Those that the operator undoes.
+    private var undoneMerges: [Merge] = []
+    /// Those that an input still holds. They are left to the mapping, because a wrong one may have made them.
+    private var heldMerges: [Merge] = []
     /// True if an erase request was rejected because its id is an alias. A recount may lose the merge that created the
     /// alias, and would then accept the request on reading it again.
     private var mayEraseAlias = false
@@ -25,7 +37,7 @@ struct RecountLosses {
     private(set) var ownsTopics: Bool
     private(set) var aliases: [AliasTable.Alias] = []
 
-    init(_ configuration: Configuration) throws(TextFailure) {
+    init(_ configuration: Configuration, _ inputs: RecountInputs, _ invocation: Invocation) throws(TextFailure) {
         ownsTopics = configuration.identity != nil || configuration.erasure != nil
         if configuration.sources.isEmpty { return }
         let topics = try LiveTopics(configuration, forIdentity: true)
@@ -36,7 +48,9 @@ struct RecountLosses {
         ownsTopics = ownsTopics || !aliases.isEmpty
         guard ownsTopics else { return }
         let (erased, table, document) = (try topics.erased(), AliasTable(aliases), Document())
-        var pairs = aliases.filter { $0.isExplicit && !$0.isFromInput }.map { [$0.id, $0.into] }
+        let held = try heldAliases(topics, inputs)
+        heldMerges = aliases.filter { held.contains($0.id) }.map { Merge($0.id, into: $0.into) }
+        var merges = aliases.filter { $0.isExplicit && !held.contains($0.id) }.map { Merge($0.id, into: $0.into) }
         var pending: [(id: String, offset: Int64)] = []
         try topics.forEachRecord(of: topics.outputs.requests) { record, _ in
             guard let root = record.value.flatMap({ document.read($0) }), root.isObject,
@@ -50,15 +64,45 @@ struct RecountLosses {
             } else if type.asText == "merge", let into = root.member("into"), !into.isContainer {
                 let other = Array(into.bytes)
                 let namesErased = [id, other].contains { erased[$0]?.covers(record.timestamp ?? Int64.min) == true }
-                if !namesErased && table.survivor(of: id) != table.survivor(of: other) { pairs.append([id, other]) }
+                if !namesErased && table.survivor(of: id) != table.survivor(of: other) {
+                    merges.append(Merge(id, into: other))
+                }
             }
         }
         erasures = pending
-        var seen: Set<[[UInt8]]> = []
-        func text(_ pair: [[UInt8]]) -> [String] { pair.map { String(decoding: $0, as: UTF8.self) } }
-        manualMerges = pairs.filter { seen.insert($0).inserted }.map(text)
-        inputMerges = aliases.filter(\.isFromInput).map { text([$0.id, $0.into]) }
-        if !(manualMerges + inputMerges).isEmpty { mayEraseAlias = try topics.hasDeadLetter(.erasesAlias) }
+        var seen: Set<Merge> = []
+        for merge in merges where seen.insert(merge).inserted {
+            let isUndone = invocation.flags.contains("undo-merges") || invocation.all("undo-merge").contains(merge.id)
+            let isPossible = [merge.id, merge.into].allSatisfy {
+                configuration.identity?.ignores(Array($0.utf8)) == false
+            }
+            if isPossible && !isUndone { keptMerges.append(merge) } else { undoneMerges.append(merge) }
+        }
+        if !(merges + heldMerges).isEmpty { mayEraseAlias = try topics.hasDeadLetter(.erasesAlias) }
+    }
+
+    /// Returns the ids whose `merge` event is certainly still in an input.
+    private func heldAliases(_ topics: LiveTopics, _ inputs: RecountInputs) throws(TextFailure) -> Set<[UInt8]> {
+        let fromInputs = Set(aliases.filter(\.isFromInput).map(\.id))
+        if fromInputs.isEmpty || inputs.holdEverything { return fromInputs }
+        guard let since = inputs.completeSince else { return [] }
+        var held: Set<[UInt8]> = []
+        try topics.forEachRecord(of: topics.outputs.events) { record, _ in
+            guard let id = record.key, record.timestamp ?? .min >= since else { return }
+            if ControlRecord(record.value)?.kind == .leave { held.insert(Array(id)) }
+        }
+        return held.intersection(fromInputs)
+    }
+
+    /// Throws unless the recount can undo the merge of each id.
+    func checkUndoing(_ ids: [String]) throws(TextFailure) {
+        for id in ids where !undoneMerges.contains(where: { $0.id == id }) {
+            let remedy = "correct the mapping, or add the id to identity.ignore"
+            var problem = "that id was not merged into another. Name the id that is gone, not the one that remained"
+            if aliases.contains(where: { $0.id == Array(id.utf8) }) { problem = "that id was linked: \(remedy)" }
+            if heldMerges.contains(where: { $0.id == id }) { problem = "an input still holds that merge: \(remedy)" }
+            throw TextFailure(text: "--undo-merge \(id.quotedJSON): \(problem)")
+        }
     }
 
     func check(acceptsLoss: Bool) throws(TextFailure) {
@@ -83,26 +127,26 @@ struct RecountLosses {
     func requestMergesAgain(_ client: any Brokers, in topic: String) throws(TransportFailure) {
         let partition = TopicPartition(topic: topic, partition: 0)
         let end = try client.reader().range(of: partition).end
-        let requests = manualMerges.map { ids in
-            let members = "\"customer_id\":\(ids[0].quotedJSON),\"into\":\(ids[1].quotedJSON)"
-            return (Array(ids[0].utf8), Array("{\"type\":\"merge\",\"event_id\":\"rfmd-recount\",\(members)}".utf8))
+        let requests = keptMerges.map { merge in
+            let members = "\"customer_id\":\(merge.id.quotedJSON),\"into\":\(merge.into.quotedJSON)"
+            return (Array(merge.id.utf8), Array("{\"type\":\"merge\",\"event_id\":\"rfmd-recount\",\(members)}".utf8))
         }
         try client.write(requests, to: topic, header: ("rfm-backfill", "true"))
         try client.admin().deleteRecords(before: [(partition, end)])
-        printOut("kept: \(manualMerges.count.counted("merge"))\n")
-        for ids in manualMerges { printOut("  \(ids[0].quotedJSON) into \(ids[1].quotedJSON)\n") }
+        printOut("kept: \(keptMerges.count.counted("merge"))\n")
+        for merge in keptMerges { printOut("  \(merge.id.quotedJSON) into \(merge.into.quotedJSON)\n") }
     }
 
-    /// Returns the commands that restore what is lost.
+    /// Says what is not kept, with the commands that bring it back.
     func commands(_ invocation: Invocation) -> String {
-        let merges = inputMerges + (invocation.flags.contains("keep-merges") ? [] : manualMerges)
         var lines: [String] = []
         if !erasures.isEmpty { lines.append("These erasures are lost. Repeat them after the next start:") }
         lines += erasures.map { "  " + invocation.suggestedCommand(["erase", "--yes"], operands: [$0.id]) }
-        if !merges.isEmpty {
-            lines.append("These merges are lost, unless an input still holds them. Repeat them after the next start:")
+        if !undoneMerges.isEmpty { lines.append("These merges are undone. The commands would repeat them:") }
+        lines += undoneMerges.map {
+            "  " + invocation.suggestedCommand(["merge", "--yes"], operands: [$0.id, $0.into])
         }
-        lines += merges.map { "  " + invocation.suggestedCommand(["merge", "--yes"], operands: $0) }
+        if !heldMerges.isEmpty { lines.append("left to the inputs: \(heldMerges.count.counted("merge"))") }
         return lines.map { "\($0)\n" }.joined()
     }
 }

@@ -34,6 +34,9 @@ package final class BackupCut {
         }
     }
 
+    static let catchUpOmission =
+        "rfmd has not caught up since its restore or recount: let it run, and then make a new backup"
+
     private let options: Options
     private let reader: any BackupLogReader
     private let clock: TrustedClock
@@ -108,9 +111,7 @@ package final class BackupCut {
             let shard = BackupShard(
                 record: state.record, version: state.version, previousVersion: state.previousVersion)
         else { preconditionFailure("a shard that was loaded cannot be decoded") }
-        if state.engine.isCatchingUp {
-            try copier.omit("rfmd has not caught up since its restore: let it run, and then make a new backup")
-        }
+        if state.engine.isCatchingUp { try copier.omit(Self.catchUpOmission) }
         let events = TopicPartition(topic: options.topics.events, partition: index)
         let needs: [(BackupTopic, Bool)] = [
             (.intake, shard.version.mappings.contains { $0.topic == events.topic }),

@@ -229,6 +229,8 @@ package struct RestorePlan {
             try cluster.scan(topic, from: options.sources.isEmpty ? offsets[topic] ?? [] : []) { record, partition in
                 record.key?.withUnsafeBytes { key in fitting.removeAll { $0.shard(of: key) != partition } }
             }
+            // A recount reads the same partitions again, however their producers have chosen them.
+            if options.isRecount && fitting.isEmpty && !isResized && options.sources.isEmpty { return }
             try require(
                 !known.isEmpty && !fitting.isEmpty,
                 "'\(topic)' has records outside their customers' new partitions: set intake: true on that input")

@@ -34,6 +34,9 @@ package struct SnapshotSet {
     /// The record of the newest snapshot, or nil if there is none.
     package var newest: JournalRecord? { shards.joined().map(\.record).max { $0.recency < $1.recency } }
 
+    /// The record of each shard's newest snapshot, if it has one.
+    package var newestByShard: [JournalRecord?] { shards.map(\.first?.record) }
+
     /// Whether a snapshot is of the very state that the backup saved, at a later batch.
     package func continues(_ backup: BackupManifest) -> Bool {
         zip(shards, backup.shards).contains { snapshots, saved in
