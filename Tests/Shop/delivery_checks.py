@@ -2,7 +2,7 @@
 
 import collections
 import json
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 
 from installation import ERP_EVENTS, Installation
 from ledger import Ledger
@@ -63,6 +63,27 @@ def profiles(site: Installation, ledger: Ledger) -> Iterator[str]:
     for person in filter(ledger.may_contact, ledger.buyers()):
         if found.get(person.email) != ledger.tier(person):
             yield f"{person} is {found.get(person.email)} in Klaviyo, not {ledger.tier(person)}"
+
+
+def corrections_from_now(site: Installation, ledger: Ledger) -> Callable[[Installation, Ledger], Iterator[str]]:
+    """Returns a check that the webhook gets one event for each buyer whose tier changes from now on, and no other."""
+    before = {person.id: ledger.tier(person) for person in ledger.buyers()}
+    earlier = {json.loads(record.value())["id"] for record in site.kafka.read([ERP_EVENTS["tier"]])}
+
+    def corrections(site: Installation, ledger: Ledger) -> Iterator[str]:
+        events = {each["id"]: json.loads(each["body"]) for each in taken(site, "erp", "events")}
+        moves = collections.defaultdict(list)
+        for name, event in events.items():
+            if name not in earlier and event["type"] == "rfm.tier.changed.v1":
+                moves[event["data"]["customer_id"]].append((event["data"]["from"], event["data"]["to"]))
+        for person in ledger.buyers():
+            old, new = before[person.id], ledger.tier(person)
+            if moves[person.id] != ([] if old == new else [(old, new)]):
+                yield f"{person} moved from {old} to {new}, but the webhook got {moves[person.id]}"
+        if all(before[person.id] == ledger.tier(person) for person in ledger.buyers()):
+            yield "nobody's tier has changed"
+
+    return corrections
 
 
 def mails(site: Installation, ledger: Ledger) -> Iterator[str]:

@@ -80,6 +80,20 @@ def go_live(site: Installation, shop: Shop, audit: Audit, size: int) -> None:
     audit()
 
 
+def recount(site: Installation, shop: Shop, audit: Audit) -> None:
+    """A rule changes together with the recount, so that subscribers need corrections."""
+    site.stop("daemon")
+    shop.ledger.note_early_refunds()
+    corrections = delivery_checks.corrections_from_now(site, shop.ledger)
+    site.run("sed -i 's/>= 120/>= 90/g' shop.yaml")
+    shop.ledger.lost_after_days = 90
+    site.follow("Recount")
+    audit(corrections)
+    site.follow("Change a rule")
+    shop.ledger.lost_after_days = 120
+    audit()
+
+
 def change_and_repair(site: Installation, shop: Shop, audit: Audit, size: int) -> None:
     site.follow("Change a rule")
     shop.ledger.lost_after_days = 120
@@ -91,10 +105,7 @@ def change_and_repair(site: Installation, shop: Shop, audit: Audit, size: int) -
     site.follow("Repair")
     audit()
 
-    site.stop("daemon")
-    shop.ledger.note_early_refunds()
-    site.follow("Recount")
-    audit()
+    recount(site, shop, audit)
     site.follow("Repair")
     audit()
     scenes.play(scenes.no_second_mail, site, shop)
