@@ -113,7 +113,7 @@ struct StateDeletion {
         let folders = SnapshotFolders(configuration.settings)
         let (description, folder) = (folders.describeCurrent(now: TrustedClock().now()), folders.nextFolder)
         try folders.setAside()
-        unlink(configuration.portraitNamesPath)
+        try PortraitNames.forget(at: configuration.portraitNamesPath)
         if let description { printOut("set aside: \(description). \(StateDeletion.use(of: folder))\n") }
     }
 

@@ -63,7 +63,11 @@ final class RestoreSource {
     /// may be called twice, and its last result counts.
     func restore(_ file: Opener?, plan: (@escaping Opener) throws -> Restore) throws -> Restore? {
         var sets = choice == .ignored ? [] : folders.all
-        if case .inFolder(let path) = choice { sets = [try folders.require(in: path)] }
+        if case .inFolder(let path) = choice {
+            // A repeated restore must find the snapshot folder's files where the first one has moved them.
+            let isOwn = Files.resolved(path) == Files.resolved(folders.path) && !sets.isEmpty
+            sets = isOwn ? [sets[0]] : [try folders.require(in: path)]
+        }
         guard let base = try file ?? newestBackup(before: sets.first) ?? sets.first.flatMap(remains) else {
             return try sets.first.flatMap { try compose(nil, $0) }.map(plan)
         }
@@ -79,9 +83,10 @@ final class RestoreSource {
         // The snapshots on this machine may be of quite another shop than a file that was brought here.
         let usable = file != nil && choice == .newest ? sets.filter { $0.snapshots.continues(gap.backup) } : sets
         let found = lacksInputs || choice != .newest ? usable.first : nil
-        for other in sets where other.folders != found?.folders && other.folders != folders.current?.folders {
-            guard lacksInputs, other.newest.isDaemonsWork, other.newest.time > gap.backup.time else { continue }
-            choices.append("Leave newer snapshots unused, which are of another state: \(other.folders[0]).")
+        if lacksInputs, let newest = sets.first, newest.folders != found?.folders, newest.newest.time > gap.backup.time
+        {
+            let folder = ShellText.word(newest.folders[0])
+            choices.append("NOT use newer snapshots, which are of another state. '--snapshots \(folder)' uses them.")
         }
         return try compose(base, found).map(plan) ?? plain
     }
