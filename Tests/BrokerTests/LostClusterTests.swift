@@ -129,7 +129,7 @@ extension BrokerTests {
             let saved = shop.files.url("x.rfmbackup").path
             #expect(try shop.rfmd("backup", saved, status: 1).contains("the contact ledger is not in the backup"))
             #expect(try shop.customers(in: saved) == everyone)
-            #expect(try shop.rfmd("backup", shop.night, status: 1).contains("choose another name"))
+            #expect(try shop.rfmd("backup", shop.night, status: 1).contains("night.rfmbackup.partial"))
 
             let exact = try shop.rfmd("restore", shop.night, "--exact", "--dry-run")
             #expect(exact.contains("holds 10 customers") && exact.contains(/Set aside \d snapshots in/), "\(exact)")

@@ -12,13 +12,6 @@ package enum Files {
         return String(decoding: bytes[..<fread(&bytes, 1, bytes.count, file)], as: UTF8.self)
     }
 
-    /// Returns the absolute path without symbolic links, or `path` itself if it does not exist.
-    package static func resolved(_ path: String) -> String {
-        guard let resolved = realpath(path, nil) else { return path }
-        defer { free(resolved) }
-        return String(cString: resolved)
-    }
-
     /// Returns the names of a folder's entries, or nil if it cannot be opened.
     package static func names(inFolder path: String) -> [String]? {
         guard let folder = opendir(path) else { return nil }

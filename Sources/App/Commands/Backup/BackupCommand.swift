@@ -38,10 +38,13 @@ enum BackupCommand {
                 throw invocation.usageError("standard output is a terminal: redirect it, or name a file")
             }
             let configuration = try invocation.configuration(isForKafka: snapshots == nil)
-            if try snapshots != nil || hasLostJournal(configuration) {
-                saved = (file, try salvage(to: file, configuration, snapshots: snapshots))
-            } else {
-                saved = (file, try write(file, configuration, isLenient: false))
+            saved = try replace(file) { path in
+                if let snapshots {
+                    let found = try SnapshotFolders(configuration.settings).require(in: snapshots)
+                    return try write(path, configuration, from: found)
+                }
+                if try hasLostJournal(configuration) { return try salvage(to: path, configuration) }
+                return try write(path, configuration, isLenient: false)
             }
             if saved.manifest.omissions.isEmpty { BackupFolder(configuration.settings).noteBackupElsewhere() }
         } else {
@@ -70,6 +73,25 @@ enum BackupCommand {
         }
         if !saved.manifest.omissions.isEmpty { problems.append("the backup is incomplete") }
         if !problems.isEmpty { throw invocation.failure(problems.joined(separator: "; ")) }
+    }
+
+    /// Writes to a file of the operator's choice. An incomplete backup does not replace an earlier one, but stays beside it.
+    private static func replace(_ path: String, write: (String) throws -> BackupManifest) throws -> (
+        path: String, manifest: BackupManifest
+    ) {
+        var status = stat()
+        guard !StreamFile.isStream(path), stat(path, &status) == 0, status.st_size > 0 else {
+            return (path, try write(path))
+        }
+        guard BackupReader.isBackup(path) else {
+            throw TextFailure(text: "'\(path)' exists and is not a backup: choose another name")
+        }
+        let target = resolvedPath(path) ?? path
+        let partial = "\(target).partial"
+        let manifest = try write(partial)
+        guard manifest.omissions.isEmpty else { return (partial, manifest) }
+        if FileReplacement.rename(partial, to: target) { return (path, manifest) }
+        throw TextFailure(text: "cannot rename \(partial) to \(target): \(String(cString: strerror(errno)))")
     }
 
     /// Writes a backup into `backup.folder`. With `isLenient`, it saves what is left of a damaged state.
@@ -120,16 +142,7 @@ enum BackupCommand {
         } catch { throw client.failure(error) }
     }
 
-    /// Saves a state that Kafka has lost, or the snapshots in the given folder. The result is incomplete.
-    private static func salvage(to path: String, _ configuration: Configuration, snapshots: String?) throws
-        -> BackupManifest
-    {
-        if !StreamFile.isStream(path) && access(path, F_OK) == 0 {
-            throw TextFailure(text: "'\(path)' exists, and a backup from snapshots may hold less: choose another name")
-        }
-        if let snapshots {
-            return try write(path, configuration, from: SnapshotFolders(configuration.settings).require(in: snapshots))
-        }
+    private static func salvage(to path: String, _ configuration: Configuration) throws -> BackupManifest {
         printError("rfmd backup: the journal is empty, missing or may not be read, so the snapshots are saved\n")
         guard StreamFile.isStream(path) else { return try write(path, configuration, isLenient: true) }
         // The first attempt may fail halfway, and what has gone into a pipe cannot be taken back.
@@ -144,10 +157,6 @@ enum BackupCommand {
 
     static func writeFromKafka(_ path: String, _ configuration: Configuration, isLenient: Bool) throws -> BackupManifest
     {
-        var status = stat()
-        if !StreamFile.isStream(path), stat(path, &status) == 0, status.st_size > 0, !BackupReader.isBackup(path) {
-            throw TextFailure(text: "'\(path)' exists and is not a backup: choose another name")
-        }
         let client = ClientOptions(configuration, instance: "backup")
         // What has gone into a pipe cannot be taken back.
         var attempts = StreamFile.isStream(path) ? 1 : 5

@@ -65,7 +65,7 @@ final class RestoreSource {
         var sets = choice == .ignored ? [] : folders.all
         if case .inFolder(let path) = choice {
             // A repeated restore must find the snapshot folder's files where the first one has moved them.
-            let isOwn = Files.resolved(path) == Files.resolved(folders.path) && !sets.isEmpty
+            let isOwn = resolvedPath(path) == resolvedPath(folders.path) && !sets.isEmpty
             sets = isOwn ? [sets[0]] : [try folders.require(in: path)]
         }
         guard let base = try file ?? newestBackup(before: sets.first) ?? sets.first.flatMap(remains) else {
