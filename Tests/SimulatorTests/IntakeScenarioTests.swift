@@ -63,6 +63,23 @@ import Worker
         #expect(endings.count == 4 && !endings.contains(where: Self.isRefused), "\(endings)")
     }
 
+    /// The drill may begin between a process's exit and the moment at which the supervisor sees it.
+    @Test(arguments: [true, false]) func aRefusalJustBeforeARestoreIsJudgedByTheEarlierFaults(isJustified: Bool) {
+        var options = Options(seed: 1)
+        (options.topics, options.shards, options.workers, options.processes) = ([World.outputs.events], 1, 1, 1)
+        (options.faults, options.variesInputs) = ([], false)
+        let world = World(options, mutation: nil, printTraceLine: nil)
+        defer { world.dispose() }
+        Self.loseRecords(world)
+        let faults = FaultInjector(world, random: SeededRandom(1, 7))
+        faults.mayRefuseToStart = isJustified
+        let until = world.scheduler.now + 60_000
+        while !faults.processes.contains(where: \.isDead) && world.scheduler.now < until && world.scheduler.step() {}
+        faults.stopForRestore()
+        while world.scheduler.now < until && world.scheduler.step() {}
+        #expect(world.statistics.refusals == 1 && world.violations.isEmpty == isJustified, "\(world.violations)")
+    }
+
     /// The watermark is the time up to which the intake has read every source. It may reach the moment at which a
     /// partition was added, but must then wait until the intake has read that partition.
     @Test func auditDetectsAWatermarkPastARecordInANewPartition() throws {

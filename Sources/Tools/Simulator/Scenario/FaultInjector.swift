@@ -133,6 +133,8 @@ final class FaultInjector {
 
     /// Kills the daemons, and starts none until `startDaemons`. No earlier loss excuses a refusal after a restore.
     func stopForRestore() {
+        // A process that has just refused to start is judged by the faults that came before it.
+        for process in processes { process.reportExit() }
         (isRestoring, hasRefusedToStart, mayRefuseToStart) = (true, false, world.disk.failsReads)
         (mustRefuseToStart, usesRebuild) = (false, false)
         for process in alive where !process.workers.isEmpty { process.kill() }

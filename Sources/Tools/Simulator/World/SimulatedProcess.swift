@@ -37,6 +37,7 @@ final class SimulatedProcess: @unchecked Sendable {
 
     private(set) var clock: TrustedClock
     private(set) var workers: [Worker] = []
+    private var unreportedEndings: [WorkerEnding]?
     /// The stage that maps and repartitions source topics. It is nil in runs without source topics.
     private(set) var intake: IntakeStage?
     /// The reader of the intake's watermark, the time up to which every source has been read. It is nil in runs without
@@ -216,10 +217,15 @@ final class SimulatedProcess: @unchecked Sendable {
         // As in `rfmd run`, when one worker or the intake ends, the others are stopped.
         requestStop()
         guard endedCount == workers.count + (intake == nil ? 0 : 1) else { return }
-        let endings = workers.compactMap(\.ending) + [intake?.ending].compactMap { $0 }
+        unreportedEndings = workers.compactMap(\.ending) + [intake?.ending].compactMap { $0 }
         isDead = true
         world.disk.closeFiles(self)
-        world.scheduler.after(0) { [self] in world.processEnded(self, endings) }
+        world.scheduler.after(0) { [self] in reportExit() }
+    }
+
+    /// Tells the supervisor how the process has ended, unless it still runs, was killed, or has been reported.
+    func reportExit() {
+        if let endings = unreportedEndings.take() { world.processEnded(self, endings) }
     }
 
     /// True if every worker has recovered its shards and is consuming.
