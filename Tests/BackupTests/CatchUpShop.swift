@@ -108,6 +108,8 @@ final class CatchUpShop: LogReader {
     var mutesPast = true
     /// The log start offset of every partition.
     var firstOffset: Int64 = 0
+    /// False if a restore reads no event topic, as for a ladder that its rules do not have.
+    var readsTopics = true
     private var encoder: EventEncoder
     private var topics: [TopicPartition: [(key: [UInt8], value: [UInt8], headers: [RecordHeader], at: Int64)]] = [:]
     private var headers: [RecordHeader] = []
@@ -230,7 +232,7 @@ final class CatchUpShop: LogReader {
         let record = JournalRecord(
             genesis: first, shard: 0, batch: backup.batch, slices: [], offsets: [:], version: .zero, clock: nil,
             effects: .zero)
-        let events = try PublishedEvents(starts: topics.mapValues { _ in 0 }, backedUp: [record], reader: self)
+        let events = try PublishedEvents(starts: readsTopics ? topics.mapValues { _ in 0 } : [:], backedUp: [record], reader: self)
         engine.beginCatchUp(restoredAt: Self.time(days), isComplete: events.incomplete.isEmpty)
         try events.read(
             self, headers: { _ in headers }, progress: {},

@@ -27,6 +27,22 @@ import Testing
         #expect(!shop.news.contains { $0.contains("rungChanged") } && !shop.engine.isCatchingUp)
     }
 
+    /// Subscribers know that Ann's grace period has ended in bronze, but the restore does not.
+    @Test func aLadderThatReturnsDuringTheCatchUpDoesNotContinueFromTheBackup() throws {
+        let shop = try shop(backup: 9, failure: 12)
+        #expect(shop.subscriber.view["ann"]?["tier"] == "bronze")
+        shop.readsTopics = false
+        try shop.restore(on: 15)
+        shop.run(.wait, on: 12)
+        let halfLives = [7 * CatchUpShop.day, 28 * CatchUpShop.day]
+        try shop.changeRules(to: Ruleset(ladders: [], warnings: [], zone: .utc, currencyExponent: 2, halfLives: halfLives))
+        try shop.load(shop.snapshot())
+        try shop.changeRules(to: CatchUpShop.rules())
+        shop.run(.order("ann"), on: 14)
+        shop.endCatchUp(on: 15)
+        #expect(shop.news.filter { $0.contains(" tier ") } == ["ann rungChanged tier silver"])
+    }
+
     @Test func aPublishedActionIsWithdrawnByAnOrderInTheOutage() throws {
         let shop = try shop(failure: 6)
         try shop.restore(on: 7)

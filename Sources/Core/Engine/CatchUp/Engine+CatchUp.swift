@@ -15,6 +15,7 @@ extension Engine {
     /// Begins to catch up. `isComplete` is false if `addAnnouncements` will not get all of the gap's events.
     package func beginCatchUp(restoredAt: Int64, isComplete: Bool) {
         catchUp = CatchUp(restoredAt: restoredAt, isComplete: isComplete)
+        catchUp?.forgetsRemovedLadders = true
         for playbook in rules.playbooks { catchUp?.playbookStarts[rules.triggerKey(of: playbook)] = .min }
     }
 
@@ -86,6 +87,23 @@ extension Engine {
         }
         catchUp[key] = known
         return true
+    }
+
+    /// Forgets the rungs and pending downgrades that a held customer had in the backup, if the rules no longer have them.
+    /// A restore reads only the topics of today's rules, so subscribers may have received later ones. If the ladder
+    /// returns, it begins without a former rung, as it does outside a catch-up.
+    func forgetRemovedLadders(of ordinal: Int) {
+        guard let catchUp, catchUp.forgetsRemovedLadders, let key = heldKey(ordinal), catchUp.records[key] != nil
+        else { return }
+        catchUp[key].removeAll { known in
+            guard known.isFromBackup else { return false }
+            let ladder = rules.ladders.first { $0.source.name == known.name }?.source
+            switch known.kind.subject {
+            case .rungChanged: return ladder == nil
+            case .downgradePending: return (ladder?.grace ?? 0) == 0
+            default: return false
+            }
+        }
     }
 
     /// Forgets what subscribers knew of an id that is merged or erased. Returns true if that event was published.
