@@ -30,9 +30,10 @@ extension FuzzTarget {
                 try Finding.require(
                     sum.statements.count == latest.count && sum.statements.allSatisfy { latest[$0.consent] == $0 },
                     "the ledger has \(sum.statements) instead of \(latest.values)")
+                let erasedAt = histories.map(\.erasedAt).max() ?? .min
                 try Finding.require(
-                    sum.entries.allSatisfy { entry in histories.allSatisfy { entry.time > $0.erasedAt } },
-                    "an entry outlives an erasure")
+                    sum.entries.allSatisfy { $0.time > erasedAt } || histories.contains { $0.mergedAt > erasedAt },
+                    "an entry outlives an erasure, although no later merge has brought it")
                 try Finding.require(sum.encoded.count <= ledger.largestHistory, "the history exceeds its bound")
             }
             return isIntact

@@ -120,7 +120,7 @@ extension Engine {
             // the ids remains the cause of the changes, so that a first order can still trigger a playbook.
             if body.hasPaid && !state.isVisitor || suspension.cause != .event { suspension.note(.merge) }
             if !state.isVisitor { archive?.endMove(to: survivor) }
-            remember(survivor)
+            remember(survivor, mergedAt: clock)
             ordinal = survivor
         }
         if let state, let ordinal {

@@ -49,10 +49,12 @@ extension Engine {
     /// Returns the number of customers who refuse at least one consent.
     package func countRefusingCustomers() -> Int { (0..<table.count).count { consents(of: $0).refused != 0 } }
 
+    /// `mergedAt` is set if another id's entries have just been added to the customer's.
     @inline(never)
-    func remember(_ ordinal: Int) {
+    func remember(_ ordinal: Int, mergedAt: Int64? = nil) {
         guard let contactMemory else { return }
-        let history = history(of: ordinal)
+        var history = history(of: ordinal)
+        history.mergedAt = mergedAt ?? .min
         if !history.isEmpty { table.withID(ordinal) { contactMemory.note(history, for: $0) } }
     }
 

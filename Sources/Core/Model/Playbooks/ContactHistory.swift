@@ -36,6 +36,9 @@ package struct ContactHistory: Equatable, Sendable {
     /// The time of the person's erasure. Entries up to that time are forgotten, and a grant then only cancels its
     /// refusal.
     package var erasedAt: Int64
+    /// The time of a merge into a person who has returned after their erasure. The other id's entries may be older than
+    /// that erasure, which did not concern them, so this history keeps them.
+    package var mergedAt = Int64.min
 
     package init(statements: [Statement] = [], entries: [Entry] = [], erasedAt: Int64 = .min) {
         (self.statements, self.entries, self.erasedAt) = (statements, entries, erasedAt)
@@ -59,20 +62,27 @@ package struct ContactHistory: Equatable, Sendable {
             }
         }
         erasedAt = max(erasedAt, other.erasedAt)
-        for entry in other.entries { entries.addUnlessKnown(entry) }
-        entries.removeAll { [erasedAt] in $0.time <= erasedAt }
+        entries = entries(after: erasedAt)
+        for entry in other.entries(after: erasedAt) { entries.addUnlessKnown(entry) }
+        mergedAt = max(mergedAt, other.mergedAt)
+        if erasedAt == .min || mergedAt <= erasedAt { mergedAt = .min }
         // Each one-off campaign has a new name, so the latest entry of each playbook cannot be kept for ever.
         while entries.count > Limits.cappedEntries, entries[entries.count - 1].time - entries[0].time > Entry.lifetime {
             entries.removeFirst()
         }
     }
 
+    private func entries(after erasure: Int64) -> [Entry] {
+        mergedAt > erasure ? entries : entries.filter { $0.time > erasure }
+    }
+
     // MARK: Encoding (docs/development/formats/contacts.md)
 
     package var encoded: [UInt8] {
         let buffer = ByteBuffer(capacity: 64)
-        buffer.append(UInt8(1))
+        buffer.append(UInt8(mergedAt == .min ? 1 : 2))
         buffer.append(erasedAt)
+        if mergedAt != .min { buffer.append(mergedAt) }
         let facts =
             statements.map { ($0.isRefusal ? Fact.refusal : .grant, $0.consent, $0.time) }
             + entries.map { (Fact.entry, $0.playbook, $0.time) }
@@ -89,8 +99,9 @@ package struct ContactHistory: Equatable, Sendable {
     /// Returns nil unless the bytes are exactly what `encoded` returns.
     package init?(encoded bytes: UnsafeRawBufferPointer) {
         var reader = ByteReader(bytes)
-        guard (try? reader.read(UInt8.self)) == 1, let erasedAt = try? reader.read(Int64.self) else { return nil }
+        guard let format = try? reader.read(UInt8.self), let erasedAt = try? reader.read(Int64.self) else { return nil }
         self.init(erasedAt: erasedAt)
+        if format == 2, let time = try? reader.read(Int64.self) { mergedAt = time }
         while reader.remaining > 0 {
             guard let fact = try? Fact(rawValue: reader.read()), let name = try? reader.readString(), !name.isEmpty,
                 let time = try? reader.read(Int64.self), (Limits.earliestTime...Limits.latestTime).contains(time)

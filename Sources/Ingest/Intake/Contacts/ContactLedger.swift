@@ -96,9 +96,15 @@ package final class ContactLedger: ContactMemory {
 
     /// Returns the history of an id. All spellings of an email address share one.
     package func recall(_ id: UnsafeRawBufferPointer) -> ContactHistory? {
+        let history = history(of: id)
+        return history.isEmpty ? nil : history
+    }
+
+    /// Even an empty result may have the time of an erasure.
+    private func history(of id: UnsafeRawBufferPointer) -> ContactHistory {
         var sum = ContactHistory()
         for table in tables.indices { if let part = history(digest(id, in: table), in: table) { sum.add(part) } }
-        return sum.isEmpty ? nil : sum
+        return sum
     }
 
     package subscript(id: [UInt8]) -> ContactHistory? { id.withUnsafeBytes(recall) }
@@ -112,7 +118,7 @@ package final class ContactLedger: ContactMemory {
     /// it follows a refusal.
     package func add(_ news: ContactHistory, for id: UnsafeRawBufferPointer, writer: String) -> VersionsRecord.Encoded?
     {
-        let known = recall(id) ?? ContactHistory()
+        let known = history(of: id)
         var (history, news) = (known, news)
         news.statements.removeAll { new in !new.isRefusal && !known.statements.contains { $0.consent == new.consent } }
         history.add(news)

@@ -47,7 +47,8 @@ final class ContactAudit: ContactMemory {
             }
             var needed = own
             needed.entries.removeAll { mayBeForgotten($0, in: ledger[id]?.entries ?? []) }
-            if id.withUnsafeBytes({ ledger.add(needed, for: $0, writer: "audit") }) != nil {
+            let hasEntries = needed.entries.allSatisfy((ledger[id]?.entries ?? []).contains)
+            if !hasEntries || id.withUnsafeBytes({ ledger.add(needed, for: $0, writer: "audit") }) != nil {
                 throw Violation("the contact ledger lacks a refusal or an entry of \(name)")
             }
         }
