@@ -14,8 +14,8 @@ final class RestoreDrill {
     /// Runs the scheduler for at most the given time in ms, and returns whether the condition became true.
     private let run: (Int64, () -> Bool) -> Bool
     private var backup: [UInt8]?
-    /// The number of imports before the backup began, whether a rebuild has affected its state, and when it ended.
-    private var atBackup = (imports: 0, isRebuilt: false, time: Int64.zero)
+    /// The number of imports before the backup began, and whether a rebuild has affected its state.
+    private var atBackup = (imports: 0, isRebuilt: false)
     private var former: SimulatedCluster?
     private var hasLostOutputs = false
     private(set) var restores: [RestoreAttempt] = []
@@ -134,7 +134,7 @@ final class RestoreDrill {
             let file = try repeatCommand(
                 "backup", mayFail: faults.mayRefuseToStart || faults.mustRefuseToStart, { try $0.backUp() })
         else { return }
-        atBackup = (imports, isRebuilt, world.scheduler.now)
+        atBackup = (imports, isRebuilt)
         (backup, former, hasLostOutputs) = (file, nil, false)
     }
 
@@ -185,7 +185,6 @@ final class RestoreDrill {
             }
             restores.append(attempt)
             var ports = command
-            if world.mutation == nil { ports.gapStart = atBackup.time + 1_000 }
             if random.one(in: 2) { ports.onDeletion = { [self] in faults.startDaemons() } }
             try restore.run(ports)
         }

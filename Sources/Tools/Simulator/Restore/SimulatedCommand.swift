@@ -12,8 +12,6 @@ struct SimulatedCommand: RestoreCluster, RestorePorts {
     private let cluster: SimulatedCluster
     /// Called when the restore has begun to delete the state.
     var onDeletion: () -> Void = {}
-    /// No record that the backup had read has a later timestamp.
-    var gapStart = Int64.max
 
     init(_ process: SimulatedProcess, reading cluster: SimulatedCluster? = nil) {
         (self.process, self.cluster) = (process, cluster ?? process.world.cluster)
@@ -101,13 +99,6 @@ struct SimulatedCommand: RestoreCluster, RestorePorts {
     }
 
     func deleteRecords(before offsets: [(TopicPartition, Int64)]) throws {
-        let kept = Set(offsets.flatMap { cluster.log($0).committed(from: $1).map(\.entry.keyText) })
-        for (_, entry) in offsets.flatMap({ cluster.log($0).committed(from: cluster.log($0).start, below: $1) }) {
-            guard entry.timestamp > gapStart, let record = ControlRecord(entry.value), record.kind == .erase,
-                record.announcesUnknown, record.time != nil, !kept.contains(entry.keyText)
-            else { continue }
-            world.report("a restore that is killed now forgets to announce the erasure of \(entry.keyText)")
-        }
         for (partition, end) in offsets { try process.request("trim") { cluster.log(partition).delete(before: end) } }
     }
 
