@@ -232,7 +232,8 @@ final class CatchUpShop: LogReader {
         let record = JournalRecord(
             genesis: first, shard: 0, batch: backup.batch, slices: [], offsets: [:], version: .zero, clock: nil,
             effects: .zero)
-        let events = try PublishedEvents(starts: readsTopics ? topics.mapValues { _ in 0 } : [:], backedUp: [record], reader: self)
+        let events = try PublishedEvents(
+            starts: readsTopics ? topics.mapValues { _ in 0 } : [:], backedUp: [record], reader: self)
         engine.beginCatchUp(restoredAt: Self.time(days), isComplete: events.incomplete.isEmpty)
         try events.read(
             self, headers: { _ in headers }, progress: {},

@@ -35,7 +35,8 @@ import Testing
         try shop.restore(on: 15)
         shop.run(.wait, on: 12)
         let halfLives = [7 * CatchUpShop.day, 28 * CatchUpShop.day]
-        try shop.changeRules(to: Ruleset(ladders: [], warnings: [], zone: .utc, currencyExponent: 2, halfLives: halfLives))
+        try shop.changeRules(
+            to: Ruleset(ladders: [], warnings: [], zone: .utc, currencyExponent: 2, halfLives: halfLives))
         try shop.load(shop.snapshot())
         try shop.changeRules(to: CatchUpShop.rules())
         shop.run(.order("ann"), on: 14)

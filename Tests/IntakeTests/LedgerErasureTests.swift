@@ -9,7 +9,9 @@ import Testing
     private let ledger = ContactLedger()
     private var records: [VersionsRecord.Encoded] = []
 
-    private mutating func write(entry: (playbook: String, time: Int64)? = nil, erasedAt: Int64 = .min, mergedAt: Int64 = .min) {
+    private mutating func write(
+        entry: (playbook: String, time: Int64)? = nil, erasedAt: Int64 = .min, mergedAt: Int64 = .min
+    ) {
         var history = ContactHistory(erasedAt: erasedAt)
         history.entries = entry.map { [.init(playbook: $0.playbook, time: $0.time)] } ?? []
         history.mergedAt = mergedAt

@@ -91,6 +91,22 @@ private struct Input {
         #expect(again.filter { $0.hasPrefix("a ") } == ["a \(second + 1)"])
     }
 
+    /// The restore has found neither id, because the events that named them are lost.
+    @Test func anErasureAfterTheBackupIsAnnouncedOnceForEveryID() throws {
+        var link = Input("purchase", "a", at: 2)
+        link.json = link.json.dropLast() + #","also":["cookie"]}"#
+        let inputs = [
+            link, Input("erase", "a", at: 5), Input("erase", "stranger", at: 6), Input("purchase", "a", at: 7),
+        ]
+        _ = try read([Input("erase", "earlier", at: 1)])
+        let inBackup = erased
+        #expect(try read(inputs).suffix(4) == ["a erase", "cookie erase", "stranger erase", "a 7"])
+        erased.expectAnnouncements(since: inBackup)
+        let resync = [Input("purchase", "earlier", at: 8, placed: 0)]
+        #expect(try read(inputs + resync) == ["a erase", "cookie erase", "stranger erase", "a 7"])
+        #expect(try read(inputs) == ["a 7"])
+    }
+
     @Test func aRecreatedTopicLetsTheCustomerReturn() throws {
         _ = try read([Input("erase", "a", at: 5)])
         #expect(try read([Input("purchase", "a", at: 90)]) == ["a 90"])

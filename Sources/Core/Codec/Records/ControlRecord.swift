@@ -46,6 +46,13 @@ package struct ControlRecord: Equatable, Sendable {
 
     package init(_ kind: Kind, time: Int64? = nil) { (self.kind, self.time) = (kind, time) }
 
+    /// An `erase` that repeats an earlier one for the sake of its output event.
+    package static var announcedErasure: ControlRecord {
+        var record = ControlRecord(.erase)
+        record.announcesUnknown = true
+        return record
+    }
+
     package var encoded: [UInt8] {
         let buffer = ByteBuffer()
         buffer.append(contentsOf: ControlRecord.prefix)

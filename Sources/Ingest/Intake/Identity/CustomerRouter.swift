@@ -64,6 +64,8 @@ package final class CustomerRouter {
     private var lastMerge: Int64
     /// The times of the erasures in the last hour, in ms.
     private var recentErasures: ArraySlice<Int64> = []
+    /// The ids of records that the mapper has skipped because of an erasure, for the next call of `route`.
+    var skippedIDs: [[UInt8]] = []
 
     package init(
         identity: IdentityPolicy?, erasure: ErasurePolicy?, aliases: AliasTable = AliasTable(),
@@ -90,6 +92,10 @@ package final class CustomerRouter {
         _ events: [RecordMapper.Event], receivedAt: Int64, now: Int64, attempt: @autoclosure () -> [UInt8]? = nil,
         _ emit: (Output) -> Void
     ) -> Rejection? {
+        if erased.hasUnannounced {
+            let named = events.flatMap { [Array($0.customer), $0.into] + $0.also }
+            announceErasures(of: exchange(&skippedIDs, with: []) + named, emit)
+        }
         var rejection: Rejection?
         for event in events {
             let request = event.kind == .erase || event.kind == .merge ? digest(event, receivedAt, attempt()) : nil
@@ -298,6 +304,16 @@ package final class CustomerRouter {
     }
 
     // MARK: Erasure
+
+    /// The erased list has only digests, so a restore may be unable to name someone who was erased after its backup.
+    /// The first record that names the id then announces the erasure.
+    private func announceErasures(of ids: [[UInt8]], _ emit: (Output) -> Void) {
+        for id in ids + ids.compactMap(\.plainAddress) {
+            let (count, records) = erased.takeUnannounced(id)
+            for _ in 0..<count { emit(.control(.announcedErasure, customer: id, isBackfill: false)) }
+            changes.erasedRecords += records
+        }
+    }
 
     /// Returns true if the current record was first read before the erasure, and a restore or a recount reads it again.
     /// Whatever its date, it then belongs to the erased person.

@@ -57,6 +57,9 @@ package struct ErasedList: Sendable {
     /// Why each merge, erasure or move of an order was declined, by its digest. The reason is nil if it was dropped.
     /// It also lists the events that an erasure declined to cover.
     private(set) var declined: [Digest: RejectionReason?] = [:]
+    /// How many erasures of each id the shards have yet to announce, by its digest. Only a restore adds to this.
+    private var unannounced: [Digest: Int] = [:]
+    private static let unannouncedPrefix = "unannounced/"
     private static let saltKey = Array("salt".utf8)
 
     package init() {}
@@ -90,15 +93,21 @@ package struct ErasedList: Sendable {
             return
         }
         if key.starts(with: ErasedList.saltKey) { return add(salt: Array(value)) }
-        if key.starts(with: "declined/".utf8),
-            let request = Digest(hex: String(decoding: key.dropFirst("declined/".count), as: UTF8.self))
-        {
+        func digest(after prefix: String) -> Digest? {
+            guard key.starts(with: prefix.utf8) else { return nil }
+            return Digest(hex: String(decoding: key.dropFirst(prefix.count), as: UTF8.self))
+        }
+        if let request = digest(after: "declined/") {
             declined[request] = .some(RejectionReason.allCases.first { $0.name.utf8.elementsEqual(value) })
+        }
+        if let id = digest(after: ErasedList.unannouncedPrefix) {
+            let count = Int(UInt16(String(decoding: value, as: UTF8.self)) ?? 0)
+            unannounced[id] = count > 0 ? count : nil
         }
         let words = String(decoding: value, as: UTF8.self).split(separator: " ")
         // A damaged time is clamped, so that the id stays erased and no deadline overflows.
         let times = words.compactMap { Int64($0) }.map { min(max($0, Limits.earliestTime), Limits.latestTime) }
-        guard let digest = Digest(hex: String(decoding: key, as: UTF8.self)), times.count >= 2 else { return }
+        guard let digest = digest(after: ""), times.count >= 2 else { return }
         var erasure = Erasure(cutoff: times[0], erasedAt: times[1], returnedAt: times.dropFirst(2).first)
         for pair in words.map({ $0.split(separator: "=") }) where pair.count == 2 {
             erasure.offsets[String(pair[0])] = pair[1].split(separator: ",").map { Int64($0) ?? 0 }
@@ -135,6 +144,43 @@ package struct ErasedList: Sendable {
         (Array("declined/\(request)".utf8), Array((reason?.name ?? "dropped").utf8))
     }
 
+    // MARK: Announcements after a restore (docs/development/decisions/0072)
+
+    package var hasUnannounced: Bool { !unannounced.isEmpty }
+
+    /// Notes that shards which are restored from a backup with the list `older` have announced no later erasure.
+    package mutating func expectAnnouncements(since older: ErasedList) {
+        unannounced = older.unannounced
+        for (digest, erasure) in erasures where erasure.erasedAt != older.erasures[digest]?.erasedAt {
+            unannounced[digest, default: 0] += max(1, erasure.count - (older.erasures[digest]?.count ?? 0))
+        }
+    }
+
+    /// Returns true if the id's erasure is still to be announced. An email address is found in any spelling.
+    package func isUnannounced(_ id: [UInt8]) -> Bool {
+        guard hasUnannounced else { return false }
+        let erasedID = self[exactly: id] == nil ? id.plainAddress ?? id : id
+        return digests(of: erasedID).contains { unannounced[$0] != nil }
+    }
+
+    /// Returns how many erasures of exactly this id the caller must now announce, and the records that note it.
+    package mutating func takeUnannounced(_ id: [UInt8]) -> (count: Int, records: [Record]) {
+        guard hasUnannounced else { return (0, []) }
+        let taken = digests(of: id).compactMap { digest in unannounced.removeValue(forKey: digest).map { (digest, $0) }
+        }
+        return (taken.map(\.1).max() ?? 0, taken.map { unannouncedRecord($0.0) })
+    }
+
+    private func unannouncedRecord(_ digest: Digest) -> Record {
+        (Array("\(ErasedList.unannouncedPrefix)\(digest)".utf8), Array(String(unannounced[digest] ?? 0).utf8))
+    }
+
+    private func digests(of id: [UInt8]) -> [Digest] {
+        id.withUnsafeBytes { id in ([salt] + formerSalts).map { Digest(of: id, salt: $0) } }
+    }
+
+    // MARK: Copies
+
     private mutating func add(salt other: [UInt8]) {
         if !([[], salt] + formerSalts).contains(other) { formerSalts.append(other) }
     }
@@ -149,8 +195,11 @@ package struct ErasedList: Sendable {
 
     /// Returns the records that turn `stored` into this list.
     package func records(missingFrom stored: ErasedList) -> [Record] {
+        let owed = Set(unannounced.keys).union(stored.unannounced.keys).filter {
+            unannounced[$0] != stored.unannounced[$0]
+        }
         let missing =
-            erasures.filter { stored.erasures[$0] != $1 }.map { $1.record($0) }
+            owed.map(unannouncedRecord) + erasures.filter { stored.erasures[$0] != $1 }.map { $1.record($0) }
             + declined.filter { stored.declined[$0.key] == nil }.map(ErasedList.record)
         let salts: [Record] = [(ErasedList.saltKey, salt)] + formerSalts.map { (Array("salt/".utf8) + $0, $0) }
         return missing.isEmpty ? [] : salts + missing.sorted { $0.key.lexicographicallyPrecedes($1.key) }

@@ -331,6 +331,9 @@ package final class RecordMapper {
         if rule.kind != .profile, let router, let erasure = router.erased[fields.bytes(customer)],
             router.drops(erasure, at: occurredAt, isOrder: isOrder)
         {
+            if router.erased.hasUnannounced {
+                router.skippedIDs += [Array(fields.bytes(customer))] + fields.customerIDs(rule.also, rule)
+            }
             guard repeatsMove(of: order, from: latest?.former, to: customer, erasure, updatedAt) else { return .erased }
             isErased = true
         }

@@ -94,7 +94,8 @@ final class IntakeMapper {
             case .skipped(let reason):
                 if reason == .erased {
                     identity?.router.counts.droppedEvents += 1
-                    identity?.addChanges(to: &batch)
+                    // The router may have to announce the erasure, and to store what it has declined.
+                    _ = route([], headers, timestamp, now.wallTime, isReimported: false, &batch)
                 }
                 unused[partition.topic, default: TopicRecordCounts()].records.count(.skipped)
                 reporter.countSkipped(partition.topic)

@@ -42,13 +42,12 @@ extension Restore {
     }
 
     /// Returns the offsets at which the shards begin. The topic is trimmed instead of recreated, and only after the
-    /// imports and erased ids of the gap have been appended again, so that no kill can lose them.
+    /// imports of the gap have been appended again, so that no kill can lose them.
     func restoreEvents(_ writer: RecordWriter, _ ports: any RestorePorts) throws -> [Int64] {
         // The intake takes a topic that has never had a record for a deleted one.
         try writer.add(([], ControlRecord(.filler).encoded), to: topics.events)
         try settle(topics.events, writer)
         let kept = try cluster.offsets(in: topics.events, at: .max)
-        let starts = try keepErasedIDs(writer) ?? kept
         var written: Set<Digest> = []
         func isFromCommand(_ record: CopiedRecord) -> Bool {
             record.has(header: SourceRecord.importHeader) || record.has(header: SourceRecord.replayHeader)
@@ -64,43 +63,13 @@ extension Restore {
             if kind == .erase || record.key?.withUnsafeBytes(isErased) != true { try add(record) }
         }
         try scanGap("events", topics.events) { record, _ in
+            if record.control?.kind == .erase { record.key?.withUnsafeBytes(noteIfNewlyErased) }
             guard isFromCommand(record), !isErasedSince(record) else { return }
             if written.insert(record.digest).inserted { try add(record) }
         }
         try settle(topics.events, writer)
         try ports.deleteRecords(before: Array(zip(cluster.partitions(of: topics.events), kept)))
-        return starts
-    }
-
-    /// Appends the ids that the intake erased in the gap, for a later run. Returns the offsets after them, if any.
-    private func keepErasedIDs(_ writer: RecordWriter) throws -> [Int64]? {
-        if erased.isEmpty { return nil }
-        try scanGap("events", topics.events) { record, _ in
-            if record.control?.kind == .erase { record.key?.withUnsafeBytes(noteIfNewlyErased) }
-        }
-        for id in newlyErased.sorted(by: { $0.lexicographicallyPrecedes($1) }) {
-            try writer.add((id, ControlRecord(.erase).encoded), to: topics.events)
-        }
-        try settle(topics.events, writer)
-        return try cluster.offsets(in: topics.events, at: .max)
-    }
-
-    func noteIfNewlyErased(_ id: UnsafeRawBufferPointer) {
-        if erased[id]?.erasedAt != erasedInBackup[id]?.erasedAt { newlyErased.insert(Array(id)) }
-    }
-
-    /// The router will skip the erasures of the gap, which a shard may never have announced.
-    func repeatErasures(_ writer: RecordWriter) throws {
-        var erase = ControlRecord(.erase)
-        erase.announcesUnknown = true
-        for id in newlyErased.sorted(by: { $0.lexicographicallyPrecedes($1) }) {
-            var record = CopiedRecord(key: id, value: erase.encoded)
-            // A later time would fire the timers of the gap early.
-            record.timestamp = backup.shards.compactMap(\.record.clock).min().map { max($0, 1) }
-            for _ in 0..<max(1, (erased[exactly: id]?.count ?? 0) - (erasedInBackup[exactly: id]?.count ?? 0)) {
-                try writer.add(record, to: topics.events, id.withUnsafeBytes(plan.partitioning.shard))
-            }
-        }
+        return kept
     }
 
     /// Appends the unread requests that the topic lacks, and returns the offset at which the intake resumes.
@@ -111,6 +80,7 @@ extension Restore {
         var present: Set<Digest> = []
         try cluster.scan(name, from: start) { record, _ in present.insert(record.digest) }
         func add(_ record: CopiedRecord, _: Int32) throws {
+            record.key?.withUnsafeBytes(noteIfNewlyErased)
             if !isErasedSince(record) && present.insert(record.digest).inserted {
                 try writer.add(record.dated(), to: name)
             }

@@ -28,7 +28,7 @@ package final class Restore {
     let formerNames: [String: String]
     let open: () throws -> BackupReader
     let erasedInBackup: ErasedList
-    /// The ids that were erased in the gap. The erased list has only digests, so they are noted wherever they occur.
+    /// The ids that were erased in the gap, as far as the restore meets them. The router announces the others.
     var newlyErased: Set<[UInt8]> = []
     private var lasting: LastingRecords
     var backup: BackupManifest { plan.backup }
@@ -121,6 +121,7 @@ package final class Restore {
             $0 == topics.requests ? sameOffsets($0) != nil : !plan.renumbered.contains($0)
         }
         if !options.isRecount { all.erased.keepOffsets(in: kept) }
+        all.erased.expectAnnouncements(since: erasedInBackup)
         lasting = all
         return stored
     }
@@ -182,7 +183,7 @@ package final class Restore {
             try restoreIntake(offsets, importedOwners: owners, writer)
         }
         let shards = try buildShards(offsets, published: options.isRecount ? nil : gatherOutputs(writer), ports)
-        try repeatErasures(writer)
+        try announceErasures(writer)
         try writer.commit()
         try beforeFinish()
 
@@ -218,6 +219,25 @@ package final class Restore {
         return erasedInBackup[id].map {
             $0.returnedAt == nil || ($0.cutoff, $0.count) < (erasure.cutoff, erasure.count)
         } ?? true
+    }
+
+    func noteIfNewlyErased(_ id: UnsafeRawBufferPointer) {
+        if erased.hasUnannounced && erased.isUnannounced(Array(id)) { newlyErased.insert(Array(id)) }
+    }
+
+    /// The router will skip the requests of the gap, whose erasures a shard may never have announced.
+    private func announceErasures(_ writer: RecordWriter) throws {
+        for id in newlyErased.sorted(by: { $0.lexicographicallyPrecedes($1) }) {
+            var record = CopiedRecord(key: id, value: ControlRecord.announcedErasure.encoded)
+            // A later time would fire the timers of the gap early.
+            record.timestamp = backup.shards.compactMap(\.record.clock).min().map { max($0, 1) }
+            let (count, notes) = lasting.erased.takeUnannounced(id)
+            // Another spelling of an erased address has no count of its own.
+            for _ in 0..<max(1, count) {
+                try writer.add(record, to: topics.events, id.withUnsafeBytes(plan.partitioning.shard))
+            }
+            for (key, value) in notes { try writer.add((key, value), to: topics.erased) }
+        }
     }
 
     private func buildShards(

@@ -37,12 +37,11 @@ struct RestoreAudit {
     private let model: IdentityModel?
     private let records: [LogEntry]
     private let exemptions: Exemptions
-    private let firstRestore: Int64
     private let ledger = ContactLedger(group: World.group)
     private var erased = ErasedList()
 
     init(_ world: World, _ restores: [RestoreAttempt], _ exemptions: Exemptions, isRebuilt: Bool) throws(Violation) {
-        (self.world, self.exemptions, firstRestore) = (world, exemptions, restores.first?.beganAt ?? .max)
+        (self.world, self.exemptions) = (world, exemptions)
         for entry in world.cluster.everCommitted(in: World.outputs.journal)
         where entry.timestamp > restores.first?.beganAt ?? .max && entry.timestamp < world.rebuildTimes.first ?? .max {
             if entry.value.flatMap({ JournalRecord($0) })?.batch != 0 { continue }
@@ -88,10 +87,7 @@ struct RestoreAudit {
             let expected = max(modelled, model.hasLateReturn ? erased[Array(id.utf8)]?.count ?? 0 : 0)
             let isNeeded = subscriber.knownSince[id] ?? .max < model.erasures[id]?.returnedAt ?? .max
             let isExact = subscriber.isComplete && world.rebuildTimes.isEmpty
-            // If the intake's events are lost, nothing names an erased id of which subscribers had not heard.
-            let mayBeUnnamed =
-                world.options.disasters.contains(.stateTopics) && subscriber.knownSince[id] ?? .max > firstRestore
-            if count < (isExact && !mayBeUnnamed ? expected : 1) && isNeeded || count > expected && isExact {
+            if isExact ? count != expected : count == 0 && isNeeded {
                 throw Violation("the erasure of \(id) was announced \(count) times instead of \(expected)")
             }
         }
