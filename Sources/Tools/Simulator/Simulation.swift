@@ -167,7 +167,7 @@ public enum Simulation {
         /// Waits for the cockpit to reach the last batch of every journal. It does not wait if a snapshot was
         /// destroyed, because the cockpit may then be unable to catch up. Returns false if the run has ended.
         private func waitForCockpit() -> Bool {
-            guard let cockpit, world.disk.wipes == 0, world.disk.flippedBits == 0 else { return true }
+            guard let cockpit, !world.waives(.damagedSnapshot, if: world.disk.wipes + world.disk.flippedBits > 0) else { return true }
             let startedAt = scheduler.now
             if runScheduler(until: startedAt + 120_000, { cockpit.hasCaughtUp }) { return true }
             report("the cockpit did not catch up within \(scheduler.now - startedAt) ms: \(cockpit.progressSummary)")
@@ -179,6 +179,7 @@ public enum Simulation {
         private func finish(refused: Bool, idleEndedAt: Int64 = .min) {
             world.statistics.milliseconds = scheduler.now - startedAt
             if !world.violations.isEmpty { return }
+            world.waives(.refusedStart, if: refused)
             // Let the brokers write the outstanding transaction markers.
             let until = scheduler.now + 10_000
             for process in faults.processes where !process.isDead { process.kill() }

@@ -166,6 +166,7 @@ enum SeedRun {
         }
         let elapsed = seconds() - startedAt
         print(statistics.summary)
+        print(statistics.waiverSummary)
         let tenths = Int(Double(options.seedCount) / max(elapsed, 0.001) * 10)
         print("\(Int(elapsed * 10) / 10) s, \(tenths / 10).\(tenths % 10) seeds per second")
         print("\(options.seedCount - UInt64(failed)) passed, \(failed) failed")

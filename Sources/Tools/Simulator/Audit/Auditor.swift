@@ -104,7 +104,7 @@ struct Auditor {
                 if record.batch == (record.genesis.beginsWithState ? 1 : 0) {
                     // A second genesis is allowed if the journal was recreated: without a journal, committed offsets or
                     // snapshots, a worker cannot detect that the shard ran before.
-                    if shardAudit != nil && world.statistics.rebuilds == 0 && !wasJournalRecreated(index) {
+                    if shardAudit != nil && !wasRebuilt() && !wasJournalRecreated(index) {
                         throw Violation("shard \(index) has a second genesis")
                     }
                     if record.genesis.rebuiltOffsets.isEmpty { forgottenEvents = expected.events.mapValues(\.count) }
@@ -159,10 +159,10 @@ struct Auditor {
         if isComplete {
             try checkLiveness(expected, shards)
             if world.options.isEventClock && world.options.topics.count == 1 && world.statistics.versions == 0
-                && world.statistics.rebuilds == 0 && !shards.contains(where: { wasJournalRecreated($0.last.shard) })
+                && !wasRebuilt() && !shards.contains(where: { wasJournalRecreated($0.last.shard) })
                 // With a memory limit, slice boundaries affect which records are rejected
                 // (docs/development/decisions/0017), and an uninterrupted run has different slices.
-                && !shards.contains(where: { $0.engine.limits.bytes != nil })
+                && !world.waives(.byteLimit, if: shards.contains { $0.engine.limits.bytes != nil })
             {
                 for shard in shards { try compareUninterrupted(shard) }
             }
@@ -191,8 +191,11 @@ struct Auditor {
         }
     }
 
+    private func wasRebuilt() -> Bool { world.waives(.rebuild, if: world.statistics.rebuilds > 0) }
+
     private func wasJournalRecreated(_ shard: Int32) -> Bool {
-        !world.cluster.log(TopicPartition(topic: World.outputs.journal, partition: shard)).previousLogs.isEmpty
+        let journal = world.cluster.log(TopicPartition(topic: World.outputs.journal, partition: shard))
+        return world.waives(.recreatedJournal, if: !journal.previousLogs.isEmpty)
     }
 
     /// Checks that the worker did not trust a forward clock jump before the jump had lasted long enough.
@@ -303,7 +306,7 @@ struct Auditor {
         })
         where expected.offsets[partition] != nextOffset {
             // A rebuild commits no offsets for inputs that are not listed in the current rules.
-            if world.statistics.rebuilds > 0 && expected.offsets[partition] == nil { continue }
+            if expected.offsets[partition] == nil && wasRebuilt() { continue }
             throw Violation(
                 "\(partition): the committed offset is \(nextOffset), but the journal has \(expected.offsets[partition] ?? -1)"
             )
@@ -335,7 +338,7 @@ struct Auditor {
         let versions = try readVersions()
         for index in 0..<world.options.shards {
             let (usable, damaged) = storage.list(group: World.group, shard: index)
-            if !damaged.isEmpty && world.disk.flippedBits == 0 && world.disk.misnamedCopies == 0 {
+            if !damaged.isEmpty && !world.waives(.damagedSnapshot, if: world.disk.flippedBits + world.disk.misnamedCopies > 0) {
                 throw Violation(
                     "shard \(index): a snapshot is damaged although no disk fault was injected: \(damaged[0].text)")
             }
@@ -358,7 +361,8 @@ struct Auditor {
                 case .success(let engine):
                     if engine.stateDigest() != state { throw Violation("\(location) differs from the replayed state") }
                 case .failure(let failure):
-                    if world.disk.flippedBits == 0 { throw Violation("\(location): \(failure.text)") }
+                    if world.waives(.damagedSnapshot, if: world.disk.flippedBits > 0) { continue }
+                    throw Violation("\(location): \(failure.text)")
                 }
             }
         }
@@ -368,7 +372,7 @@ struct Auditor {
     /// a snapshot only if the journal still holds that snapshot's batch.
     private func checkTrimming(_ index: Int32, _ usable: [SnapshotIdentity]) throws(Violation) {
         let journal = world.cluster.log(TopicPartition(topic: World.outputs.journal, partition: index))
-        if journal.start == 0 || world.disk.flippedBits > 0 || world.disk.wipes > 0 { return }
+        if journal.start == 0 || world.waives(.damagedSnapshot, if: world.disk.flippedBits + world.disk.wipes > 0) { return }
         let kept = journal.committed(from: journal.start).filter { _, entry in
             usable.contains { $0.journalRecord == entry.value.map { [UInt8]($0) } }
         }

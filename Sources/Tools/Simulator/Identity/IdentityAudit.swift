@@ -34,7 +34,7 @@ struct IdentityAudit {
     private func checkRelay() -> String? {
         for (partition, events) in zip(world.relayPartitions, world.eventLogs) {
             let journal = TopicPartition(topic: World.outputs.journal, partition: partition.partition)
-            if !world.cluster.log(journal).previousLogs.isEmpty { continue }
+            if world.waives(.recreatedJournal, if: !world.cluster.log(journal).previousLogs.isEmpty) { continue }
             var unanswered: [Int64: Int] = [:]
             for (_, entry) in events.committed() {
                 guard let record = ControlRecord(entry.value), record.kind == .leave else { continue }
@@ -148,9 +148,10 @@ struct IdentityAudit {
     /// fault or a limit may have caused the shards to lose records.
     private func checkOrders(_ shards: [ShardAudit], _ expected: Expected) -> String? {
         let limitsBytes = world.options.rules.contains { world.options.limits[$0].bytes != nil }
-        guard !limitsBytes, expected.deadLetters.isEmpty, shards.allSatisfy(\.suspensions.hasAllRecords),
-            world.relayPartitions.allSatisfy({ world.lostSourceRecords[$0] == nil })
-        else { return nil }
+        let hasAllRecords =
+            expected.deadLetters.isEmpty && shards.allSatisfy(\.suspensions.hasAllRecords)
+            && world.relayPartitions.allSatisfy { world.lostSourceRecords[$0] == nil }
+        if world.waives(.byteLimit, if: limitsBytes) || world.waives(.lostRecords, if: !hasAllRecords) { return nil }
         return model.difference(from: customers(shards))
     }
 }

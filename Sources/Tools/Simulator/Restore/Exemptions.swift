@@ -35,5 +35,7 @@ struct Exemptions {
         let clears = options.hasVisitors && Set(options.rules).count > 1
         let silent = actions.filter { $0 < emitFrom || $1.isBackfill || clears && $1.kind == .click }
         muted = connected(unread + silent.values.map(\.customer))
+        world.waives(.lostRecords, if: !incomplete.isEmpty)
+        world.waives(.mutedCustomers, if: !muted.isEmpty)
     }
 }

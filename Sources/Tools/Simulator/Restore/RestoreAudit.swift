@@ -47,6 +47,7 @@ struct RestoreAudit {
             if entry.value.flatMap({ JournalRecord($0) })?.batch != 0 { continue }
             throw Violation("a daemon began with an empty state in a half-restored group")
         }
+        world.waives(.rebuild, if: !world.rebuildTimes.isEmpty)
         subscriber = try Subscriber(world, restores, muted: exemptions.muted)
         records = (world.producedLogs.flatMap { $0.everCommitted().map(\.entry) } + world.imports).filter {
             !exemptions.incomplete.contains(world.customer(of: $0))
@@ -72,8 +73,7 @@ struct RestoreAudit {
             }
         }
         guard let model else { return }
-        // A shard that is short of bytes rolls orders up.
-        if world.options.rules.allSatisfy({ world.options.limits[$0].bytes == nil }),
+        if !world.waives(.byteLimit, if: world.options.rules.contains { world.options.limits[$0].bytes != nil }),
             !model.hasLateReturn,
             let violation = model.difference(from: orders.filter { !exemptions.incomplete.contains($0.key) })
         {

@@ -93,7 +93,10 @@ final class RestoreDrill {
         let states = try repeatCommand("audit", mayFail: faults.mayRefuseToStart) { command in
             try (0..<count).map { try command.shards.load($0) }
         }
-        guard let states else { return }
+        guard let states else {
+            world.waives(.refusedStart, if: true)
+            return
+        }
         try audit.check(states.map(\.engine))
         for (shard, state) in zip(0..<count, states) {
             let version = state.version.withUnsafeBytes { Version(encoded: $0) }
