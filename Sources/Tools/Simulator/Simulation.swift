@@ -167,7 +167,9 @@ public enum Simulation {
         /// Waits for the cockpit to reach the last batch of every journal. It does not wait if a snapshot was
         /// destroyed, because the cockpit may then be unable to catch up. Returns false if the run has ended.
         private func waitForCockpit() -> Bool {
-            guard let cockpit, !world.waives(.damagedSnapshot, if: world.disk.wipes + world.disk.flippedBits > 0) else { return true }
+            guard let cockpit, !world.waives(.damagedSnapshot, if: world.disk.wipes + world.disk.flippedBits > 0) else {
+                return true
+            }
             let startedAt = scheduler.now
             if runScheduler(until: startedAt + 120_000, { cockpit.hasCaughtUp }) { return true }
             report("the cockpit did not catch up within \(scheduler.now - startedAt) ms: \(cockpit.progressSummary)")

@@ -338,7 +338,9 @@ struct Auditor {
         let versions = try readVersions()
         for index in 0..<world.options.shards {
             let (usable, damaged) = storage.list(group: World.group, shard: index)
-            if !damaged.isEmpty && !world.waives(.damagedSnapshot, if: world.disk.flippedBits + world.disk.misnamedCopies > 0) {
+            if !damaged.isEmpty
+                && !world.waives(.damagedSnapshot, if: world.disk.flippedBits + world.disk.misnamedCopies > 0)
+            {
                 throw Violation(
                     "shard \(index): a snapshot is damaged although no disk fault was injected: \(damaged[0].text)")
             }
@@ -372,7 +374,9 @@ struct Auditor {
     /// a snapshot only if the journal still holds that snapshot's batch.
     private func checkTrimming(_ index: Int32, _ usable: [SnapshotIdentity]) throws(Violation) {
         let journal = world.cluster.log(TopicPartition(topic: World.outputs.journal, partition: index))
-        if journal.start == 0 || world.waives(.damagedSnapshot, if: world.disk.flippedBits + world.disk.wipes > 0) { return }
+        if journal.start == 0 || world.waives(.damagedSnapshot, if: world.disk.flippedBits + world.disk.wipes > 0) {
+            return
+        }
         let kept = journal.committed(from: journal.start).filter { _, entry in
             usable.contains { $0.journalRecord == entry.value.map { [UInt8]($0) } }
         }

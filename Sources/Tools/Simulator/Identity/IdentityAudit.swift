@@ -114,22 +114,8 @@ struct IdentityAudit {
 
     // MARK: Final state
 
-    /// Returns the time and net amount of each unrefunded order, grouped by customer.
-    private func customers(_ shards: [ShardAudit]) -> [String: [[Int64]]] {
-        var customers: [String: [[Int64]]] = [:]
-        for shard in shards {
-            let reader = CustomerReader(shard.engine)
-            for ordinal in 0..<reader.customerCount {
-                let id = reader.withID(ordinal) { String(decoding: $0, as: UTF8.self) }
-                let orders = reader.orders(of: ordinal).filter { !$0.isRefunded }
-                customers[id, default: []] += orders.map { [$0.at, $0.netAmount] }
-            }
-        }
-        return customers
-    }
-
     private func checkCustomers(_ shards: [ShardAudit]) -> String? {
-        for id in customers(shards).keys.sorted() {
+        for id in IdentityModel.orders(in: shards.map(\.engine)).keys.sorted() {
             if model.survivors[id] != nil { return "the alias \(id) still exists as a customer" }
             if let erasure = model.erasures[id], erasure.returnedAt == nil {
                 return "the erased id \(id) still exists as a customer"
@@ -147,11 +133,27 @@ struct IdentityAudit {
     /// Checks that every order counts once, for the customer who remains after all merges. The check is skipped if a
     /// fault or a limit may have caused the shards to lose records.
     private func checkOrders(_ shards: [ShardAudit], _ expected: Expected) -> String? {
-        let limitsBytes = world.options.rules.contains { world.options.limits[$0].bytes != nil }
         let hasAllRecords =
             expected.deadLetters.isEmpty && shards.allSatisfy(\.suspensions.hasAllRecords)
             && world.relayPartitions.allSatisfy { world.lostSourceRecords[$0] == nil }
-        if world.waives(.byteLimit, if: limitsBytes) || world.waives(.lostRecords, if: !hasAllRecords) { return nil }
-        return model.difference(from: customers(shards))
+        if world.waives(.byteLimit, if: world.options.limitsBytes) || world.waives(.lostRecords, if: !hasAllRecords) {
+            return nil
+        }
+        return model.difference(from: IdentityModel.orders(in: shards.map(\.engine)))
+    }
+}
+
+extension IdentityModel {
+    /// Returns the time and net amount of each unrefunded order in the engines, grouped by customer.
+    static func orders(in engines: [Engine]) -> [String: [[Int64]]] {
+        var customers: [String: [[Int64]]] = [:]
+        for reader in engines.map({ CustomerReader($0) }) {
+            for ordinal in 0..<reader.customerCount {
+                let id = reader.withID(ordinal) { String(decoding: $0, as: UTF8.self) }
+                let orders = reader.orders(of: ordinal).filter { !$0.isRefunded }
+                customers[id, default: []] += orders.map { [$0.at, $0.netAmount] }
+            }
+        }
+        return customers
     }
 }

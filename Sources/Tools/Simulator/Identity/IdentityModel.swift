@@ -29,8 +29,14 @@ final class IdentityModel {
         var returnedAt: Int64?
         /// How often the id was erased, without repeated requests.
         var count: Int
-        /// The time of the latest link or refund that was dropped.
-        var lastDropped = Int64.min
+        /// The links and refunds after the cutoff that were dropped, with their times.
+        var dropped: [(mention: Mention, time: Int64)] = []
+    }
+
+    /// An id in the record with this Kafka timestamp.
+    struct Mention: Hashable {
+        var id: String
+        var timestamp: Int64
     }
 
     private struct Person {
@@ -55,8 +61,10 @@ final class IdentityModel {
     private(set) var openMerges: [String: Int64] = [:]
     /// The aliases that come from a merge request instead of a link.
     private var explicitAliases: Set<String> = []
-    /// True if an id returned with an order that is older than a dropped link or refund, which a second reading keeps.
-    private(set) var hasLateReturn = false
+    /// The dropped links and refunds that arrived before the order with which their id returned, but are dated after it.
+    /// A restore that reads one again keeps it.
+    private(set) var overtaking: [Mention] = []
+    private let kept: Set<Mention>
     private var persons: [String: Person] = [:]
     /// Orders that can change owner, keyed by order id. Each belongs to the customer named in its latest update.
     private var movable: [String: (owner: String, order: CustomerAction.Order)] = [:]
@@ -64,8 +72,9 @@ final class IdentityModel {
     private var mergeNumbers: [String: [Int64: Int64]] = [:]
 
     /// `records` are in the order in which they are processed, which by default is that of the intake.
-    init(_ world: World, reading records: [LogEntry]? = nil) {
-        self.world = world
+    /// The model keeps the `overtaking` records that are in `kept`.
+    init(_ world: World, reading records: [LogEntry]? = nil, keeping kept: Set<Mention> = []) {
+        (self.world, self.kept) = (world, kept)
         for log in records == nil ? world.eventLogs : [] {
             for (_, entry) in log.committed() {
                 guard let record = ControlRecord(entry.value), record.kind == .leave, record.time != nil else {
@@ -147,29 +156,29 @@ final class IdentityModel {
         return time <= erasure.cutoff || time < (erasure.returnedAt ?? .max)
     }
 
-    private func admits(_ id: String, _ action: CustomerAction) -> Bool {
+    private func admits(_ id: String, _ action: CustomerAction, _ timestamp: Int64) -> Bool {
         if !isBlocked(id, at: action.occurredAt) { return true }
         guard let erasure = erasures[id], action.time > erasure.cutoff else { return false }
         guard action.kind == .purchase else {
-            if action.kind == .refund || !action.also.isEmpty {
-                erasures[id]?.lastDropped = max(erasure.lastDropped, action.time)
-            }
+            let mention = Mention(id: id, timestamp: timestamp)
+            if kept.contains(mention) { return true }
+            if action.kind == .refund || !action.also.isEmpty { erasures[id]?.dropped.append((mention, action.time)) }
             return false
         }
-        if erasure.lastDropped >= action.time { hasLateReturn = true }
+        overtaking += erasure.dropped.filter { $0.time >= action.time }.map(\.mention)
         count(.returningCustomer)
         erasures[id]?.returnedAt = action.time
         return true
     }
 
     private func event(_ action: CustomerAction, _ timestamp: Int64) {
-        guard admits(action.customer, action) else { return count(.eventOfErasedID) }
+        guard admits(action.customer, action, timestamp) else { return count(.eventOfErasedID) }
         let person = survivor(action.customer)
         if person != action.customer { count(.eventOfAlias) }
         for id in action.also where survivor(id) != person {
             if survivors[id] != nil || aliases(of: id).contains(where: { explicitAliases.contains($0) }) {
                 count(.sharedDevice)
-            } else if hasRoom(id, person) && admits(id, action) {
+            } else if hasRoom(id, person) && admits(id, action, timestamp) {
                 count(.link)
                 linkingRecords[timestamp] = person
                 beginMerge(of: id, into: person, timestamp)
@@ -258,9 +267,8 @@ final class IdentityModel {
             (survivors[id], openMerges[id]) = (nil, nil)
             explicitAliases.remove(id)
             let count = erasures[id].map { $0.count + ($0.returnedAt == nil ? 0 : 1) } ?? 1
-            let lastDropped = erasures[id]?.lastDropped ?? .min
-            erasures[id] = Erasure(
-                cutoff: max(cutoff, erasures[id]?.cutoff ?? .min), count: count, lastDropped: lastDropped)
+            let dropped = erasures[id]?.dropped ?? []
+            erasures[id] = Erasure(cutoff: max(cutoff, erasures[id]?.cutoff ?? .min), count: count, dropped: dropped)
             steps.append(Step(kind: .erase, customer: id, timestamp: timestamp))
         }
     }

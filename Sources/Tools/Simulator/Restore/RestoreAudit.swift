@@ -33,15 +33,15 @@ struct RestoreAttempt {
 struct RestoreAudit {
     private let world: World
     private let subscriber: Subscriber
-    /// The result of an uninterrupted run, or nil if `--rebuild` has given it up.
-    private let model: IdentityModel?
+    /// True if the final state descends from one that `--rebuild` made.
+    private let isRebuilt: Bool
     private let records: [LogEntry]
     private let exemptions: Exemptions
     private let ledger = ContactLedger(group: World.group)
     private var erased = ErasedList()
 
     init(_ world: World, _ restores: [RestoreAttempt], _ exemptions: Exemptions, isRebuilt: Bool) throws(Violation) {
-        (self.world, self.exemptions) = (world, exemptions)
+        (self.world, self.exemptions, self.isRebuilt) = (world, exemptions, isRebuilt)
         for entry in world.cluster.everCommitted(in: World.outputs.journal)
         where entry.timestamp > restores.first?.beganAt ?? .max && entry.timestamp < world.rebuildTimes.first ?? .max {
             if entry.value.flatMap({ JournalRecord($0) })?.batch != 0 { continue }
@@ -52,48 +52,66 @@ struct RestoreAudit {
         records = (world.producedLogs.flatMap { $0.everCommitted().map(\.entry) } + world.imports).filter {
             !exemptions.incomplete.contains(world.customer(of: $0))
         }
-        model = isRebuilt ? nil : IdentityModel(world, reading: records)
         world.versionsRecords.forEach(ledger.load)
         for (_, entry) in world.cluster.committed(in: World.outputs.erased) {
             erased.load(key: entry.key, value: entry.value)
         }
     }
 
+    /// A record that overtook the order with which its erased id returned is dropped when it is first read, and kept when
+    /// a restore reads it again. Either may have been its last reading, so the state must match one such choice exactly.
     func check(_ engines: [Engine]) throws(Violation) {
-        var orders: [String: [[Int64]]] = [:]
+        if isRebuilt { return try checkCustomers(engines, model: nil) }
+        try checkVisitorsAndDeadLetters(engines)
+        var choices: [Set<IdentityModel.Mention>] = [[]]
+        var violations: [Violation] = []
+        while violations.count < choices.count {
+            let kept = choices[violations.count]
+            let model = IdentityModel(world, reading: records, keeping: kept)
+            do {
+                try checkCustomers(engines, model: model)
+                try checkOrders(engines, model)
+                return try checkErasures(model)
+            } catch { violations.append(error) }
+            for mention in model.overtaking where !choices.contains(kept.union([mention])) {
+                choices.append(kept.union([mention]))
+            }
+        }
+        throw violations[0]
+    }
+
+    /// `model` is the result of an uninterrupted run, or nil if `--rebuild` has given that up.
+    private func checkCustomers(_ engines: [Engine], model: IdentityModel?) throws(Violation) {
+        var gone = Set(subscriber.views.filter { !$0.value.values.allSatisfy(\.isEmpty) }.keys)
         for (shard, engine) in engines.enumerated() {
             if engine.suspendedCount > 0 { throw Violation("shard \(shard) ends with a suspended customer") }
             let reader = CustomerReader(engine)
             for ordinal in 0..<reader.customerCount {
                 let id = reader.withID(ordinal) { String(decoding: $0, as: UTF8.self) }
                 if world.shard(of: id) != shard { throw Violation("\(id) is in the wrong shard") }
-                orders[id] = reader.orders(of: ordinal).filter { !$0.isRefunded }.map { [$0.at, $0.netAmount] }
-                try checkWishes(of: id, reader, ordinal)
+                gone.remove(id)
+                try checkWishes(of: id, reader, ordinal, model)
                 if model != nil && !exemptions.muted.contains(id) { try checkView(of: id, reader, ordinal) }
             }
         }
-        guard let model else { return }
-        if !world.waives(.byteLimit, if: world.options.rules.contains { world.options.limits[$0].bytes != nil }),
-            !model.hasLateReturn,
-            let violation = model.difference(from: orders.filter { !exemptions.incomplete.contains($0.key) })
-        {
-            throw Violation(violation)
-        }
-        try checkVisitorsAndDeadLetters(engines)
-        for id in model.erasures.keys.sorted() {
-            let count = subscriber.erasures[id] ?? 0
-            let modelled = model.erasures[id]?.count ?? 0
-            // A link that only the second reading keeps extends a later erasure to more ids.
-            let expected = max(modelled, model.hasLateReturn ? erased[Array(id.utf8)]?.count ?? 0 : 0)
-            let isNeeded = subscriber.knownSince[id] ?? .max < model.erasures[id]?.returnedAt ?? .max
-            let isExact = subscriber.isComplete && world.rebuildTimes.isEmpty
-            if isExact ? count != expected : count == 0 && isNeeded {
-                throw Violation("the erasure of \(id) was announced \(count) times instead of \(expected)")
-            }
-        }
-        let gone = subscriber.views.filter { orders[$0.key] == nil && !$0.value.values.allSatisfy(\.isEmpty) }
-        if let id = Set(gone.keys).subtracting(exemptions.muted.union(exemptions.incomplete)).min() {
+        if model != nil, let id = gone.subtracting(exemptions.muted.union(exemptions.incomplete)).min() {
             throw Violation("subscribers never learn that \(id) is gone")
+        }
+    }
+
+    private func checkOrders(_ engines: [Engine], _ model: IdentityModel) throws(Violation) {
+        if world.waives(.byteLimit, if: world.options.limitsBytes) { return }
+        let orders = IdentityModel.orders(in: engines).filter { !exemptions.incomplete.contains($0.key) }
+        if let violation = model.difference(from: orders) { throw Violation(violation) }
+    }
+
+    private func checkErasures(_ model: IdentityModel) throws(Violation) {
+        let isExact = subscriber.isComplete && world.rebuildTimes.isEmpty
+        for (id, erasure) in model.erasures.sorted(by: { $0.key < $1.key }) {
+            let count = subscriber.erasures[id] ?? 0
+            if isExact ? count != erasure.count : count == 0 {
+                throw Violation("the erasure of \(id) was announced \(count) times instead of \(erasure.count)")
+            }
         }
     }
 
@@ -116,7 +134,9 @@ struct RestoreAudit {
         }
     }
 
-    private func checkWishes(of id: String, _ reader: CustomerReader, _ ordinal: Int) throws(Violation) {
+    private func checkWishes(of id: String, _ reader: CustomerReader, _ ordinal: Int, _ model: IdentityModel?)
+        throws(Violation)
+    {
         let returns = [erased[Array(id.utf8)].map(\.returnedAt), model?.erasures[id].map(\.returnedAt)]
         if returns.contains(.some(nil)) { throw Violation("the erased id \(id) is a customer again") }
         // Rule set 2 reads no consent.

@@ -53,7 +53,9 @@ struct Subscriber {
             }
         }
         for (restore, events) in zip([nil] + restores, epochs) {
-            if let restore, world.waives(.reportedLoss, if: restore.isBlind || restore.isLossy) { (views, facts, isComplete) = ([:], [:], false) }
+            if let restore, world.waives(.reportedLoss, if: restore.isBlind || restore.isLossy) {
+                (views, facts, isComplete) = ([:], [:], false)
+            }
             world.statistics.events += events.count
             world.statistics.actionEvents += events.count { $0.event["type"] == "rfm.action.due.v1" }
             for (_, time, event) in events.sorted(by: { $0.order.lexicographicallyPrecedes($1.order) }) {

@@ -124,6 +124,7 @@ struct Options {
     /// Whether a run with restores has backfill in its inputs, and orders from `rfmd import --send`.
     var hasBackfill = false
     var hasImports = false
+    var limitsBytes: Bool { rules.contains { limits[$0].bytes != nil } }
     var hasLimits: Bool { rules.contains { limits[$0] != StateLimits() } }
 
     /// Returns the input topics of the rule set with the given number.
