@@ -42,9 +42,9 @@ import Worker
 
     @Test mutating func aRecountIsTheLastResort() {
         #expect(command(.topic) == "rfmd recount --accept-loss")
-        (choice.hasIdentity, choice.hasErasure, choice.emitsFromFirstStart) = (true, true, false)
+        (choice.hasErasure, choice.emitsFromFirstStart) = (true, false)
         let repair = choice.repair(of: .shard) { .nothingToRestore }
-        #expect(repair.command == "rfmd recount --accept-loss --keep-merges")
+        #expect(repair.command == "rfmd recount --accept-loss")
         #expect(repair.cost.hasPrefix("First set emit_from: first-start"))
         choice.hasSnapshots = true
         #expect(command(.shard) == "rfmd run --rebuild")

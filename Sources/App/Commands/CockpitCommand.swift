@@ -27,6 +27,7 @@ enum CockpitCommand {
         let configuration = try invocation.configuration(isForKafka: invocation.operands.isEmpty)
         switch invocation.operands.first {
         case nil:
+            invocation.warnOfLostFiles(of: .cockpit, configuration)
             return CockpitProcess(configuration).run(configPath: invocation.configPath) { link in
                 NextStep.print("open this link in a browser to sign in:\n  \(link)")
             }

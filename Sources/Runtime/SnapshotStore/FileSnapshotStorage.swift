@@ -136,12 +136,6 @@ package final class FileSnapshotStorage: SnapshotStorage {
         return oldestRemaining
     }
 
-    /// Returns the file names of all of a group's snapshots, whether or not they are usable.
-    package func names(ofGroup group: String) throws(SnapshotFailure) -> [String] {
-        let groupPrefix = SnapshotName.prefix(ofGroup: group)
-        return try folder.names().filter { SnapshotName($0)?.group == groupPrefix }
-    }
-
     package func saveDiagnostics(
         group: String, shard: Int32, batch: UInt64, bytes: [UInt8]
     ) throws(SnapshotFailure) -> String {

@@ -124,6 +124,7 @@ package enum LogCode: String, Sendable, CaseIterable {
     case followUpMarksRewritten = "follow_up_marks_rewritten"
     case campaignsStalled = "campaigns_stalled"
     case campaignsMissing = "campaigns_missing"
+    case filesLost = "files_lost"
     case campaignEventsLost = "campaign_events_lost"
     case alertsEvaluated = "alerts_evaluated"
     case alertsStalled = "alerts_stalled"

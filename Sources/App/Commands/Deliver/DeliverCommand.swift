@@ -25,7 +25,11 @@ struct DeliverCommand {
     static func run(_ invocation: Invocation) throws -> Int32 {
         try checkUsage(invocation)
         guard let subcommand = invocation.operands.first else {
-            return SenderProcess(configPath: invocation.configPath).run { invocation.loadedConfiguration() }
+            return SenderProcess(configPath: invocation.configPath).run {
+                guard let configuration = invocation.loadedConfiguration() else { return nil }
+                invocation.warnOfLostFiles(of: .sender, configuration)
+                return configuration
+            }
         }
         var configuration = try invocation.configuration(isForKafka: false)
         if ["test", "sync"].contains(subcommand) { configuration = invocation.addingEdits(to: configuration) }

@@ -1,4 +1,6 @@
 // Spells the commands of a repair for this machine, so that they can be pasted into any shell in any folder.
+import Config
+import Daemon
 import Glibc
 import Options
 import TextIO
@@ -45,5 +47,13 @@ extension OperatorCommands {
         units = ["rfmd"] + Self.otherUnits.filter { enabled.contains("\($0).service") }
         // The service's own folder of credentials vanishes when it stops. This is the one that the manual sets up.
         if getenv("CREDENTIALS_DIRECTORY") != nil { program = "CREDENTIALS_DIRECTORY=/etc/rfmd/credentials \(program)" }
+    }
+}
+
+extension Invocation {
+    /// Call this before the service opens its files.
+    func warnOfLostFiles(of service: ServiceFile.Service, _ configuration: Configuration) {
+        let commands = OperatorCommands(self)
+        service.warnOfLostFiles(configuration.settings, repair: commands.whileStopped([commands.rfmd(["restore"])]))
     }
 }

@@ -5,7 +5,6 @@ import Daemon
 import Model
 import Options
 import Settings
-import SnapshotStore
 import Worker
 
 extension RepairChoice {
@@ -21,18 +20,17 @@ extension RepairChoice {
             commands: commands, bootstrap: kafka.bootstrap, group: kafka.group,
             sessionSeconds: configuration.sessionTimeoutMilliseconds / 1_000 + 1)
         (hasBackupFolder, hasBackup) = (folder.path != nil, folder.newest != nil)
-        hasSnapshots = configuration.hasSnapshots
-        (hasIdentity, hasErasure) = (configuration.identity != nil, configuration.erasure != nil)
+        hasSnapshots = SnapshotFolders(configuration.settings).current != nil
+        hasErasure = configuration.erasure != nil
         emitsFromFirstStart = configuration.emitFrom == nil
     }
 
     /// Asking the restore itself ensures that the named command accepts what it finds.
     private static func rehearse(_ configuration: Configuration) -> Rehearsal {
         do {
-            guard let path = BackupFolder(configuration.settings).newest else { return .nothingToRestore }
-            let ports = try KafkaRestorePorts(configuration)
-            let plan = try Restore(ports.options, ports, open: { try BackupReader(path: path) }).plan
-            return .planned(time: plan.backup.time, losses: plan.losses, doubts: plan.doubts)
+            guard let plan = try RestoreCommand.rehearse(configuration) else { return .nothingToRestore }
+            let unreadable = plan.unreadable.isEmpty ? [] : ["what rfmd wrote to the lost topics since then"]
+            return .planned(time: plan.backup.time, losses: plan.losses, doubts: plan.doubts + unreadable)
         } catch { return .failed(failureText(error)) }
     }
 }

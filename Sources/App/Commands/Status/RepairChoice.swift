@@ -24,7 +24,6 @@ struct RepairChoice: Sendable {
     /// Whether `backup.folder` holds a backup.
     var hasBackup = false
     var hasSnapshots = false
-    var hasIdentity = false
     var hasErasure = false
     /// A recount refuses any other `emit_from`.
     var emitsFromFirstStart = true
@@ -93,11 +92,10 @@ struct RepairChoice: Sendable {
     }
 
     private var recount: Repair {
-        let words = ["recount", "--accept-loss"] + (hasIdentity ? ["--keep-merges"] : [])
         let preparation = emitsFromFirstStart ? "" : "First set emit_from: first-start in the configuration. "
         let erasures = hasErasure ? ", and you may have to repeat erasures" : ""
         return Repair(
-            command: commands.whileStopped([commands.rfmd(words)]),
+            command: commands.whileStopped([commands.rfmd(["recount", "--accept-loss"])]),
             cost: "\(preparation)This loses whatever the inputs no longer hold, such as imported orders\(erasures). "
                 + "\(Self.backupElsewhere).")
     }

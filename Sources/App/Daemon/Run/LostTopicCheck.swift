@@ -4,7 +4,6 @@ import Config
 import Intake
 import KafkaTransport
 import Settings
-import SnapshotStore
 import Worker
 
 struct LostTopicCheck: Sendable {
@@ -45,7 +44,7 @@ struct LostTopicCheck: Sendable {
             }
             return true
         }
-        if configuration.hasSnapshots, try isEmpty(outputs.versions), try isEmpty(outputs.journal) {
+        if SnapshotFolders(configuration.settings).current != nil, try isEmpty(outputs.versions), try isEmpty(outputs.journal) {
             return "there is no journal, but snapshots: \(client.bootstrap) has no record in '\(outputs.journal)' or "
                 + "'\(outputs.versions)', so the cluster is lost, unless kafka.bootstrap or outputs.topics is wrong"
         }
@@ -58,13 +57,5 @@ struct LostTopicCheck: Sendable {
                 + "read its sources a second time"
         }
         return nil
-    }
-}
-
-extension Configuration {
-    /// Whether this machine has any snapshot of the group.
-    package var hasSnapshots: Bool {
-        let storage = try? FileSnapshotStorage(following: settings.snapshots.folder.value, diagnosticsFolder: "")
-        return (try? storage?.names(ofGroup: settings.kafka.group))?.isEmpty == false
     }
 }
