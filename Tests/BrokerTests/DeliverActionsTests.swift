@@ -3,31 +3,12 @@
 // which is a variant of the playbook and can have its own destination.
 import Foundation
 import KafkaTransport
-import Model
 import TestSupport
 import Testing
 import Worker
 
 extension BrokerTests {
     @Suite struct DeliverActions {
-        /// Returns a `due` or `withdrawn` action event. `age` and `expiresIn` are in ms.
-        private func record(
-            _ type: String, _ customer: String, arm: String = "coupon", age: Int64 = 0, expiresIn: Int64 = 3_600_000
-        ) -> NewRecord {
-            let now = TrustedClock.systemClocks().real
-            let rest =
-                type == "due"
-                ? #""phase":"0a1b2c3d","with":{},"expires_at":"\#(CivilTime.text(now + expiresIn))""#
-                : #""reason":"ordered""#
-            return NewRecord(
-                customer,
-                """
-                {"specversion":"1.0","id":"\(type)-\(customer)","source":"/rfmd/test","type":"rfm.action.\(type).v1",\
-                "subject":"\(customer)","time":"\(CivilTime.text(now - age))","data":{"customer_id":"\(customer)",\
-                "playbook":"call","arm":"\(arm)","trial":"\(customer)",\(rest)}}
-                """)
-        }
-
         @Test func expiredAndWithdrawnActionsAreNotDelivered() throws {
             let fixture = try DeliveryFixture("deliver-actions", ["hook": "webhook"])
             let (topic, receivers) = ("\(fixture.topics.name).actions", fixture.receivers)
@@ -50,13 +31,15 @@ extension BrokerTests {
             }
 
             try commit(DeliveryFixture.warning(0, of: "held-out"), to: fixture.topics.outputs.warnings)
-            try commit(record("due", "first"), record("due", "elsewhere", arm: "other"))
+            try commit(DeliveryFixture.action("due", "first"), DeliveryFixture.action("due", "elsewhere", arm: "other"))
             try fixture.awaitSettled("hook", read: 2)
 
             try receivers.set("hook", .init(dead: true))
-            try commit(record("due", "ordered"), record("due", "slow", expiresIn: 4_000), record("due", "patient"))
+            try commit(
+                DeliveryFixture.action("due", "ordered"), DeliveryFixture.action("due", "slow", expiresIn: 4_000),
+                DeliveryFixture.action("due", "patient"))
             try fixture.awaitStatus("hook") { $0["read"] == 5 }
-            try commit(record("withdrawn", "ordered"), record("withdrawn", "first"))
+            try commit(DeliveryFixture.action("withdrawn", "ordered"), DeliveryFixture.action("withdrawn", "first"))
             try fixture.awaitStatus("hook") { $0["withdrawn"] == 1 && $0["expired"] == 1 }
             try receivers.set("hook", .init())
             try fixture.run("retry", "hook")
@@ -66,11 +49,11 @@ extension BrokerTests {
             let ids = Set(try receivers.events("hook").map(\.id)).subtracting(["withdrawn-ordered"])
             #expect(ids == ["due-first", "due-patient", "withdrawn-first"])
 
-            try commit(record("due", "late", age: 600_000))
+            try commit(DeliveryFixture.action("due", "late", age: 600_000))
             try wait(for: "the late action to be held", context: sender.log) {
                 try fixture.run("list", "--all").contains("the daemon is catching up")
             }
-            try commit(record("withdrawn", "late", age: 300_000))
+            try commit(DeliveryFixture.action("withdrawn", "late", age: 300_000))
             try fixture.awaitStatus("hook") { $0["withdrawn"] == 2 }
             #expect(try receivers.events("hook").allSatisfy { $0.customer != "late" })
 

@@ -119,7 +119,7 @@ extension BrokerTests {
             withExtendedLifetime(shop) {}
         }
 
-        @Test func theLogSaysHowToSendARenamedDestinationsActions() throws {
+        @Test(arguments: [true, false]) func actionsThatNameAMissingDestinationWaitForIt(hasQueue: Bool) throws {
             var shop = try EditedShop(["old": "webhook", "new": "webhook"]) { fixture in
                 fixture.baseYAML += """
 
@@ -129,9 +129,7 @@ extension BrokerTests {
                 try fixture.add("old")
             }
             let fixture = shop.fixture
-            let first = try fixture.start()
-            try fixture.awaitStatus("old") { $0.lag != nil }
-            try first.stop()
+            if hasQueue { try fixture.start().stop() }
             try shop.publish(.playbook, "thanks", .remove)
             try shop.publish(.playbook, "edited", .set("{ trigger: { tag: big }, holdout: 0%, to: old }"))
             try shop.buy("ann")
@@ -146,7 +144,12 @@ extension BrokerTests {
             try fixture.awaitSettled("new", read: 3)
             #expect(try fixture.receivers.events("new").isEmpty)
             #expect(sender.log.contains(/code=destination_unknown.*destination=old/))
-            #expect(sender.log.contains(/code=destination_removed.*restore the name/))
+            #expect(sender.log.contains(/code=destination_removed.*restore the name/) == hasQueue)
+            try sender.awaitLog("1 message waits for 'old'")
+            #expect(try fixture.run("list").contains(/old  \d  waiting .* bo/))
+            let file = try fixture.topics.folder.write(fixture.yaml, to: "renamed.yaml")
+            let status = try Command.run(try Repository.binary(), ["status", "--config", file])
+            #expect(status.errorText.contains("warning: 1 message waits for 'old'"), "\(status.errorText)")
 
             try sender.stop()
             (fixture.baseYAML, fixture.destinations) = (baseYAML, destinations)

@@ -30,6 +30,14 @@ import Testing
         #expect(report(.success(status)).contains(counts))
     }
 
+    @Test func orphanedMessagesAreCopied() {
+        let members = """
+            "destinations":[],"orphaned":[{"name":"crm","first_expires_at":"2026-01-02T00:00:00.000Z",\
+            "last_expires_at":"2026-01-03T00:00:00.000Z","moves_to":null,"messages":5,"actions":4}]
+            """
+        #expect(report(.success("{\(members)}")) == #""delivery":{"problem":null,\#(members)}"#)
+    }
+
     @Test func anUnreachableSenderIsAProblem() {
         #expect(report(.failure(.init(text: "refused"))) == #""delivery":{"problem":"refused","destinations":[]}"#)
     }

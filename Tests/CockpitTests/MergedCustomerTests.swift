@@ -70,6 +70,18 @@ import Testing
         #expect(shop.cockpit.handle(HTTPRequest("/v1/profiles/c0")).status == 404)
     }
 
+    @Test func aContactLookupFollowsAChainOfMergesOnlyIfAsked() throws {
+        merge("c0", into: "c1")
+        merge("c1", into: "c2")
+        Array("c3".utf8).withUnsafeBytes { engine.suspend($0, at: nil, mute: .none) }
+        let plain = try shop.text("/v1/contacts", post: #"{"ids":["c0"]}"#)
+        #expect(plain.contains(#""customers":[],"unknown":["c0"]"#))
+        let followed = try shop.text("/v1/contacts", post: #"{"ids":["c0","c3"],"follow_merges":true}"#)
+        #expect(followed.contains(#""open_merges":1"#))
+        #expect(followed.contains(/"customer_id":"c0".*"merged_into":"c2","being_merged":false/))
+        #expect(followed.contains(/"customer_id":"c3".*"merged_into":null,"being_merged":true/))
+    }
+
     @Test func aMergeThatIsUnderWayIsShown() throws {
         #expect(try shop.text("/v1/customers/c1").contains(#""being_merged":false"#))
         Array("c1".utf8).withUnsafeBytes { engine.suspend($0, at: nil, mute: .none) }

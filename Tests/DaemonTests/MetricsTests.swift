@@ -1,7 +1,6 @@
 // Checks that the metrics are in Prometheus's format, and that the alert rules, the Grafana dashboard and the manual
 // match the exported metrics.
 import Codec
-import Delivery
 import Foundation
 import Model
 import Rules
@@ -10,6 +9,7 @@ import Testing
 
 @testable import Commands
 @testable import Daemon
+@testable import Delivery
 @testable import Settings
 @testable import Worker
 
@@ -205,8 +205,9 @@ import Testing
 
     /// Renaming a metric would otherwise silence its alert permanently.
     @Test func alertsAndDashboardUseExistingMetrics() throws {
+        let orphan = OrphanedMessages(destination: "b", count: 1, actions: 1, expiry: 1...1)
         let destination = DestinationStatus(name: "a", kind: "webhook", state: "ok", counts: .init(), lag: 0, lostAt: 0)
-        let sender = DeliveryEndpoints(statuses: [destination], hasStartingOffsets: true)
+        let sender = DeliveryEndpoints(statuses: [destination], hasStartingOffsets: true, orphans: [orphan])
         let existing = names(Self.text() + Self.cockpitText + sender.metrics + ReceiverStatus().metrics)
         var count = 0
         for file in ["rfmd.rules.yml", "rfmd.rules.test.yml", "rfmd.json"] {

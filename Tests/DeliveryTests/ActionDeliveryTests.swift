@@ -21,7 +21,7 @@ private func status(_ code: Int, _ body: String = "") -> (outcome: WebPool.Outco
 
 extension SenderSimulation {
     /// Returns a simulation that starts at midnight UTC. Its destination receives the `coupon` arm of `win_back`.
-    fileprivate static func forActions(_ kind: KindName = .webhook) throws -> SenderSimulation {
+    static func forActions(_ kind: KindName = .webhook) throws -> SenderSimulation {
         let simulation = try SenderSimulation(kind: kind)
         simulation.destination.actions.routes = [.init(playbook: "win_back", arm: "coupon")]
         try simulation.restart()
@@ -29,7 +29,7 @@ extension SenderSimulation {
     }
 
     /// Queues the action for a trial. The event id is the trial number.
-    fileprivate func due(
+    func due(
         _ trial: Int, of customer: String? = nil, arm: String = "coupon", expiresIn: Int64 = 72 * hour,
         route: String? = nil
     ) throws {
@@ -42,8 +42,8 @@ extension SenderSimulation {
     }
 
     /// Queues the withdrawal for a trial. The event id is the trial number plus 1000.
-    fileprivate func withdraw(_ trial: Int) throws {
-        try read(1_000 + trial, "withdrawn", trial: trial, "c\(trial)", "coupon", #""reason":"ordered""#)
+    func withdraw(_ trial: Int, reason: String = "ordered") throws {
+        try read(1_000 + trial, "withdrawn", trial: trial, "c\(trial)", "coupon", #""reason":"\#(reason)""#)
     }
 
     private func read(_ id: Int, _ type: String, trial: Int, _ customer: String, _ arm: String, _ rest: String) throws {
@@ -59,14 +59,14 @@ extension SenderSimulation {
     }
 
     /// Returns the queue's non-zero counts except `read`, and checks that they add up to `read`.
-    fileprivate func states() throws -> [String: Int64] {
+    func states() throws -> [String: Int64] {
         let counts = try queue.counts()
         let states = QueueCounts.all.dropFirst().map { ($0.name, counts[keyPath: $0.count]) }.filter { $0.1 != 0 }
         #expect(states.map(\.1).reduce(0, +) == counts.read)
         return Dictionary(uniqueKeysWithValues: states)
     }
 
-    fileprivate var sent: [Int] { requests.map(\.number) }
+    var sent: [Int] { requests.map(\.number) }
 }
 
 @Suite struct ActionDeliveryTests {

@@ -1,4 +1,4 @@
-// Tests how the sender looks up contacts, such as email addresses, and that it keeps no contact after the request. The
+// Tests how the sender looks up contacts, such as email addresses, and where no contact may appear. The
 // lookups go to a simulated cockpit, which is the process that serves customer data.
 import Foundation
 import HTTPClient
@@ -10,7 +10,7 @@ import Testing
 @testable import Delivery
 
 /// The simulated cockpit knows the customers "c0", "c1" and so on, whose addresses are "Ann0@shop.example" and so on.
-private final class SimulatedCockpit {
+final class SimulatedCockpit {
     var isDown = false
     var status = 200
     var lagMilliseconds: Int? = 0
@@ -19,10 +19,14 @@ private final class SimulatedCockpit {
     /// Overrides for the default address, as JSON values keyed by customer id.
     var contacts: [String: String] = [:]
     var (unknown, pending, refusing): ([String], [String], [String]) = ([], [], [])
+    /// The survivor of each merged id.
+    var survivors: [String: String] = [:]
+    /// The survivors of the open merges.
+    var beingMerged: [String] = []
     private(set) var batchSizes: [Int] = []
 
-    func simulation(_ kind: KindName) throws -> SenderSimulation {
-        let simulation = try SenderSimulation(kind: kind)
+    func simulation(_ kind: KindName, queue: DeliveryQueue? = nil) throws -> SenderSimulation {
+        let simulation = try SenderSimulation(kind: kind, queue: queue)
         simulation.destination.contact = .init("email", socket: "unused")
         simulation.destination.identifier = kind == .segment ? "userId" : "email"
         simulation.lookup = ContactLookup(attribute: "email", post: respond)
@@ -35,19 +39,22 @@ private final class SimulatedCockpit {
     }
 
     private func respond(_ body: [UInt8]) throws(TextFailure) -> (status: Int, body: [UInt8]) {
-        let ids = (try? JSONDecoder().decode([String: [String]].self, from: Data(body)))?["ids"] ?? []
+        let request = try? JSONSerialization.jsonObject(with: Data(body)) as? [String: Any]
+        let ids = request?["ids"] as? [String] ?? []
         batchSizes.append(ids.count)
         if isDown { throw TextFailure(text: "no cockpit answers") }
-        let found = ids.filter { !(unknown + pending).contains($0) }.map { id in
+        let found = ids.filter { !(unknown + pending).contains($0) }.map { asked in
+            let id = survivors[asked] ?? asked
             let contact = contacts[id] ?? #""Ann\#(id.dropFirst())@shop.example""#
             return """
-                {"customer_id":"\(id)","contacts":{"phone":null,"\(attribute)":\(contact)},\
+                {"customer_id":"\(asked)","contacts":{"phone":null,"\(attribute)":\(contact)},\
+                "merged_into":\(survivors[asked]?.quotedJSON ?? "null"),"being_merged":\(beingMerged.contains(id)),\
                 "consents":{"marketing":\(refusing.contains(id) ? "false" : "null")}}
                 """
         }
         let json = """
             {"shards":{"all":2,"answering":\(answeringShards)},"behind_ms":\(lagMilliseconds?.description ?? "null"),\
-            "customers":[\(found.joined(separator: ","))],"unknown":\(unknown),"pending":\(pending)}
+            "open_merges":\(beingMerged.count),"customers":[\(found.joined(separator: ","))],"unknown":\(unknown),"pending":\(pending)}
             """
         return (status, Array(json.utf8))
     }
@@ -158,6 +165,65 @@ private func reasons(_ simulation: SenderSimulation) throws -> [String: String] 
         try simulation.run(for: 2_000)
         #expect(try Set(reasons(simulation).keys) == ["c1", "c2"])
         #expect(simulation.bodies.last?.contains("Ann0@shop.example") == true)
+    }
+
+    @Test func messagesWaitForAnOpenMergeAndThenGetTheSurvivorsContact() throws {
+        let cockpit = SimulatedCockpit()
+        let simulation = try cockpit.simulation(.webhook)
+        simulation.destination.expectsMerges = true
+        try simulation.restart()
+        // The old id c0 has left its shard. The survivor c1 has no contact yet, and their shard is behind.
+        cockpit.unknown = ["c0"]
+        try simulation.add(0..<1, customers: 1)
+        try simulation.run(for: 60_000)
+        (cockpit.beingMerged, cockpit.contacts) = (["c1"], ["c1": "null"])
+        try simulation.add(1..<2, customers: 2)
+        simulation.now += 86_400_000
+        try simulation.run(for: 60_000)
+        #expect(try reasons(simulation).values.filter { $0 == "it waits for the end of a merge" }.count == 2)
+        (cockpit.unknown, cockpit.beingMerged, cockpit.contacts, cockpit.survivors) = ([], [], [:], ["c0": "c1"])
+        try simulation.run(for: 60_000)
+        #expect(simulation.bodies.map { $0.contains("Ann1@shop.example") } == [true, true])
+    }
+
+    @Test func anIDThatNoMergeExplainsIsSetAsideAfterAnHour() throws {
+        let cockpit = SimulatedCockpit()
+        let simulation = try cockpit.simulation(.webhook)
+        (simulation.destination.expectsMerges, cockpit.unknown) = (true, ["c0"])
+        try simulation.restart()
+        try simulation.add(0..<1, customers: 1)
+        for (minutes, state) in [(0, "waiting"), (58, "waiting"), (2, "refused")] {
+            simulation.now += Int64(minutes) * 60_000
+            try simulation.run(for: 31_000)
+            #expect(try simulation.states() == [state: 1])
+        }
+    }
+
+    @Test func anOldIDsEventLeavesTheSurvivorsProfileAlone() throws {
+        let cockpit = SimulatedCockpit()
+        cockpit.survivors = ["c0": "c9"]
+        let simulation = try cockpit.simulation(.customerio)
+        let body = Array(ChatSamples.warning("c0").utf8)
+        let event = try #require(Message(number: 0, id: "e1", body: body).event(Document()))
+        try simulation.queue.append(
+            [true, false].map { DeliveryQueue.Entry(event, body: body, sendsEvent: $0, updatesProfile: true) },
+            now: simulation.now)
+        try simulation.run(for: 2_000)
+        #expect(simulation.bodies.map { $0.contains("Ann9@shop.example") && !$0.contains("rfm_updated_at") } == [true])
+        #expect(try simulation.states() == ["done": 1, "skipped": 1])
+    }
+
+    @Test(arguments: [KindName.webhook, .klaviyo]) func anOldIDsActionRespectsTheSurvivorsRefusal(kind: KindName) throws
+    {
+        let cockpit = SimulatedCockpit()
+        (cockpit.survivors, cockpit.refusing) = (["c1": "c8", "c2": "c9"], ["c8"])
+        let simulation = try cockpit.simulation(kind)
+        simulation.destination.actions.routes = [.init(playbook: "win_back", arm: "coupon")]
+        try simulation.restart()
+        for trial in 1...2 { try simulation.due(trial) }
+        try simulation.run(for: 2_000)
+        #expect(simulation.bodies.map { $0.contains("Ann9@") && !$0.contains("Ann8@") } == [true])
+        #expect(try simulation.states() == ["done": 1, kind == .webhook ? "skipped" : "refused": 1])
     }
 
     @Test func aDelayedMessageGetsTheNewAddress() throws {

@@ -127,6 +127,36 @@ import Worker
         #expect(counts?.filter { $0.value > 0 } == ["read": 3, "waiting": 1, "discarded": 2])
     }
 
+    @Test func everyCommandReportsAnOrphanedQueueUntilItIsDiscarded() throws {
+        let path = try Format2Queue.write("crm", in: folder, expiresAt: 4_102_444_800_000)
+        try configure([try webhook("erp")])
+        func reports(format: Int64) throws -> [Bool] {
+            try [["validate"], ["deliver", "status"], ["deliver", "status", "--json"], ["deliver", "list"]].map {
+                words in
+                let result = try Command.run(try Repository.binary(), words + ["-c", configuration])
+                #expect(result.status == 0, "\(result.errorText)")
+                // The sender of an earlier release may still be using the file.
+                if words == ["validate"] { #expect(try Database(path).number("PRAGMA user_version") == format) }
+                let parts = ["2 messages wait for 'crm'", "1 action, which expires at 2100-01-01", "deliver move crm"]
+                return parts.allSatisfy((result.outputText + result.errorText).contains)
+            }
+        }
+        #expect(try reports(format: 2) == [true, true, true, true])
+        #expect(try deliver("list").outputText.contains("crm  2  waiting"))
+        #expect(try deliver("discard", "crm", "--all").outputText == "Discarded 0 messages for crm.\n")
+        #expect(try deliver("discard", "crm", "--orphaned", "--dry-run").outputText.contains("Would discard 2"))
+        #expect(try deliver("discard", "crm", "--orphaned").outputText == "Discarded 2 messages for crm.\n")
+        #expect(try reports(format: 3) == [false, false, false, false])
+    }
+
+    @Test func messagesMoveOnlyToADestinationThatCanTakeThem() throws {
+        let queue = try DeliveryQueue(Format2Queue.write("crm", in: folder, expiresAt: 4_102_444_800_000))
+        try queue.setOwner(Destination(name: "crm", kind: .webhook))
+        #expect(try deliver("move", "crm", "sales").errorText.contains("had the kind webhook"))
+        #expect(try deliver("move", "crm", "erp").errorText.contains("erp takes no actions"))
+        #expect(try queue.owner().successor == nil)
+    }
+
     @Test func noSubcommandCreatesAQueueByAccident() throws {
         #expect(try deliver("status").status == 0)
         #expect(try deliver("list").status == 0)
@@ -140,6 +170,8 @@ import Worker
         ("list crm", "the destinations are erp, sales"), ("discard erp", "or --all"), ("--all", "needs a subcommand"),
         ("retry erp 1 --all", "either message numbers or --all"), ("retry erp --state waiting", "refused, in_doubt"),
         ("list --since soon", "neither a date"), ("test erp --json", "does not apply"), ("sync sales", "is a chat"),
+        ("move erp sales", "is a configured destination"), ("discard erp --orphaned", "is a configured destination"),
+        ("move ../crm erp", "no queue of a removed destination"), ("discard crm 1 --orphaned", "takes no numbers"),
     ])
     func usageErrorsSayWhatIsWrong(line: String, message: String) throws {
         let result = try deliver(line.split(separator: " ").map(String.init))
@@ -218,12 +250,17 @@ import Worker
     @Test func endpointsNameAFailingDestinationAndDocumentedMetrics() throws {
         var status = DestinationStatus(
             name: "erp", kind: "webhook", state: "throttled", counts: QueueCounts(), lag: 2, lostAt: 1_000)
-        var endpoints: DeliveryEndpoints { DeliveryEndpoints(statuses: [status], hasStartingOffsets: true) }
+        let path = try Format2Queue.write("crm", in: folder, expiresAt: 9_000)
+        let orphans = [try OrphanedMessages(of: "crm", at: path, now: 0)]
+        var endpoints: DeliveryEndpoints {
+            DeliveryEndpoints(statuses: [status], hasStartingOffsets: true, orphans: orphans)
+        }
         #expect(endpoints.respond(HTTPRequest("/readyz")).status == 200)
         status.state = "failing"
         #expect(endpoints.respond(HTTPRequest("/readyz")).status == 503)
         let text = endpoints.metrics
         #expect(text.contains(#"rfmd_deliver_paused{destination="erp",reason="failing"} 1"#))
+        #expect(text.contains(#"rfmd_deliver_orphaned_expiry_timestamp_seconds{destination="crm"} 9\#n"#))
         #expect(try Promtool.run(["check", "metrics"], input: text) == "")
         func names(_ text: String) -> Set<Substring> { Set(text.matches(of: /rfmd_deliver_[a-z_]+/).map(\.output)) }
         #expect(names(text) == names(try Repository.text("docs/metrics.md")))

@@ -178,15 +178,6 @@ private final class ErasureFixture {
         #expect(try fixture.states() == (kind == .webhook ? ["done": 2] : ["skipped": 1]))
     }
 
-    @Test(arguments: ["merged", "erased"]) func aWithdrawalIsPassedOnUnlessTheCustomerIsErased(reason: String) throws {
-        let fixture = try ErasureFixture()
-        let rest = #","playbook":"p","arm":"a","trial":"t","reason":"\#(reason)","cause":{"kind":"merge"}"#
-        let (event, body) = try fixture.event(1, marker, type: "rfm.action.withdrawn.v1", rest)
-        let entry = DeliveryQueue.Entry(
-            event, try #require(event.action), body: body, for: fixture.simulation.destination)
-        #expect(entry?.message.sendsEvent == (reason == "merged"))
-    }
-
     @Test func aSampleWithAnAddressUsesTheConfiguredIdentifier() throws {
         let receiver = try HTTPServer(at: try #require(ListenAddress("127.0.0.1:0")), .init(acceptsPosts: true)) {
             HTTPResponse(String(decoding: $0.body, as: UTF8.self).contains(#"{"email":"a@b.example"}"#) ? 202 : 400, "")

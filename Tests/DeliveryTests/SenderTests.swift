@@ -30,10 +30,10 @@ final class SenderSimulation {
     private(set) var pauses = 0
     private var inFlight: [(tag: Int, outcome: WebPool.Outcome, end: Int64)] = []
 
-    init(kind: KindName = .webhook, rate: Double? = nil) throws {
+    init(kind: KindName = .webhook, rate: Double? = nil, queue: DeliveryQueue? = nil) throws {
         destination = Destination(name: "erp", kind: kind)
         folder = try TemporaryFolder()
-        queue = try DeliveryQueue(folder.url("erp.db").path)
+        self.queue = try queue ?? DeliveryQueue(folder.url("erp.db").path)
         (destination.url, destination.rate) = (Secret("http://127.0.0.1/hook"), rate)
         try restart()
     }

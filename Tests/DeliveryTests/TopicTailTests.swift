@@ -4,7 +4,7 @@ import Testing
 import Worker
 
 /// Every partition has records at offsets 0 to 2, and a transaction marker at offset 3.
-final class ShortPartitions: RecordSource, @unchecked Sendable {
+final class ShortPartitions: AssignedSource, @unchecked Sendable {
     private var next = TopicTail.Offsets()
     private static let event: StaticString =
         #"{"id":"i","type":"rfm.tier.changed.v1","time":"2026-01-01T00:00:00Z","data":{"customer_id":"c"}}"#
@@ -27,11 +27,16 @@ final class ShortPartitions: RecordSource, @unchecked Sendable {
     func endOffset(of partition: TopicPartition) -> EndOffsetSample? {
         EndOffsetSample(offset: 4, requestedAt: 70 + Int64(partition.partition))
     }
+}
 
+/// A source without a consumer group, whose records have no headers and are there at once.
+protocol AssignedSource: RecordSource {}
+
+extension AssignedSource {
     func poll(timeout: Int32) -> GroupEvent? { nil }
     func unassign() {}
     func wait(timeout: Int32) {}
-    let wake: @Sendable () -> Void = {}
+    var wake: @Sendable () -> Void { {} }
     func headers(of record: RawRecord) -> [RecordHeader] { [] }
     func committedOffsets(_ partitions: [TopicPartition]) -> [TopicPartition: Int64] { [:] }
 }

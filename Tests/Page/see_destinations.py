@@ -42,6 +42,23 @@ def own_destinations_in_trouble(place: Place) -> None:
             visit.quiet()
 
 
+def own_destinations_that_were_removed(place: Place) -> None:
+    """Messages that wait for a removed destination are a problem, with their expiry and both ways out."""
+    expiry = "2031-03-04T12:00:00.000Z"
+    orphan = {"name": "crm", "messages": 5, "actions": 4, "first_expires_at": expiry, "last_expires_at": expiry}
+    delivery = {"problem": None, "destinations": [], "orphaned": [orphan | {"moves_to": None}]}
+    with Visit(place) as visit:
+        alter(visit, "operations", lambda answer: answer.update(delivery=delivery))
+        visit.open("operations", ".destination")
+        expect_text(visit, "main h1", "5 messages are waiting for a destination")
+        expect_text(visit, ".destination", "crm", "not configured", "First expiry", "2031")
+        commands = visit.page.locator(".destination .command code").all_inner_texts()
+        wanted = ["rfmd deliver move crm NEW_NAME", "rfmd deliver discard crm --orphaned"]
+        expect(commands == wanted, f"the commands are {commands}")
+        visit.fits()
+        visit.quiet()
+
+
 def own_destinations_without_a_sender(place: Place) -> None:
     """The view says that the sender is not running, and has no such section if no destination is configured."""
     with Visit(place) as visit:

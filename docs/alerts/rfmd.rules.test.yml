@@ -145,6 +145,26 @@ tests:
           - { labels: '{alertname="RfmdDeliveryQueueFull"}', value: 1 }
           - { labels: '{alertname="RfmdDeliveryStalled"}', value: 2 }
 
+  # The actions of "crm" stay orphaned. The events of "erp" are discarded after 10 minutes.
+  - interval: 1m
+    input_series:
+      - { series: 'rfmd_deliver_orphaned_messages{destination="crm"}', values: '4x20' }
+      - { series: 'rfmd_deliver_orphaned_expiry_timestamp_seconds{destination="crm"}', values: '259200x20' }
+      - { series: 'rfmd_deliver_orphaned_messages{destination="erp"}', values: '9x10 stale' }
+    promql_expr_test:
+      - { expr: 'count(ALERTS{alertname="RfmdDeliveryOrphaned", alertstate="firing"})', eval_time: 9m, exp_samples: [{ value: 2 }] }
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: RfmdDeliveryOrphaned
+        exp_alerts:
+          - exp_labels: { severity: warning, destination: crm }
+            exp_annotations:
+              summary: messages wait for a destination that is not configured
+              description: >-
+                Messages waiting for crm: 4. The first action expires at 1970-01-04 00:00:00 +0000 UTC.
+                Restore the name, or run rfmd deliver move crm NEW_NAME or rfmd deliver discard crm --orphaned.
+              runbook_url: "file:///usr/share/doc/rfmd/tasks/monitor.md#RfmdDeliveryOrphaned"
+
   # Receivers that are unready, down and failing, one with a single failure, and a route with a wrong secret.
   - interval: 1m
     input_series:

@@ -202,6 +202,20 @@ groups:
           summary: messages were refused or are in doubt
           description: "See rfmd deliver list {{ $labels.destination }}."
           runbook_url: "file:///usr/share/doc/rfmd/tasks/monitor.md#RfmdDeliveryNeedsReview"
+      - alert: RfmdDeliveryOrphaned
+        expr: >-
+          rfmd_deliver_orphaned_messages > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: messages wait for a destination that is not configured
+          description: >-
+            Messages waiting for {{ $labels.destination }}: {{ $value }}.
+            {{ with printf "rfmd_deliver_orphaned_expiry_timestamp_seconds{destination='%s'}" $labels.destination | query -}}
+            The first action expires at {{ . | first | value | humanizeTimestamp }}. {{ end -}}
+            Restore the name, or run rfmd deliver move {{ $labels.destination }} NEW_NAME
+            or rfmd deliver discard {{ $labels.destination }} --orphaned.
+          runbook_url: "file:///usr/share/doc/rfmd/tasks/monitor.md#RfmdDeliveryOrphaned"
       - alert: RfmdDeliveryLost
         expr: >-
           time() - rfmd_deliver_last_loss_timestamp_seconds < 86400

@@ -1,5 +1,6 @@
 // `rfmd reload` makes a running daemon, sender and receiver apply their changed configuration file.
 // The command exits once they have applied or rejected the file.
+import Config
 import Daemon
 import Glibc
 import Model
@@ -18,6 +19,10 @@ enum ReloadCommand {
         for process in processes {
             try reload(process)
             printError("The \(role(of: process)) (process \(process)) has applied the configuration.\n")
+        }
+        // A running sender reports its orphaned queues itself.
+        if invocation.operands.isEmpty && !processes.contains(where: { role(of: $0) == .sender }) {
+            (try? Configuration.load(invocation.configPath, isForKafka: false))?.printOrphanWarnings()
         }
         let process = processes[0]
         if role(of: process) == .receiver { return }
@@ -92,7 +97,9 @@ enum ReloadCommand {
             switch mailbox.next(milliseconds: 200) {
             case ReloadResponse.applied?: return
             case let response? where response.hasPrefix(ReloadResponse.applied + "\n"):
-                for change in response.split(separator: "\n").dropFirst() { printError("Changed: \(change).\n") }
+                for line in response.split(separator: "\n").dropFirst() {
+                    printError(line.hasPrefix(ReloadResponse.warningPrefix) ? "\(line)\n" : "Changed: \(line).\n")
+                }
                 return
             case let reason?:
                 throw TextFailure(

@@ -120,6 +120,7 @@ extension Configuration {
         destination.sharesKind = written.kind == .segment && settings.destinations.count { $0.kind == .segment } > 1
         destination.identifier = written.identifier?.value ?? (written.kind.isMarketing ? written.contact?.value : nil)
         destination.contact = written.contact(socket: settings.cockpit.socket.value)
+        destination.expectsMerges = identity != nil
         destination.policy.consent = version.contact.consent
         destination.policy.requiresConsent = version.contact.requiresConsent
         let getsActions = takesActions(written)

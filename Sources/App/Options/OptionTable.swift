@@ -281,6 +281,8 @@ package enum OptionTable {
                 show NAME NUMBER: print one message in full.
                 retry NAME [NUMBER...|--all]: resume a paused destination, and requeue the given messages.
                 discard NAME NUMBER...|--all: delete messages that were refused or are in doubt.
+                discard NAME --orphaned: delete all messages that wait for a removed destination.
+                move OLD_NAME NEW_NAME: pass the messages of a removed destination on to a configured one.
                 sync NAME: queue every customer's current state as a profile.
 
                 The subcommands work whether or not the sender is running.
@@ -289,12 +291,14 @@ package enum OptionTable {
                 config,
                 Option(
                     "all", help: "select all refused and in-doubt messages; for list, also include waiting messages"),
+                Option("orphaned", help: "select all messages of a removed destination (for discard)"),
                 Option("state", "STATE", help: "only messages in this state, such as refused or in_doubt"),
                 Option("since", "TIME", help: "only messages that were queued since this date or RFC 3339 time"),
                 Option("dry-run", help: "show what would change without changing it (for retry and discard)"),
                 Option("to", "ADDRESS", help: "send the test to this profile of a marketing system"),
                 Option("json", help: "print JSON (for status, list and show)"),
-            ], operands: "[test|status|list|show|retry|discard|sync [NAME] [NUMBER...]]", operandCount: 0...1_000_000),
+            ], operands: "[test|status|list|show|retry|discard|move|sync [NAME] [NUMBER...]]",
+            operandCount: 0...1_000_000),
         CommandSpec(
             "query", "find customers that match a rule, such as 'tier == \"high_value\" && recency > 40'",
             group: .customers,

@@ -31,6 +31,8 @@ package struct Destination: Sendable, Equatable {
     package var identifier: String?
     /// The contact to look up for each customer, or nil to skip the lookup.
     package var contact: Contact?
+    /// Whether customers can be merged, so that an id which the lookup does not find may be on its way to a survivor.
+    package var expectsMerges = false
     /// Decides which customers a marketing system receives and a chat digest lists.
     package var policy = ContactPolicy()
     /// The declared consents, if this destination takes later refusals from the contact ledger.
@@ -93,9 +95,11 @@ extension Destination {
         kind.isMarketing && (!policy.mayContact(event.consents) || event.mayCloseFormerID && contact == nil)
     }
 
-    /// The sender's file decides only for an action that does not state its destination.
-    func receives(_ action: OutputEvent.Action) -> Bool {
-        action.stated.map { $0.destination == name } ?? actions.routes.contains(action.route)
+    /// The sender's file decides only for an action that does not state its destination. `writtenAt` is the timestamp
+    /// of the action's record.
+    func receives(_ action: OutputEvent.Action, writtenAt: Int64) -> Bool {
+        if let stated = action.stated { return stated.destination == name }
+        return actions.routes.contains(action.route) && writtenAt <= actions.routesEndAt ?? .max
     }
 
     /// Applies the contact policy. An action follows its playbook's consent.

@@ -17,6 +17,9 @@ package enum DeliveryEvent: Sendable {
     case topicReplaced(TopicPartition)
     case unreadable(String, offset: Int64)
     case unknownDestination(String)
+    /// Messages have begun to wait for a destination that is no longer configured.
+    case orphaned(OrphanedMessages)
+    case moved(count: Int64, to: String)
     /// A table is loaded in full, for this reason.
     case loadsTable(String)
     case rowSkipped(TopicPartition, offset: Int64)
@@ -61,7 +64,7 @@ package final class RunningDestination: DestinationRunner {
 
     package let destination: Destination
     package let topics: DestinationTopics
-    private let queue: DeliveryQueue
+    package let queue: DeliveryQueue
     private let erasures: (@Sendable () -> KnownErasures)?
     private let refusals: KnownRefusals?
     private let clock = TrustedClock()
@@ -122,7 +125,9 @@ package final class RunningDestination: DestinationRunner {
         do {
             while feedThread.shouldRun {
                 if try feed.step() { wakeSender.withLock { $0 }() }
-                let (lag, isHealthy, readAt) = (feed.lag, feed.isHealthy, feed.actionsReadAt)
+                let (lag, isHealthy) = (feed.lag, feed.isHealthy)
+                // Without an arm, the destination lacks the quiet hours and consents, so its actions must wait.
+                let readAt = topics.readsOnlyWithdrawals ? nil : feed.actionsReadAt
                 actionsReadAt.withLock { $0 = readAt }
                 state.withLock { status in
                     status.lag = lag

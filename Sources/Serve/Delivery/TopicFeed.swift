@@ -16,6 +16,8 @@ package struct DestinationTopics: Sendable, Equatable {
     package var ladders: [String]
     /// The actions topic, if any playbook arm (variant) is routed to this destination.
     package var actions: String?
+    /// Whether no arm is routed here any more, so that `actions` is read only for the withdrawals of earlier actions.
+    package var readsOnlyWithdrawals = false
 
     package init(events: [String], ladders: [String], actions: String? = nil) {
         (self.events, self.ladders, self.actions) = (events, ladders, actions)
@@ -47,6 +49,9 @@ final class TopicFeed {
     /// The end offsets at the last restore, of the topics that have not been read that far (`readFirst`).
     private var backlog: [String: TopicTail.Offsets] = [:]
     private var inDoubtUntil: Int64?
+    private var repeatsUntil: Int64?
+    /// Whether the offsets of topics that the destination no longer reads must be kept.
+    var keepsOtherOffsets = false
     private var topicsCheckedAt: Int64?
     /// When the feed last read a record, or had none to read.
     private var progressAt: Int64
@@ -167,9 +172,13 @@ final class TopicFeed {
         }
         if lost > 0 { try queue.set(.lostAt, to: clock.now()) }
         if !changed.isEmpty { try queue.append([], lost: lost, offsets: changed, now: clock.now()) }
-        if topicsCheckedAt == nil { try queue.keepOffsets(of: wanted) }
+        if topicsCheckedAt == nil && !keepsOtherOffsets { try queue.keepOffsets(of: wanted) }
+        // Without an actions topic, no withdrawal can be unread.
+        let hasActionsTopic = ranges.keys.contains { $0.topic == topics.actions }
+        if let readAt = hasActionsTopic ? actionsReadAt : clock.now() { try queue.forgetSentActions(readAt: readAt) }
         (ends, topicsCheckedAt) = (ranges.mapValues(\.end), clock.elapsed())
-        (backlog, inDoubtUntil) = ([:], try queue.value(of: .inDoubtUntil))
+        (inDoubtUntil, repeatsUntil) = (try queue.value(of: .inDoubtUntil), try queue.value(of: .repeatsUntil))
+        backlog = [:]
         for (partition, end) in try queue.offsets(in: "restored_offsets") where end <= ends[partition] ?? 0 {
             if next[partition] ?? end < end { backlog[partition.topic, default: [:]][partition] = end }
         }
@@ -193,6 +202,7 @@ final class TopicFeed {
                     return
                 }
                 entry.isInDoubt = record.timestamp ?? .max <= inDoubtUntil ?? .min
+                entry.mayHaveArrived = record.timestamp ?? .max <= repeatsUntil ?? .min
                 entries.append(entry)
             })
         for (partition, offset) in reached { reached[partition] = min(offset, end(partition)) }
@@ -221,7 +231,7 @@ final class TopicFeed {
             if let name = action.stated?.destination, !known.isEmpty, !known.contains(name) {
                 report(.unknownDestination(name))
             }
-            return DeliveryQueue.Entry(event, action, body: body, for: destination)
+            return DeliveryQueue.Entry(event, action, body: body, for: destination, writtenAt: record.timestamp)
         }
         if destination.withholds(event) { return nil }
         let sendsEvent = topics.events.contains(partition.topic) && destination.filter.accepts(event)

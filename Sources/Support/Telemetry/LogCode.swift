@@ -155,6 +155,8 @@ package enum LogCode: String, Sendable, CaseIterable {
     case destinationStarted = "destination_started"
     case destinationRemoved = "destination_removed"
     case destinationUnknown = "destination_unknown"
+    case messagesOrphaned = "messages_orphaned"
+    case messagesMoved = "messages_moved"
     case destinationBeginsTopic = "destination_begins_topic"
     case destinationPaused = "destination_paused"
     case destinationResumed = "destination_resumed"

@@ -79,9 +79,13 @@ final class DaemonProcess {
     /// Replaces the configuration file and reloads it, as `systemctl reload` does. Returns the error text if the reload
     /// was refused, and nil otherwise.
     func reload(_ yaml: String) throws -> String? {
-        _ = try folder.write(yaml, to: "rfmd.yaml")
-        let run = try Command.run(try Repository.binary(), ["reload", String(pid)])
+        let run = try runReload(yaml)
         return run.status == 0 && run.errorText.contains("has applied the configuration") ? nil : run.errorText
+    }
+
+    func runReload(_ yaml: String) throws -> Command {
+        _ = try folder.write(yaml, to: "rfmd.yaml")
+        return try Command.run(try Repository.binary(), ["reload", String(pid)])
     }
 
     func kill9() throws {

@@ -2,6 +2,7 @@
 import Foundation
 import Model
 import TestSupport
+import Worker
 
 final class DeliveryFixture {
     struct Status: Decodable {
@@ -113,6 +114,24 @@ final class DeliveryFixture {
 
     static func warning(_ number: Int, of customer: String) -> NewRecord {
         event(number, "rfm.churn.warning.raised.v1", customer, #""warning":"overdue","severity":"high""#)
+    }
+
+    /// Returns a `due` or `withdrawn` action event. `age` and `expiresIn` are in ms.
+    static func action(
+        _ type: String, _ customer: String, arm: String = "coupon", age: Int64 = 0, expiresIn: Int64 = 3_600_000
+    ) -> NewRecord {
+        let now = TrustedClock.systemClocks().real
+        let rest =
+            type == "due"
+            ? #""phase":"0a1b2c3d","with":{},"expires_at":"\#(CivilTime.text(now + expiresIn))""#
+            : #""reason":"ordered""#
+        return NewRecord(
+            customer,
+            """
+            {"specversion":"1.0","id":"\(type)-\(customer)","source":"/rfmd/test","type":"rfm.action.\(type).v1",\
+            "subject":"\(customer)","time":"\(CivilTime.text(now - age))","data":{"customer_id":"\(customer)",\
+            "playbook":"call","arm":"\(arm)","trial":"\(customer)",\(rest)}}
+            """)
     }
 
     private static func event(_ number: Int, _ type: String, _ customer: String, _ data: String) -> NewRecord {

@@ -30,9 +30,14 @@ extension DeliverCommand {
             return status
         }
         if isRunning { addSenderStates(to: &statuses) }
-        if invocation.flags.contains("json") { return printOut(DestinationStatus.json(statuses) + "\n") }
+        let orphans = QueueFolder.orphans(in: folder.path, configured: names)
+        if invocation.flags.contains("json") {
+            return printOut(DestinationStatus.json(statuses, orphans: orphans) + "\n")
+        }
+        let orphanLines = orphans.map { "\($0.destination): \($0.text)\n" }.joined()
         guard !statuses.isEmpty else {
-            return printOut("\(invocation.configPath) has no destinations. See docs/tasks/deliver-events.md.\n")
+            return printOut(
+                "\(invocation.configPath) has no destinations. See docs/tasks/deliver-events.md.\n\(orphanLines)")
         }
         let header = ["destination", "kind", "state"] + QueueCounts.all.map(\.name) + ["lag", "oldest"]
         let rows = statuses.map { status -> [String] in
@@ -45,7 +50,10 @@ extension DeliverCommand {
             if let reason = status.reason { printOut("\(status.name): \(ShellText.escaped(reason))\n") }
             if status.isFull { printOut("\(status.name): the queue is full, so newer events are waiting in Kafka\n") }
         }
-        if let gone = statuses.first(where: { $0.state == "gone" }) {
+        printOut(orphanLines)
+        if let orphan = orphans.first {
+            step("list the messages that wait for it", "list", orphan.destination).show()
+        } else if let gone = statuses.first(where: { $0.state == "gone" }) {
             step("resume the destination once its URL works again", "retry", gone.name).show()
         } else if statuses.contains(where: { ($0.counts?.refused ?? 0) + ($0.counts?.inDoubt ?? 0) > 0 }) {
             step("list the messages that were refused or are in doubt", "list").show()
@@ -68,16 +76,10 @@ extension DeliverCommand {
     }
 
     private func addSenderStates(to statuses: inout [DestinationStatus]) {
-        let address = configuration.settings.deliver.listen.value
-        var options = WebClient.Options(maxResponseBytes: 1 << 24)
-        options.timeoutMilliseconds = 5_000
-        let response = try? WebClient.response(
-            to: "http://\(address)/status", post: nil, header: nil, options, clock: TrustedClock.monotonic)
-        let document = Document()
-        (response?.body ?? []).withUnsafeBytes { json in
-            guard !json.isEmpty, let destinations = document.read(json)?.member("destinations") else {
-                return printError("The sender is running, but is not responding at \(address).\n")
-            }
+        var hasResponded = false
+        configuration.readSenderStatus { status in
+            guard let destinations = status.member("destinations") else { return }
+            hasResponded = true
             for index in statuses.indices {
                 let name = statuses[index].name
                 guard let node = destinations.children.first(where: { $0.text(of: "name") == name }) else {
@@ -96,6 +98,25 @@ extension DeliverCommand {
                         counts.children.first { $0.memberName == name }?.integer ?? 0)
                 }
             }
+        }
+        if !hasResponded {
+            printError(
+                "The sender is running, but is not responding at \(configuration.settings.deliver.listen.value).\n")
+        }
+    }
+}
+
+extension Configuration {
+    /// Calls `read` with the JSON of the running sender's /status, unless it does not respond.
+    func readSenderStatus(_ read: (Node) -> Void) {
+        var options = WebClient.Options(maxResponseBytes: 1 << 24)
+        options.timeoutMilliseconds = 5_000
+        let response = try? WebClient.response(
+            to: "http://\(settings.deliver.listen.value)/status", post: nil, header: nil, options,
+            clock: TrustedClock.monotonic)
+        let document = Document()
+        (response?.body ?? []).withUnsafeBytes { json in
+            if !json.isEmpty, let status = document.read(json) { read(status) }
         }
         withExtendedLifetime(document) {}
     }

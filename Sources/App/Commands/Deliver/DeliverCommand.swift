@@ -19,7 +19,8 @@ struct DeliverCommand {
         "test": ("NAME", 1...1, ["to"]), "sync": ("NAME", 1...1, []), "status": ("", 0...0, ["json"]),
         "list": ("[NAME]", 0...1, ["all", "json", "state", "since"]), "show": ("NAME NUMBER", 2...2, ["json"]),
         "retry": ("NAME [NUMBER...|--all]", 1...Int.max, ["all", "state", "since", "dry-run"]),
-        "discard": ("NAME NUMBER...|--all", 1...Int.max, ["all", "state", "since", "dry-run"]),
+        "discard": ("NAME NUMBER...|--all|--orphaned", 1...Int.max, ["all", "state", "since", "dry-run", "orphaned"]),
+        "move": ("OLD_NAME NEW_NAME", 2...2, []),
     ]
 
     static func run(_ invocation: Invocation) throws -> Int32 {
@@ -40,6 +41,8 @@ struct DeliverCommand {
         case "test": try command.test()
         case "sync": try command.sync()
         case "status": try command.status()
+        case "move": try command.move()
+        case "discard" where invocation.flags.contains("orphaned"): try command.discardOrphaned()
         default: try QueueReview(command).run(subcommand)
         }
         return ExitCode.success
@@ -53,7 +56,7 @@ struct DeliverCommand {
         }
         guard let subcommand = subcommands[name] else {
             throw invocation.usageError(
-                "unknown subcommand '\(name)': expected test, status, list, show, retry, discard or sync")
+                "unknown subcommand '\(name)': expected test, status, list, show, retry, discard, move or sync")
         }
         guard subcommand.count.contains(invocation.operands.count - 1) else {
             throw invocation.usageError(

@@ -58,7 +58,10 @@ struct QueueReview {
     }
 
     func run(_ subcommand: String) throws {
-        guard let name = invocation.operands.dropFirst().first else { return try list(command.names) }
+        guard let name = invocation.operands.dropFirst().first else {
+            let removed = QueueFolder.names(in: folder.path).filter { !command.names.contains($0) }
+            return try list(command.names + removed.sorted())
+        }
         // The queue of a removed destination can still be reviewed.
         guard command.names.contains(name) || (!name.contains("/") && (try? folder.existingQueue(name)) != nil) else {
             throw command.unknownDestination(name)
@@ -93,7 +96,8 @@ struct QueueReview {
         for name in names {
             do throws(TextFailure) {
                 guard let queue = try folder.existingQueue(name) else { continue }
-                try forEachMatch(in: queue, includesOpen: includesOpen) { message in
+                // Nothing sends the waiting messages of a removed destination, so they need a review too.
+                try forEachMatch(in: queue, includesOpen: includesOpen || !command.names.contains(name)) { message in
                     printOut((isJSON ? message.json(name, includesEvent: false) : message.line(name)) + "\n")
                     (count, first) = (count + 1, first ?? (name, message.number))
                 }
@@ -103,6 +107,7 @@ struct QueueReview {
                 hasFailed = true
             }
         }
+        command.configuration.printOrphanWarnings()
         if hasFailed { throw CommandExit(code: ExitCode.failure) }
         if !isJSON {
             let isUnfiltered = invocation.givenOptions.isDisjoint(with: ["all", "state", "since"])

@@ -44,6 +44,7 @@ struct StatusCommand {
         let status = try command.fetch()
         let isJSON = invocation.flags.contains("json")
         printOut(isJSON ? status.json : status.text(at: command.url, rows: .max))
+        configuration.printOrphanWarnings()
         let step =
             status.hasDeadLetters
             ? NextStep("see why records were rejected", invocation.suggestedCommand(["dlq", "list"]))

@@ -54,6 +54,7 @@ struct ValidateCommand {
                 configuration.destinationProblems(), note: "could not be checked, but 'rfmd deliver' needs it")
             let canReceive = report(configuration.receiveProblems(), note: "matters only to 'rfmd receive'")
             guard canDeliver && canReceive else { return ExitCode.configuration }
+            configuration.printOrphanWarnings()
             guard let edits = checkBrokers(configuration, invocation) else { return ExitCode.failure }
             // Scripts read the topics and ACLs from standard output. At a terminal they would bury the verdict.
             let showsRequirements = invocation.flags.contains("acls") || isatty(STDOUT_FILENO) != 1

@@ -8,11 +8,14 @@ struct DeliveryEndpoints {
     var statuses: [DestinationStatus]
     /// Whether every running destination has stored its starting offsets.
     var hasStartingOffsets: Bool
+    var orphans: [OrphanedMessages] = []
 
     func respond(_ request: HTTPRequest) -> HTTPResponse {
         switch request.path {
         case "/metrics": return HTTPResponse(200, metrics, type: MetricsText.contentType)
-        case "/status": return HTTPResponse(200, DestinationStatus.json(statuses) + "\n", type: "application/json")
+        case "/status":
+            return HTTPResponse(
+                200, DestinationStatus.json(statuses, orphans: orphans) + "\n", type: "application/json")
         case "/readyz", "/-/ready":
             let offsets = HealthCheck(
                 "offsets", hasStartingOffsets ? nil : "the starting offsets have not been fetched from Kafka yet")
@@ -82,6 +85,16 @@ struct DeliveryEndpoints {
         add("rfmd_deliver_last_loss_timestamp_seconds", .gauge, "When lost offsets were last detected.") {
             $0.lostAt.map { $0 / 1_000 }
         }
+        metrics.add(
+            "rfmd_deliver_orphaned_messages", .gauge, "Messages that wait for a destination that is not configured.",
+            orphans.map { (labels: [("destination", $0.destination)], value: Double($0.count)) })
+        metrics.add(
+            "rfmd_deliver_orphaned_expiry_timestamp_seconds", .gauge, "When the first action among them expires.",
+            orphans.compactMap { orphan in
+                orphan.expiry.map {
+                    (labels: [("destination", orphan.destination)], value: Double($0.lowerBound / 1_000))
+                }
+            })
         ProcessMetrics.now().add(to: &metrics)
         return metrics.text
     }

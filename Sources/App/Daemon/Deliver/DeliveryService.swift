@@ -44,6 +44,8 @@ package final class DeliveryService: Sendable {
     /// Follows the topic of erased customer ids. It is set only if erasure is configured.
     private let watch: ErasureWatch?
     private let versions: VersionsWatch
+    private let orphanWatch: OrphanWatch
+    private let actionsTopic: String
     private let hasBackups: Bool
     private let slots = Mutex<[Slot]>([])
 
@@ -73,6 +75,8 @@ package final class DeliveryService: Sendable {
         watch = configuration.erasure.map { ErasureWatch($0, folder: folder, logger) }
         hasBackups = configuration.settings.backup.folder != nil
         versions = VersionsWatch(configuration, client, logger)
+        orphanWatch = OrphanWatch(configuration, client, logger)
+        actionsTopic = configuration.outputs.actions
         apply(destinations)
         watch?.start(client, topic: configuration.outputs.erased)
     }
@@ -123,7 +127,7 @@ package final class DeliveryService: Sendable {
             new.append(slot)
         }
         for name in QueueFolder.names(in: folder) where !new.map(\.name).contains(name) {
-            let remedy = "if it was renamed, restore the name to send its queued and unread messages"
+            let remedy = "if it was renamed, restore the name, or pass its messages on with 'rfmd deliver move'"
             logger.log(
                 .notice, .destinationRemoved, "a destination was removed, but its queue is kept",
                 [("destination", name), ("file", DeliveryQueue.path(of: name, in: folder)), ("remedy", remedy)],
@@ -155,11 +159,17 @@ package final class DeliveryService: Sendable {
             if slot.isStopping, slot.running?.hasStopped == true { (slot.running, slot.isStopping) = (nil, false) }
             if slot.running == nil {
                 if slot.isRemoved { continue }
-                if TrustedClock.monotonic() >= slot.opensAt { start(&slot) }
+                if TrustedClock.monotonic() >= slot.opensAt && orphanWatch.release(slot.name) { start(&slot) }
             }
             next.append(slot)
         }
         slots.withLock { [next] in $0 = next }
+        // An orphan takes its arms' actions up to the time at which its feed first starts. By then, each destination
+        // that has taken an arm over must have started too, or an action would fall between the two.
+        guard hasStartingOffsets && !next.contains(where: \.isStopping) else { return }
+        var running: [String: DeliveryQueue] = [:]
+        for slot in next { running[slot.name] = (slot.running as? RunningDestination)?.queue }
+        orphanWatch.poll(owned: Set(next.map(\.name)), running: running)
     }
 
     private func start(_ slot: inout Slot) {
@@ -178,12 +188,21 @@ package final class DeliveryService: Sendable {
                     }, report: log.record)
             } else {
                 let queue = try DeliveryQueue(path, overwritesDeleted: watch != nil)
+                try queue.setOwner(destination)
+                var topics = slot.configured.topics
+                if topics.actions == nil, try queue.awaitsWithdrawals() {
+                    (topics.actions, topics.readsOnlyWithdrawals) = (actionsTopic, true)
+                }
                 let mayBePaused = try queue.wasRestored() || hasBackups
                 let readsLedger = destination.readsContactLedger || slot.configured.topics.actions != nil
                 slot.running = RunningDestination(
-                    destination, slot.configured.topics, queue, ports, erasures: erasures,
+                    destination, topics, queue, ports, erasures: erasures,
                     refusals: readsLedger ? versions.start(isRequired: mayBePaused) : nil,
-                    maySend: { [versions] in versions.isCurrent(destination) }, report: log.record)
+                    maySend: { [versions] in versions.isCurrent(destination) },
+                    report: { [orphanWatch] event in
+                        if case .unknownDestination(let name) = event { orphanWatch.expectActions(for: name, log) }
+                        log.record(event)
+                    })
             }
             slot.openingProblem = nil
             logger.notice(
@@ -229,13 +248,18 @@ package final class DeliveryService: Sendable {
         }
     }
 
-    package var statusJSON: String { DestinationStatus.json(statuses) }
+    var orphans: [OrphanedMessages] {
+        QueueFolder.orphans(in: folder, configured: slots.withLock { $0 }.filter { !$0.isRemoved }.map(\.name))
+    }
+
+    package var statusJSON: String { DestinationStatus.json(statuses, orphans: orphans) }
 
     /// Stops the destinations and waits until the outcomes of all in-flight requests are stored. It does not wait for
     /// the brokers.
     package func stop() {
         watch?.stop()
         versions.stop()
+        orphanWatch.stop()
         let running = slots.withLock { $0 }.compactMap(\.running)
         for destination in running { destination.requestStop() }
         let (clock, deadline) = (TrustedClock(), TrustedClock.monotonic() + DeliveryService.stopTimeout)

@@ -35,10 +35,18 @@ final class DestinationLog: Sendable {
                 .warning, .deliveryRecordSkipped, "skipping a record that is not an rfmd event",
                 [destination, ("topic", topic), ("offset", String(offset))], id: "unreadable \(name)")
         case .unknownDestination(let name):
-            let remedy = "add it and reload; a new one needs 'start: earliest', which also sends its earlier events"
+            let remedy = "add it and reload, or see 'rfmd deliver status'; its actions wait in a queue of that name"
             logger.log(
                 .warning, .destinationUnknown, "an action's destination is not in the sender's file",
                 [("destination", name), ("remedy", remedy)], id: "unknown \(name)")
+        case .orphaned(let messages):
+            logger.log(
+                .warning, .messagesOrphaned, "messages wait for a destination that is not configured",
+                [destination, ("reason", messages.problem), ("remedy", messages.remedy)], id: "orphaned \(name)")
+        case .moved(let count, let successor):
+            logger.notice(
+                .messagesMoved, "a removed destination's messages were moved",
+                [destination, ("to", successor), ("messages", String(count))])
         case .loadsTable(let reason):
             logger.notice(.tableLoading, "loading all profiles into a table", [destination, ("reason", reason)])
         case .rowSkipped(let partition, let offset):

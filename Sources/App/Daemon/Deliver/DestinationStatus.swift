@@ -26,7 +26,7 @@ package struct DestinationStatus: Sendable {
     /// Describes the state if it needs attention. Throttling is not a problem, because it ends on its own.
     var problem: String? { ["ok", "throttled"].contains(state) ? nil : state + (reason.map { ": \($0)" } ?? "") }
 
-    package static func json(_ statuses: [DestinationStatus]) -> String {
+    package static func json(_ statuses: [DestinationStatus], orphans: [OrphanedMessages]) -> String {
         let objects = statuses.map { status in
             let counts = QueueCounts.all.map { "\"\($0.name)\":\(status.counts?[keyPath: $0.count] ?? 0)" }
             let actions = status.actions.map {
@@ -43,7 +43,8 @@ package struct DestinationStatus: Sendable {
                 "is_full":\(status.isFull)\(ending)}
                 """
         }
-        return "{\"destinations\":[\(objects.joined(separator: ","))]}"
+        let orphaned = orphans.map(\.json).joined(separator: ",")
+        return "{\"destinations\":[\(objects.joined(separator: ","))],\"orphaned\":[\(orphaned)]}"
     }
 }
 

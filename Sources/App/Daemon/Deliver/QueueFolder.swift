@@ -7,6 +7,7 @@ import History
 import Model
 import Settings
 import TextIO
+import Worker
 
 package struct QueueFolder {
     package let path: String
@@ -30,11 +31,20 @@ package struct QueueFolder {
     }
 
     /// A queue is recognised by its lock file, because the folder may also hold other databases.
-    static func names(in folder: String) -> [String] {
+    package static func names(in folder: String) -> [String] {
         let files = Set(Files.names(inFolder: folder) ?? [])
         return files.filter { $0.hasSuffix(".db") && files.contains("\($0).lock") }.map {
             String($0.dropLast(".db".count))
         }
+    }
+
+    /// Sums up each queue that has messages but no configured destination. It leaves out a file that cannot be read,
+    /// which the sender's log and `rfmd deliver list` report.
+    package static func orphans(in folder: String, configured: [String]) -> [OrphanedMessages] {
+        let now = TrustedClock.systemClocks().real
+        return names(in: folder).filter { !configured.contains($0) }.sorted()
+            .compactMap { try? OrphanedMessages(of: $0, at: DeliveryQueue.path(of: $0, in: folder), now: now) }
+            .filter { $0.count > 0 }
     }
 
     /// Returns nil if the destination has no queue yet.

@@ -41,8 +41,9 @@ package final class SenderProcess {
         let server: HTTPServer
         do throws(HTTPFailure) {
             server = try HTTPServer(at: address) {
-                DeliveryEndpoints(statuses: service.statuses, hasStartingOffsets: service.hasStartingOffsets).respond(
-                    $0)
+                DeliveryEndpoints(
+                    statuses: service.statuses, hasStartingOffsets: service.hasStartingOffsets, orphans: service.orphans
+                ).respond($0)
             }
         } catch {
             service.stop()
@@ -84,7 +85,10 @@ package final class SenderProcess {
     }
 
     private func reload(for requester: pid_t) {
-        ReloadResponse.report(to: requester, logger) { try service?.reload(Configuration.load(configPath)) }
+        ReloadResponse.report(to: requester, logger) {
+            try service?.reload(Configuration.load(configPath))
+            return service?.orphans.map(\.text) ?? []
+        }
     }
 
     private func fail(_ text: String) -> Int32 {

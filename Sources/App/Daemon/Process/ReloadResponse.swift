@@ -6,18 +6,19 @@ import Telemetry
 
 /// The result of a reload, which the daemon reports to the process that sent it SIGHUP.
 package enum ReloadResponse {
-    /// The first line of the response to a successful reload. Each further line describes a change.
+    /// The first line of the response to a successful reload. Each further line describes a change, or is a warning.
     package static let applied = "taken"
+    package static let warningPrefix = "warning: "
     private static let maxBytes = 32_000
 
     package static func address(of process: pid_t) -> String { "@rfmd-reload-\(process)" }
 
-    /// Runs a reload that needs no broker, and logs and sends its result.
-    static func report(to process: pid_t, _ logger: Logger, _ reload: () throws -> Void) {
+    /// Runs a reload that needs no broker, and logs and sends its result. `reload` returns its warnings.
+    static func report(to process: pid_t, _ logger: Logger, _ reload: () throws -> [String]) {
         do {
-            try reload()
+            let warnings = try reload().map { warningPrefix + $0 }
             logger.notice(.configReloaded, "configuration reloaded")
-            send(applied, to: process)
+            send(([applied] + warnings).joined(separator: "\n"), to: process)
         } catch {
             let problems = (error as? SettingsProblems)?.problems.map(\.description).joined(separator: "\n")
             let text = problems ?? (error as? TextFailure)?.text ?? "\(error)"

@@ -25,7 +25,12 @@ package final class ReceiverProcess {
 
     package func run() throws(SettingsProblems) -> Int32 {
         // The signals must be blocked before any thread starts.
-        let signals = StopSignals { [self] in ReloadResponse.report(to: $0, logger) { _ = try load() } }
+        let signals = StopSignals { [self] requester in
+            ReloadResponse.report(to: requester, logger) {
+                _ = try load()
+                return []
+            }
+        }
         var code = ExitCode.configuration
         do {
             let configuration = try load()

@@ -67,7 +67,7 @@ extension SettingsLoader {
             guard case .mapping = item.content else { return nil }
             let name = section.required("name", at: section.location)
             if let name {
-                if name.value.wholeMatch(of: /[A-Za-z0-9_][A-Za-z0-9_-]{0,63}/) == nil {
+                if !DestinationSettings.isValid(name: name.value) {
                     section.problems.add(
                         at: name,
                         "expected up to 64 letters, digits, '-' and '_', not starting with '-', such as sales-chat")
@@ -150,4 +150,9 @@ extension Section {
     mutating func deferredSecrets(_ key: String) -> [DeferredSecret] {
         oneOrMore(key).compactMap { DeferredSecret($0, key: fullKey(key), problems) }
     }
+}
+
+extension DestinationSettings {
+    /// Whether a destination may have this name, which becomes the name of a file.
+    package static func isValid(name: String) -> Bool { name.wholeMatch(of: /[A-Za-z0-9_][A-Za-z0-9_-]{0,63}/) != nil }
 }

@@ -9,6 +9,15 @@ import Rules
 import Synchronization
 import Worker
 
+/// A customer whom a lookup has found. A portrait holds their attributes and tags, and here it includes their contacts.
+private struct Match {
+    var fields: PortraitFields
+    var portrait: Portrait
+    /// The customer's present id, if they were found by a former one.
+    var survivor: String?
+    var isBeingMerged: Bool
+}
+
 extension Cockpit {
     private static let maxContactIDs = 1_000
     /// The maximum shard lag, in ms, at which a missing customer is reported as unknown. If any shard was last caught
@@ -16,13 +25,17 @@ extension Cockpit {
     private static let maxContactLag: Int64 = 1_000
 
     func contacts(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
-        let ids = try Cockpit.ids(in: request.body)
+        let (ids, followsMerges) = try Cockpit.lookup(in: request.body)
         // Read the lag before the query, so that the results are at least as fresh as the lag indicates.
         let lags = shards.status.flatMap(\.shards).map { $0.journalLag(at: options.now()) }
         let lag = lags.contains(nil) ? nil : lags.compactMap(\.self).max()
-        let (found, metadata) = lookUp(ids) { fields, portrait in
+        let (found, openMerges, metadata) = lookUp(ids, resolvesFormerIDs: followsMerges) { match in
             let json = JSONWriter()
-            fields.write([.displayName, .contacts, .consents, .tags], of: portrait, to: json)
+            match.fields.write([.displayName, .contacts, .consents, .tags], of: match.portrait, to: json)
+            if followsMerges {
+                json.string("merged_into", match.survivor)
+                json.bool("being_merged", match.isBeingMerged)
+            }
             return json.out.array
         }
         if metadata.respondingShards == 0 { throw .noShardsAvailable(shards) }
@@ -32,6 +45,7 @@ extension Cockpit {
             metadata.write(to: json)
             json.bool("complete", isComplete)
             json.number("behind_ms", lag)
+            if followsMerges { json.number("open_merges", Int64(openMerges)) }
             json.array("customers") {
                 for id in ids {
                     guard let members = found[id] else { continue }
@@ -46,12 +60,15 @@ extension Cockpit {
         }
     }
 
-    /// Returns the ids in a request body, with duplicates removed.
-    private static func ids(in body: [UInt8]) throws(Problem) -> [[UInt8]] {
+    /// Returns the ids in a request body, with duplicates removed, and whether it asks to follow merges.
+    private static func lookup(in body: [UInt8]) throws(Problem) -> (ids: [[UInt8]], followsMerges: Bool) {
         let document = Document()
+        var followsMerges = false
         let ids: [[UInt8]]? = body.withUnsafeBytes { bytes in
-            guard let list = document.read(bytes)?.member("ids"), list.isArray, list.children.allSatisfy(\.isString)
+            guard let root = document.read(bytes), let list = root.member("ids"), list.isArray,
+                list.children.allSatisfy(\.isString)
             else { return nil }
+            followsMerges = root.member("follow_merges")?.asText == "true"
             return list.children.map { [UInt8]($0.bytes) }
         }
         guard let ids else { throw Problem(400, "the field 'ids' is required", "{\"ids\": [\"c7\", \"c8\"]}") }
@@ -59,36 +76,40 @@ extension Cockpit {
             throw Problem(400, "too many ids", "send at most \(maxContactIDs) ids in one request")
         }
         var seen = Set<[UInt8]>()
-        return ids.filter { seen.insert($0).inserted }
+        return (ids.filter { seen.insert($0).inserted }, followsMerges)
     }
 
     /// Returns the display name of each customer who has one. Returns nil if the user is not allowed to see contacts,
     /// or if the configuration declares none.
     func displayNames(of ids: [[UInt8]], _ rules: Ruleset, for principal: Principal) -> [[UInt8]: String]? {
         guard PortraitFields(rules, showsContacts: principal.canEdit).hasContacts else { return nil }
-        return lookUp(ids, resolvesFormerIDs: true) { $0.displayName($1) }.found
+        return lookUp(ids, resolvesFormerIDs: true) { $0.fields.displayName($0.portrait) }.found
     }
 
-    /// Calls `read` with the portrait of each customer with one of these ids. A portrait holds the customer's
-    /// attributes and tags, and here it includes their contacts. If `resolvesFormerIDs` is true, a merged id resolves
-    /// to the customer that it was merged into. Lookups for the sender must not resolve such ids, or the sender would
-    /// deliver the old id's outdated events to that customer.
+    /// Calls `read` for each customer with one of these ids. If `resolvesFormerIDs` is true, a merged id resolves to the
+    /// customer that it was merged into. `openMerges` counts the customers who are waiting for another id's state.
     private func lookUp<Value: Sendable>(
-        _ ids: [[UInt8]], resolvesFormerIDs: Bool = false,
-        _ read: @escaping @Sendable (PortraitFields, Portrait) -> Value?
-    ) -> (found: [[UInt8]: Value], metadata: QueryMetadata) {
+        _ ids: [[UInt8]], resolvesFormerIDs: Bool, _ read: @escaping @Sendable (Match) -> Value?
+    ) -> (found: [[UInt8]: Value], openMerges: Int, metadata: QueryMetadata) {
         let found = Mutex<[[UInt8]: Value]>([:])
+        let openMerges = Mutex(0)
         let metadata = shards.query { shard in
             let reader = CustomerReader(shard.engine)
             let fields = PortraitFields(reader.query.rules, showsContacts: true)
+            let suspended = shard.engine.suspendedCount
+            openMerges.withLock { $0 += suspended }
             for id in ids {
-                let ordinal =
-                    resolvesFormerIDs ? reader.ordinal(ofAnyID: id) : id.withUnsafeBytes { reader.ordinal(of: $0) }
-                guard let ordinal, let value = read(fields, reader.portrait(of: ordinal))
-                else { continue }
-                found.withLock { $0[id] = value }
+                guard let ordinal = reader.ordinal(ofAnyID: id) else { continue }
+                let survivor = reader.withID(ordinal) {
+                    $0.elementsEqual(id) ? nil : String(decoding: $0, as: UTF8.self)
+                }
+                if survivor != nil && !resolvesFormerIDs { continue }
+                let match = Match(
+                    fields: fields, portrait: reader.portrait(of: ordinal), survivor: survivor,
+                    isBeingMerged: reader.isBeingMerged(ordinal))
+                if let value = read(match) { found.withLock { $0[id] = value } }
             }
         }
-        return (found.withLock { $0 }, metadata)
+        return (found.withLock { $0 }, openMerges.withLock { $0 }, metadata)
     }
 }

@@ -35,6 +35,7 @@ function troubles(x) {
     away = x.parts.filter(s => s.state === 'away'),
     lost = x.rejected.reduce((sum, r) => sum + r.last_24h, 0),
     stuck = x.delivery?.destinations.filter(each => !['ok', 'throttled'].includes(each.state)) ?? [],
+    orphaned = x.delivery?.orphaned ?? [],
     full = d?.memory_limit_bytes && d.memory_bytes / d.memory_limit_bytes;
   return [
     d && !d.is_ready && ['unready', d.problems.join('; '), 'journalctl -u rfmd -n 50', {}],
@@ -60,6 +61,12 @@ function troubles(x) {
       { x: pct(full) },
     ],
     stuck.length && ['destinations', stuck.map(each => each.name).join(', '), null, { n: stuck.length }],
+    orphaned.length && [
+      'orphaned',
+      orphaned.map(each => each.name).join(', '),
+      null,
+      { n: orphaned.reduce((sum, each) => sum + each.messages, 0) },
+    ],
     isQuiet(x.minutes) && ['quiet', t('trouble.quiet.why'), 'rfmd status', {}],
     lost && ['rejected', t(isDemo() ? 'rejected.demo' : 'trouble.rejected.why'), null, { n: lost }],
   ].filter(Boolean);
@@ -173,9 +180,14 @@ const remedies = ({ name, state, counts, is_full }) => {
   ].filter(Boolean);
 };
 
+/** @type {(key: string, value: string) => HTMLElement} */
+const deliveryFact = (key, value) => h('div', {}, h('dt', { class: 'small' }, t(`delivery.${key}`)), h('dd', {}, value));
+
+/** @type {(text: string, line: ?string) => HTMLElement} What to do, with its command if there is one. */
+const remedy = (text, line) => h('div', {}, h('p', { class: 'small' }, text), line && command(line));
+
 function destination(d) {
-  const fact = (key, value = num(d.counts[key])) =>
-    h('div', {}, h('dt', { class: 'small' }, t(`delivery.${key}`)), h('dd', {}, value));
+  const fact = (key, value = num(d.counts[key])) => deliveryFact(key, value);
   return h(
     'div',
     { class: 'destination' },
@@ -195,14 +207,36 @@ function destination(d) {
       ['done', 'refused', 'in_doubt', 'lost'].map(key => fact(key)),
       ['expired', 'withdrawn'].filter(key => d.counts[key] > 0).map(key => fact(key)),
     ),
-    remedies(d).map(([key, text]) => h('div', {}, h('p', { class: 'small' }, t(`remedy.${key}`)), text && command(text))),
+    remedies(d).map(([key, text]) => remedy(t(`remedy.${key}`), text)),
   );
 }
 
-const destinations = ({ problem, destinations: all }) =>
+/**
+ * Shows the messages that wait for a destination that is no longer configured.
+ * @type {(queue: {name: string, messages: number, actions: number, first_expires_at: ?string, moves_to: ?string}) => HTMLElement}
+ */
+function orphan({ name, messages, actions, first_expires_at: expiry, moves_to: successor }) {
+  return h(
+    'div',
+    { class: 'destination' },
+    h('p', { class: 'tags' }, h('b', {}, name), h('span', { class: 'tag warned' }, t('delivery.orphaned'))),
+    h(
+      'dl',
+      {},
+      deliveryFact('waiting', num(messages)),
+      expiry ? [deliveryFact('actions', num(actions)), deliveryFact('expiry', `${day(expiry)} ${clock(expiry)}`)] : null,
+    ),
+    successor
+      ? remedy(t('remedy.moving', { name: successor }), null)
+      : remedy(t('remedy.move'), `rfmd deliver move ${name} NEW_NAME`),
+    remedy(t('remedy.discard'), `rfmd deliver discard ${name} --orphaned`),
+  );
+}
+
+const destinations = ({ problem, destinations: all, orphaned = [] }) =>
   card(
     { title: t('destinations'), note: t('destinations.note') },
-    problem ? h('p', { class: 'quiet-text' }, t('trouble.sender')) : all.map(destination),
+    problem ? h('p', { class: 'quiet-text' }, t('trouble.sender')) : [...orphaned.map(orphan), ...all.map(destination)],
   );
 
 const shards = x =>

@@ -15,7 +15,8 @@ struct DestinationsReport {
     func write(to json: JSONWriter) {
         let (document, body) = (Document(), Array(((try? status.get()) ?? "").utf8))
         body.withUnsafeBytes { body in
-            let list = document.read(body)?.member("destinations").flatMap { $0.isArray ? Array($0.children) : nil }
+            let root = document.read(body)
+            let list = root?.member("destinations").flatMap { $0.isArray ? Array($0.children) : nil }
             let destinations = list?.allSatisfy(DestinationsReport.isDestination) == true ? list : nil
             json.object("delivery") {
                 switch status {
@@ -24,6 +25,10 @@ struct DestinationsReport {
                     json.string("problem", destinations == nil ? "another program is listening at deliver.listen" : nil)
                 }
                 json.objects("destinations", destinations ?? []) { destination in write(destination, to: json) }
+                let orphans = root?.member("orphaned").flatMap { $0.isArray ? Array($0.children) : nil } ?? []
+                if destinations != nil && !orphans.isEmpty {
+                    json.objects("orphaned", orphans) { orphan in write(orphan: orphan, to: json) }
+                }
             }
         }
         withExtendedLifetime(document) {}
@@ -34,23 +39,33 @@ struct DestinationsReport {
             && counts.allSatisfy { node.member("counts")?.member($0)?.isNumber == true }
     }
 
-    private func write(_ destination: Node, to json: JSONWriter) {
-        func copyNumber(_ name: StaticString, of parent: Node?) {
-            json.measurement("\(name)", parent?.member(name).flatMap { $0.isNumber ? Double($0.asText) : nil })
+    private func write(orphan: Node, to json: JSONWriter) {
+        for name in ["name", "first_expires_at", "last_expires_at", "moves_to"] as [StaticString] {
+            json.string("\(name)", orphan.string(name))
         }
+        for name in ["messages", "actions"] as [StaticString] { json.copyNumber(name, of: orphan) }
+    }
+
+    private func write(_ destination: Node, to json: JSONWriter) {
         for name in ["name", "kind", "state", "reason"] as [StaticString] {
             json.string("\(name)", destination.member(name)?.text)
         }
         json.object("counts") {
-            for name in DestinationsReport.counts { copyNumber(name, of: destination.member("counts")) }
+            for name in DestinationsReport.counts { json.copyNumber(name, of: destination.member("counts")) }
             // A sender that has not been restarted since an upgrade does not report these two counts.
             for name in ["expired", "withdrawn"] as [StaticString]
             where destination.member("counts")?.member(name) != nil {
-                copyNumber(name, of: destination.member("counts"))
+                json.copyNumber(name, of: destination.member("counts"))
             }
         }
-        copyNumber("lag", of: destination)
-        copyNumber("oldest_seconds", of: destination)
+        json.copyNumber("lag", of: destination)
+        json.copyNumber("oldest_seconds", of: destination)
         json.bool("is_full", destination.member("is_full").map(\.asText) == "true")
+    }
+}
+
+extension JSONWriter {
+    fileprivate func copyNumber(_ name: StaticString, of parent: Node?) {
+        measurement("\(name)", parent?.member(name).flatMap { $0.isNumber ? Double($0.asText) : nil })
     }
 }

@@ -14,6 +14,8 @@ package struct ActionPolicy: Sendable, Equatable {
     }
 
     package var routes: Set<Route> = []
+    /// When the destination left the sender's file. The later actions of `routes` are not meant for it.
+    var routesEndAt: Int64?
     /// The names of all destinations in the sender's file. It is empty unless editing is on.
     package var knownDestinations: Set<String> = []
     /// The consent of each playbook that names its own.

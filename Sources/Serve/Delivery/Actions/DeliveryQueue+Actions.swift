@@ -13,8 +13,8 @@ package struct DeliveredActions: Sendable, Equatable {
 }
 
 extension DeliveryQueue {
-    /// The SQL that migrates a queue file from format 1 to format 2. A row in `actions` outlives its message, because a
-    /// withdrawal may still follow.
+    /// The SQL that migrates a queue file from format 1 to format 2. A row in `actions` outlives its message, so that
+    /// a repeat of the action is recognised.
     static let actionSchema = """
         ALTER TABLE counts ADD COLUMN expired DEFAULT 0;
         ALTER TABLE counts ADD COLUMN withdrawn DEFAULT 0;
@@ -45,7 +45,8 @@ extension DeliveryQueue {
 
     /// Records that a request with these messages is about to start. If any of them is a stale action, records nothing
     /// and returns false. This way, a withdrawal either prevents the request or can see that a request was made.
-    func beginRequest(with claims: [Claim], now: Int64) throws(DatabaseFailure) -> Bool {
+    /// `withdrawable` has the actions among them whose withdrawals the receiver would get.
+    func beginRequest(with claims: [Claim], withdrawable: [Message], now: Int64) throws(DatabaseFailure) -> Bool {
         let actions = claims.filter(\.isAction)
         if actions.isEmpty { return true }
         return try writing { database, _ throws(DatabaseFailure) in
@@ -54,6 +55,7 @@ extension DeliveryQueue {
                 if end ?? 0 <= now { return false }
             }
             try database.addRequests(1, to: actions)
+            for message in withdrawable { try database.noteSent(message) }
             return true
         }
     }
@@ -62,7 +64,10 @@ extension DeliveryQueue {
     func forgetRequest(with claims: [Claim]) throws(DatabaseFailure) {
         let actions = claims.filter(\.isAction)
         if actions.isEmpty { return }
-        try writing { database, _ throws(DatabaseFailure) in try database.addRequests(-1, to: actions) }
+        try writing { database, _ throws(DatabaseFailure) in
+            try database.addRequests(-1, to: actions)
+            for claim in actions { try database.forgetSent(claim) }
+        }
     }
 
     func hasStaleActions(at time: Int64) throws(DatabaseFailure) -> Bool {
@@ -78,20 +83,10 @@ extension DeliveryQueue {
                 .number(time), .number(Int64(DeliveryQueue.maxRemovedPerCall + inFlight.count))
             ) { (number: $0.number(0), isWithdrawn: $0.number(1) == DeliveryQueue.withdrawn) }
             stale.removeAll { inFlight.contains($0.number) }
-            var unblocked: [(customerHash: Int64, number: Int64)] = []
-            for (number, isWithdrawn) in stale {
-                var message: (state: MessageState?, customerHash: Int64) = (nil, 0)
-                try database.run("SELECT state, customer_hash FROM messages WHERE number = ?", .number(number)) {
-                    message = (MessageState(rawValue: $0.number(0)), $0.number(1))
-                }
-                try database.run("DELETE FROM actions WHERE number = ?", .number(number))
-                guard let state = message.state else { continue }
-                try database.run("DELETE FROM messages WHERE number = ?", .number(number))
-                counts[state] -= 1
-                if isWithdrawn { counts.withdrawn += 1 } else { counts.expired += 1 }
-                if state == .new || state == .ready { unblocked.append((message.customerHash, number)) }
+            let withdrawn = Set(stale.filter(\.isWithdrawn).map(\.number))
+            try database.removeActions(stale.map(\.number), &counts) {
+                withdrawn.contains($0) ? \.withdrawn : \.expired
             }
-            for (customerHash, number) in unblocked { try database.promoteNext(in: customerHash, after: number) }
             return Set(stale.map(\.number))
         }
     }
@@ -122,19 +117,34 @@ extension Database {
         if action.due != nil { return requests == nil }
         try run(
             "UPDATE actions SET expires_at = ? WHERE trial = ?", .number(DeliveryQueue.withdrawn), .text(action.trial))
-        return entry.message.sendsEvent && requests ?? 0 > 0
+        if action.isErased { try removeSentContact(ofTrial: action.trial) }
+        // `sent_actions` lacks the requests that an earlier release made, and those that a restore has forgotten.
+        let isFirst = try number("SELECT withdrawal IS NULL FROM sent_actions WHERE trial = ?", .text(action.trial))
+        return entry.message.sendsEvent && (isFirst.map { $0 == 1 } ?? (requests ?? 0 > 0))
     }
 
-    /// Records the action for the message that was just inserted.
-    func remember(_ action: OutputEvent.Action) throws(DatabaseFailure) {
-        guard let due = action.due else { return }
+    /// Records the action or the withdrawal in the message that was just inserted.
+    func remember(_ action: OutputEvent.Action, mayHaveArrived: Bool) throws(DatabaseFailure) {
+        guard let due = action.due else {
+            return try run(
+                "UPDATE sent_actions SET withdrawal = last_insert_rowid() WHERE trial = ?", .text(action.trial))
+        }
         try run(
-            "INSERT INTO actions VALUES (last_insert_rowid(), ?, ?, ?, ?, ?, 0)", .text(action.trial),
-            .text(action.route.playbook), .text(due.phase), .text(action.route.arm), .number(due.expiresAt))
+            "INSERT INTO actions VALUES (last_insert_rowid(), ?, ?, ?, ?, ?, ?)", .text(action.trial),
+            .text(action.route.playbook), .text(due.phase), .text(action.route.arm), .number(due.expiresAt),
+            .number(mayHaveArrived ? 1 : 0))
         // Start the count at zero, so that an arm whose requests all fail shows as undelivered.
         try run(
             "INSERT OR IGNORE INTO delivered VALUES (?, ?, ?, 0)", .text(action.route.playbook), .text(due.phase),
             .text(action.route.arm))
+    }
+
+    /// Forgets these actions, and deletes those that are still queued. `outcome` returns the count that each adds to.
+    func removeActions(
+        _ numbers: [Int64], _ counts: inout QueueCounts, outcome: (Int64) -> WritableKeyPath<QueueCounts, Int64>
+    ) throws(DatabaseFailure) {
+        for number in numbers { try run("DELETE FROM actions WHERE number = ?", .number(number)) }
+        try removeMessages(numbers, &counts) { number, _ in outcome(number) }
     }
 
     func countDelivered(_ claim: Claim) throws(DatabaseFailure) {
@@ -157,9 +167,12 @@ extension DeliveryQueue.Entry {
     /// Creates the entry for an action or a withdrawal. Returns nil for an action whose arm is routed to another
     /// destination. A withdrawal always applies, because its arm may have been routed here when the action was queued.
     /// Consent is not checked, because the daemon has already checked it.
-    init?(_ event: OutputEvent, _ action: OutputEvent.Action, body: [UInt8], for destination: Destination) {
+    init?(
+        _ event: OutputEvent, _ action: OutputEvent.Action, body: [UInt8], for destination: Destination,
+        writtenAt: Int64? = nil
+    ) {
         let isDue = action.due != nil
-        if isDue && !destination.receives(action) { return nil }
-        self.init(event, body: body, sendsEvent: isDue || destination.kind == .webhook && !action.isErased)
+        if isDue && !destination.receives(action, writtenAt: writtenAt ?? event.time) { return nil }
+        self.init(event, body: body, sendsEvent: isDue || destination.kind == .webhook)
     }
 }

@@ -6,15 +6,26 @@ import Model
 import Worker
 
 package struct ContactLookup {
+    package struct Customer {
+        package var contact: Secret?
+        package var consents: [String: Bool]?
+        /// Whether the id was merged into another customer, whose contact and consents these are.
+        var isFormerID = false
+        /// Whether another id's state is on its way to the customer.
+        var isBeingMerged = false
+    }
+
     package struct Answer {
         /// The cockpit's lag, in ms. The response reflects everything that the daemon had committed up to this long
         /// ago.
         package var behind: Int64
         /// The result for each customer that the cockpit either found or confirmed does not exist. Ids are bytes,
         /// because `String` treats differently composed accents as equal.
-        package var customers: [[UInt8]: (contact: Secret?, consents: [String: Bool]?)] = [:]
+        package var customers: [[UInt8]: Customer] = [:]
         /// The ids in `customers` that do not exist.
         var unknown: Set<[UInt8]> = []
+        /// Whether any merge is open. No shard knows its old id meanwhile.
+        var hasOpenMerges = false
     }
 
     /// The name of the contact attribute to look up, such as `email`.
@@ -33,7 +44,8 @@ package struct ContactLookup {
 
     /// Looks up the customers' contacts. The cockpit accepts at most 1,000 ids per call. No error contains a contact.
     package func answer(for customers: [String]) throws(TextFailure) -> Answer {
-        let (status, body) = try post(Array(#"{"ids":[\#(customers.map(\.quotedJSON).joined(separator: ","))]}"#.utf8))
+        let ids = customers.map(\.quotedJSON).joined(separator: ",")
+        let (status, body) = try post(Array(#"{"ids":[\#(ids)],"follow_merges":true}"#.utf8))
         let loading = TextFailure(text: "the cockpit is loading")
         if status == 503 { throw loading }
         guard status == 200 else { throw TextFailure(text: "the cockpit responded with HTTP \(status)") }
@@ -51,7 +63,8 @@ package struct ContactLookup {
             }
             var answer = Answer(behind: max(0, behind))
             answer.unknown = Set(unknown.children.map { Array($0.bytes) })
-            for id in answer.unknown { answer.customers[id] = (nil, nil) }
+            for id in answer.unknown { answer.customers[id] = Customer() }
+            answer.hasOpenMerges = root.integer("open_merges") ?? 0 > 0
             for customer in found.children {
                 guard let id = customer.member("customer_id"),
                     let contact = customer.member("contacts")?.children.first(where: {
@@ -61,8 +74,10 @@ package struct ContactLookup {
                     return .failure(
                         TextFailure(text: "the cockpit has no contact '\(attribute)' defined; reload the daemon"))
                 }
-                let value = contact.isString ? Secret(contact.asText) : nil
-                answer.customers[Array(id.bytes)] = (value, customer.consents)
+                answer.customers[Array(id.bytes)] = Customer(
+                    contact: contact.isString ? Secret(contact.asText) : nil, consents: customer.consents,
+                    isFormerID: customer.member("merged_into")?.isString == true,
+                    isBeingMerged: customer.member("being_merged")?.asText == "true")
             }
             return .success(answer)
         }.get()

@@ -14,6 +14,7 @@ extension DeliveryQueue {
         -> Bool
     {
         if erasures.list.isEmpty && erasures.readAt != nil { return true }
+        try removeSentContacts(erasures)
         var (last, hasMore, isComplete) = (Int64(0), true, true)
         let document = Document()
         while hasMore {
@@ -25,13 +26,16 @@ extension DeliveryQueue {
                 ) { row in
                     (last, rows) = (row.number(0), rows + 1)
                     let (customer, queuedAt) = (row.bytes(1), row.number(3))
-                    let ruling: KnownErasures.Ruling
-                    if row.text(2) == EventType.erased.rawValue {
-                        ruling = erasures.isOverdue(customer: customer, queuedAt: queuedAt, now: now) ? .drop : .keep
-                    } else {
+                    let type = EventType(rawValue: row.text(2))
+                    var ruling = KnownErasures.Ruling.drop
+                    if type != .erased {
                         ruling = erasures.ruling(customer: customer, queuedAt: queuedAt, now: now) {
                             OutputEvent.time(of: row.bytes(4), document)
                         }
+                    }
+                    let outlivesErasure = type == .erased || type == .actionWithdrawn
+                    if outlivesErasure && !erasures.isOverdue(customer: customer, queuedAt: queuedAt, now: now) {
+                        return
                     }
                     if ruling == .keep { return }
                     if ruling == .drop && !held.contains(last) { numbers.append(last) } else { isComplete = false }
@@ -43,24 +47,15 @@ extension DeliveryQueue {
         return isComplete
     }
 
-    /// Deletes these messages. An event that announces an erasure is counted as expired, and any other message as
-    /// discarded.
+    /// Deletes these messages. One that was meant to outlive the erasure is counted as expired, and any other message
+    /// as discarded.
     func removeErased(_ numbers: [Int64]) throws(DatabaseFailure) {
         if numbers.isEmpty { return }
+        let outliving = [EventType.erased, .actionWithdrawn].map(\.rawValue)
         try writing { database, counts throws(DatabaseFailure) in
-            var unblocked: [(customerHash: Int64, number: Int64)] = []
-            for number in numbers {
-                var message: (state: MessageState?, customerHash: Int64, type: String) = (nil, 0, "")
-                try database.run("SELECT state, customer_hash, type FROM messages WHERE number = ?", .number(number)) {
-                    message = (MessageState(rawValue: $0.number(0)), $0.number(1), $0.text(2))
-                }
-                guard let state = message.state else { continue }
-                try database.run("DELETE FROM messages WHERE number = ?", .number(number))
-                counts[state] -= 1
-                if message.type == EventType.erased.rawValue { counts.expired += 1 } else { counts.discarded += 1 }
-                if state == .new || state == .ready { unblocked.append((message.customerHash, number)) }
+            try database.removeMessages(numbers, &counts) { _, type in
+                outliving.contains(type) ? \.expired : \.discarded
             }
-            for (customerHash, number) in unblocked { try database.promoteNext(in: customerHash, after: number) }
         }
     }
 

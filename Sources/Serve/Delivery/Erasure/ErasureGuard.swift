@@ -41,16 +41,20 @@ struct ErasureGuard {
         -> ContactResolver.Resolution
     {
         var (result, erased) = (ContactResolver.Resolution(), [Int64]())
-        for item in messages {
+        for var item in messages {
             let claim = item.claim
             let ruling: KnownErasures.Ruling =
-                claim.isErasedEvent
+                claim.outlivesErasure
                 ? .keep
                 : known.ruling(customer: claim.customer, queuedAt: claim.queuedAt, now: now) {
                     OutputEvent.time(of: item.message.body, Document())
                 }
             switch ruling {
             case .keep: result.ready.append(item)
+            case .drop where claim.isWithdrawal, .wait where claim.isWithdrawal:
+                // Without the withdrawal, the receiver would go on to contact the erased person.
+                (item.claim.outlivesErasure, item.message.contact) = (true, nil)
+                result.ready.append(item)
             case .drop: erased.append(claim.number)
             case .wait:
                 let reason = "the customer was erased; checking whether they have become active again"

@@ -39,8 +39,9 @@ package struct KnownErasures: Sendable {
         return erasure.returnedAt != nil || queuedAt < readAt ?? .min || queuedAt > now ? .drop : .wait
     }
 
-    /// Whether the sender must give up on an event that announces an erasure. The event contains the id, so it is
-    /// dropped `3 * policy.period` before the erasure deadline. That leaves time to scrub it from the file.
+    /// Whether the sender must give up on an event that announces an erasure, or on an erased customer's withdrawal. Both
+    /// contain the id, so they are dropped `3 * policy.period` before the erasure deadline. That leaves time to scrub
+    /// them from the file.
     func isOverdue(customer: [UInt8], queuedAt: Int64, now: Int64) -> Bool {
         now - min(queuedAt, list[customer]?.erasedAt ?? .max) >= policy.within - 3 * policy.period
     }

@@ -17,8 +17,11 @@ package struct Message: Sendable {
     package var updatesProfile = false
     /// Whether an earlier attempt is on record.
     package var isRepeat = false
-    /// The customer's contact, such as an email address, once the sender has looked it up. It is never stored.
+    /// The customer's contact, such as an email address, once the sender has looked it up. Only the contact of a
+    /// webhook's action is stored, for its withdrawal.
     package var contact: Secret?
+    /// The name of the attribute that `contact` came from.
+    package var contactAttribute: String?
 
     package init(number: Int64, id: String, body: [UInt8]) { (self.number, self.id, self.body) = (number, id, body) }
 

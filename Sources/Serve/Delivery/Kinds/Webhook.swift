@@ -34,7 +34,7 @@ package enum Webhook: EventKind {
     /// member of `data`.
     private static func body(of message: Message, to destination: Destination) -> [UInt8] {
         // Quotes inside a string are escaped, so the first match is the member's name.
-        guard let contact = message.contact, let attribute = destination.contact?.attribute,
+        guard let contact = message.contact, let attribute = message.contactAttribute ?? destination.contact?.attribute,
             let name = message.body.firstRange(of: #""data":"#.utf8),
             let brace = message.body[name.upperBound...].firstIndex(of: UInt8(ascii: "{"))
         else { return message.body }

@@ -15,7 +15,7 @@ extension DeliveryQueue {
 
     /// Records that this file is an old copy, so that the receiver may already have any event from before `now`.
     package func noteRestore(deduplicates: Bool, now: Int64) throws(DatabaseFailure) {
-        if !deduplicates { try set(.inDoubtUntil, to: now) }
+        try set(deduplicates ? .repeatsUntil : .inDoubtUntil, to: now)
         try writing { database, counts throws(DatabaseFailure) in
             try database.execute("UPDATE actions SET requests = requests + 1")
             if deduplicates { return }

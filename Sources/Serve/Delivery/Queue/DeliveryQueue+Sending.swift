@@ -14,8 +14,12 @@ struct Claim: Sendable {
     /// expire or be withdrawn. This is false for the withdrawal itself.
     var isAction = false
     var queuedAt: Int64 = 0
-    var isErasedEvent = false
+    /// Whether the message is sent although its customer is erased: the event that says so, or a withdrawal.
+    var outlivesErasure = false
     var customer: [UInt8] = []
+    var isWithdrawal = false
+    /// Whether an earlier request with the action has fixed the message's contact, or that it has none.
+    var hasSentContact = false
 }
 
 /// The outcome of an attempt to send a message.
@@ -37,6 +41,8 @@ extension DeliveryQueue {
     /// The maximum number of new messages that one call marks as blocked behind an earlier message for the same
     /// customer. This bounds the call's duration.
     private static let maxBlockedPerCall = 20_000
+    /// How long a digest waits for related events, in ms.
+    private static let gatheringTime: Int64 = 30_000
 
     static func claimed(_ row: Database.Row) -> Claimed {
         var message = Message(number: row.number(0), id: row.text(5), body: row.bytes(6))
@@ -46,7 +52,8 @@ extension DeliveryQueue {
         let claim = Claim(
             number: message.number, customerHash: row.number(1), attempts: row.number(2), state: .ready,
             isAction: type == EventType.actionDue.rawValue, queuedAt: row.number(8),
-            isErasedEvent: type == EventType.erased.rawValue, customer: row.bytes(9))
+            outlivesErasure: type == EventType.erased.rawValue, customer: row.bytes(9),
+            isWithdrawal: type == EventType.actionWithdrawn.rawValue)
         return (claim, message)
     }
 
@@ -142,6 +149,15 @@ extension DeliveryQueue {
         try number(
             "SELECT queued_at FROM messages INDEXED BY open WHERE state < 3 AND type != ? AND number BETWEEN ? AND ? ORDER BY number LIMIT 1",
             .text(EventType.actionDue.rawValue), .number(numbers.lowerBound), .number(numbers.upperBound))
+    }
+
+    /// Whether a chat's oldest message has waited long enough for related ones, and the interval since its `last`
+    /// digest has passed.
+    func isDigestDue(to chat: Destination, oldest: Int64, last: Fact, now: Int64) throws(DatabaseFailure) -> Bool {
+        // A stored time may be in the future if the clock was set back.
+        func hasPassed(_ delay: Int64, since start: Int64) -> Bool { start > now + delay || now - start >= delay }
+        guard hasPassed(min(Self.gatheringTime, chat.digestInterval), since: oldest) else { return false }
+        return hasPassed(chat.digestInterval, since: try value(of: last) ?? 0)
     }
 
     /// Records on disk that these messages are about to be sent, so that a crash leaves them in doubt.

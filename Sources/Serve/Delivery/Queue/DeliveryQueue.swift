@@ -18,6 +18,8 @@ package final class DeliveryQueue: StatementRunner, Sendable {
         /// never queued itself.
         var action: OutputEvent.Action?
         var isInDoubt = false
+        /// Whether a receiver that deduplicates may have got the message before the queue was restored.
+        var mayHaveArrived = false
 
         package init(_ event: OutputEvent, body: [UInt8], sendsEvent: Bool = true, updatesProfile: Bool = false) {
             (message, type, customer) = (Message(number: 0, id: event.id, body: body), event.type, event.customer ?? "")
@@ -82,10 +84,10 @@ package final class DeliveryQueue: StatementRunner, Sendable {
         try database.execute(
             "PRAGMA journal_size_limit = 67108864; PRAGMA wal_autocheckpoint = 2048; PRAGMA secure_delete = FAST")
         if overwritesDeleted { try database.execute("PRAGMA secure_delete = ON") }
-        if try database.number("PRAGMA user_version") ?? 0 < 1 {
-            try database.prepareSchema(schema, version: 1, purpose: "queued messages")
-        }
-        try database.prepareSchema(actionSchema, version: 2, purpose: "queued messages")
+        let format = try database.number("PRAGMA user_version") ?? 0
+        if format < 1 { try database.prepareSchema(schema, version: 1, purpose: "queued messages") }
+        if format < 2 { try database.prepareSchema(actionSchema, version: 2, purpose: "queued messages") }
+        try database.prepareSchema(sentActionSchema + ownerSchema, version: 3, purpose: "queued messages")
         // Earlier releases ignore this table, so it needs no new format.
         try database.execute(
             "CREATE TABLE IF NOT EXISTS restored_offsets (topic, partition, next, PRIMARY KEY (topic, partition))")
@@ -176,7 +178,7 @@ package final class DeliveryQueue: StatementRunner, Sendable {
                     .number(message.updatesProfile ? 1 : 0), entry.isInDoubt ? .text(Self.restoredReason) : .none,
                     .text(message.id), .text(entry.type), .text(entry.customer), .bytes(message.body))
                 counts[state] += 1
-                if let action = entry.action { try database.remember(action) }
+                if let action = entry.action { try database.remember(action, mayHaveArrived: entry.mayHaveArrived) }
                 queuedCount += 1
             }
             try database.store(offsets, in: "offsets")
@@ -238,6 +240,8 @@ package final class DeliveryQueue: StatementRunner, Sendable {
         case vacuumedAt = "vacuumed_at"
         /// Records up to this timestamp may have been sent before the file was restored.
         case inDoubtUntil = "in_doubt_until"
+        /// The same for a receiver that deduplicates, which gets those records again.
+        case repeatsUntil = "repeats_until"
     }
 
     package func value(of fact: Fact) throws(DatabaseFailure) -> Int64? {
@@ -275,6 +279,26 @@ extension Database {
             }
         }
         return counts
+    }
+
+    /// Deletes those of the messages that exist, and unblocks their successors. `outcome` returns the count that a
+    /// message adds to, given its number and type.
+    func removeMessages(
+        _ numbers: [Int64], _ counts: inout QueueCounts,
+        outcome: (Int64, String) -> WritableKeyPath<QueueCounts, Int64>
+    ) throws(DatabaseFailure) {
+        var unblocked: [(customerHash: Int64, number: Int64)] = []
+        for number in numbers {
+            let found = try rows("SELECT state, customer_hash, type FROM messages WHERE number = ?", .number(number)) {
+                (state: MessageState(rawValue: $0.number(0)), customerHash: $0.number(1), type: $0.text(2))
+            }
+            guard let message = found.first, let state = message.state else { continue }
+            try run("DELETE FROM messages WHERE number = ?", .number(number))
+            counts[state] -= 1
+            counts[keyPath: outcome(number, message.type)] += 1
+            if state == .new || state == .ready { unblocked.append((message.customerHash, number)) }
+        }
+        for (customerHash, number) in unblocked { try promoteNext(in: customerHash, after: number) }
     }
 
     /// Unblocks a customer's first open message, provided that its number is greater than `after`.

@@ -25,7 +25,10 @@ final class Sender {
         var contacts: [Secret]
     }
 
-    private typealias Prepared = (request: WebPool.Request, claims: [Claim], isRepeatable: Bool, contacts: [Secret])
+    /// A request that is about to start. `contacts` are those that it contains.
+    private typealias Prepared = (
+        request: WebPool.Request, claims: [Claim], isRepeatable: Bool, contacts: [Secret], withdrawable: [Message]
+    )
 
     private let destination: Destination
     /// Exactly one of these is set.
@@ -71,8 +74,6 @@ final class Sender {
     private static let storeInterval: Int64 = 50
     /// The maximum time between polls of the queue, in ms.
     private static let idleInterval: Int64 = 250
-    /// How long a digest waits for related events, in ms.
-    private static let gatheringTime: Int64 = 30_000
     /// The maximum number of events in one digest.
     private static let digestSize: Int = 200_000
     /// How long a looked-up contact stays valid, in ms. If a message waits longer, its contact is looked up again.
@@ -234,8 +235,8 @@ final class Sender {
         if let eventKind { next = try nextBatch(eventKind) }
         if let chatKind { next = try nextDigest(chatKind) }
         if let chatKind, next == nil { next = try nextActionDigest(chatKind) }
-        guard let (request, waiting, isRepeatable, contacts) = next else { return false }
-        guard try queue.beginRequest(with: waiting, now: now()) else {
+        guard let (request, waiting, isRepeatable, contacts, withdrawable) = next else { return false }
+        guard try queue.beginRequest(with: waiting, withdrawable: withdrawable, now: now()) else {
             // The request's other messages are taken from the queue again.
             for claim in waiting { held[claim.number] = nil }
             try removeStaleActions()
@@ -266,7 +267,7 @@ final class Sender {
             try store()
             let limit = isProbe ? 1 : max(batchLimit, Sender.bufferSize) - buffer.count
             var more = try queue.ready(now: now(), limit: limit, except: held, prefersUntried: isProbe)
-            more = try withoutErased(more)
+            more = try withoutErased(try queue.addingSentContacts(to: more))
             if let resolution = resolver?.resolve(more, now: now()) {
                 if buffer.isEmpty { lookedUpAt = now() }
                 for (claim, _) in resolution.outcomes { held[claim.number] = claim.customerHash }
@@ -290,13 +291,15 @@ final class Sender {
             let taken = Set(included)
             buffer = (offered.indices.filter { !taken.contains($0) }.map { offered[$0] } + buffer)[...]
         }
+        let sent = included.map { offered[$0] }
         // Setting a profile's properties twice does no harm.
-        let isRepeatable = traits.deduplicatesEvents || !included.contains { offered[$0].message.sendsEvent }
-        var contacts: [Secret] = resolver == nil ? [] : included.compactMap { offered[$0].message.contact }
+        let isRepeatable = traits.deduplicatesEvents || !sent.contains(where: \.message.sendsEvent)
+        var contacts = sent.compactMap(\.message.contact)
         // The receiver's response may be logged, and an erased id must not appear in the log.
         let first = offered[0].claim
-        if first.isErasedEvent { contacts.append(Secret(String(decoding: first.customer, as: UTF8.self))) }
-        return (request, included.map { offered[$0].claim }, isRepeatable, contacts)
+        if first.outlivesErasure { contacts.append(Secret(String(decoding: first.customer, as: UTF8.self))) }
+        let withdrawable = destination.kind == .webhook ? sent.filter(\.claim.isAction).map(\.message) : []
+        return (request, sent.map(\.claim), isRepeatable, contacts, withdrawable)
     }
 
     /// Whether more messages may be taken from the queue now. A contact lookup blocks the thread, so unrepeatable
@@ -308,23 +311,14 @@ final class Sender {
 
     private var hasUnrepeatableFlight: Bool { flights.values.contains { $0.claims[0].state == .sending } }
 
-    /// Whether the oldest message has waited long enough for related ones, and the interval since the last digest has
-    /// passed.
-    private func isDigestDue(oldest: Int64, last: DeliveryQueue.Fact) throws(DatabaseFailure) -> Bool {
-        let time = now()
-        // A stored time may be in the future if the clock was set back.
-        func hasPassed(_ delay: Int64, since start: Int64) -> Bool { start > time + delay || time - start >= delay }
-        guard hasPassed(min(Sender.gatheringTime, destination.digestInterval), since: oldest) else { return false }
-        return hasPassed(destination.digestInterval, since: try queue.value(of: last) ?? 0)
-    }
-
     private func nextActionDigest(_ chat: any ChatKind.Type) throws(DatabaseFailure) -> Prepared? {
         let found = try queue.dueActions(now: now(), limit: ChatDigest.maxActions + 1)
         var due = try withoutErased(found)
         let suspects = due.filter { rejections.suspects($0.claim, now: now()) }
         if !suspects.isEmpty { due = suspects }
         guard let oldest = due.first?.claim.queuedAt,
-            try isDigestDue(oldest: oldest, last: .lastActionDigestAt) || !suspects.isEmpty
+            try queue.isDigestDue(to: destination, oldest: oldest, last: .lastActionDigestAt, now: now())
+                || !suspects.isEmpty
         else { return nil }
         let document = Document()
         let actions = try sendable(due).prefix(ChatDigest.maxActions).compactMap { claim, message in
@@ -335,7 +329,7 @@ final class Sender {
         let digest = ChatDigest(actions: actions.map(\.event), names: names, for: destination)
         let claims = actions.prefix(digest.actionLines.count).map(\.claim)
         hasMoreActions = claims.count < found.count
-        return (chat.request(for: digest, to: destination, now: now()), claims, false, Array(names.values))
+        return (chat.request(for: digest, to: destination, now: now()), claims, false, Array(names.values), [])
     }
 
     private func nextDigest(_ chat: any ChatKind.Type) throws(DatabaseFailure) -> Prepared? {
@@ -347,7 +341,7 @@ final class Sender {
         let isRetry = now() >= retryAt
         let numbers = isRetry ? 0...lastRejected : lastRejected + 1...Int64.max
         guard let oldest = try queue.oldestEventQueuedAt(in: numbers),
-            try isDigestDue(oldest: oldest, last: .lastDigestAt) || isRetry
+            try queue.isDigestDue(to: destination, oldest: oldest, last: .lastDigestAt, now: now()) || isRetry
         else { return nil }
         try sweep()
         var digest = ChatDigest()
@@ -366,7 +360,7 @@ final class Sender {
             return nil
         }
         if let resolver { digest.names = resolver.names(of: digest.listedCustomers) }
-        return (chat.request(for: digest, to: destination, now: now()), claims, false, Array(digest.names.values))
+        return (chat.request(for: digest, to: destination, now: now()), claims, false, Array(digest.names.values), [])
     }
 
     // MARK: Responses
