@@ -29,7 +29,8 @@ import Testing
             destinations: [{ name: erp, kind: slack, url: "https://127.0.0.1:1/hook" }]
             """, to: "rfmd.yaml")
         let binary = try Repository.binary()
-        let child = try BackgroundProcess(binary, [service, "--config", config], environment: [:], log: folder.url("log"))
+        let child = try BackgroundProcess(
+            binary, [service, "--config", config], environment: [:], log: folder.url("log"))
         defer {
             child.signal(SIGKILL)
             child.process.pollUntilExit()

@@ -7,7 +7,7 @@ import Worker
 
 @Suite struct RepairChoiceTests {
     private static let night: Int64 = 1_772_334_000_000
-    private let whole = RepairChoice.Rehearsal.planned(time: night, losses: [], doubts: [])
+    private let whole = RepairChoice.Rehearsal.planned(time: night, losses: [], hasDoubts: false)
     private var choice = RepairChoice(commands: OperatorCommands(), bootstrap: "b:9092", group: "g", sessionSeconds: 46)
 
     private func command(_ loss: Loss, _ rehearsal: RepairChoice.Rehearsal = .nothingToRestore) -> String {
@@ -17,8 +17,8 @@ import Worker
     @Test(arguments: [Loss.shard, .source, .topic]) mutating func aCopyIsAlwaysRestored(loss: Loss) {
         (choice.hasBackup, choice.hasErasure) = (true, true)
         #expect(command(loss, whole) == "rfmd restore")
-        #expect(command(loss, .planned(time: 0, losses: [], doubts: ["t: some"])) == "rfmd restore")
-        #expect(command(loss, .planned(time: 0, losses: ["t: some"], doubts: [])) == "rfmd restore --accept-loss")
+        #expect(command(loss, .planned(time: 0, losses: [], hasDoubts: true)) == "rfmd restore")
+        #expect(command(loss, .planned(time: 0, losses: ["t: some"], hasDoubts: false)) == "rfmd restore --accept-loss")
         // A plan that cannot be made is no reason to give up the copy.
         #expect(command(loss, .failed("denied")) == "rfmd restore")
     }
@@ -26,8 +26,10 @@ import Worker
     @Test func theCostSaysWhatThePlanLacks() {
         func cost(_ rehearsal: RepairChoice.Rehearsal) -> String { choice.repair(of: .topic) { rehearsal }.cost }
         #expect(cost(whole).hasPrefix("This restores the state of 2026-03-01T03:00:00.000Z, and loses no record"))
-        #expect(cost(.planned(time: 0, losses: ["a", "b"], doubts: [])).contains("and loses: a; b."))
-        #expect(cost(.planned(time: 0, losses: [], doubts: ["c"])).contains("and may lose: c."))
+        #expect(cost(.planned(time: 0, losses: ["a", "b"], hasDoubts: false)).contains("and accepts this loss: a; b."))
+        #expect(
+            cost(.planned(time: 0, losses: [], hasDoubts: true)).contains(
+                "and loses whatever only the lost topics held."))
         #expect(cost(.failed("denied")).contains("could not check what it lacks: denied."))
         #expect(cost(.nothingToRestore).contains("if you keep one elsewhere, run 'rfmd restore FILE'"))
     }

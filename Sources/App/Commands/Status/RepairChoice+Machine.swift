@@ -1,5 +1,6 @@
 // Looks at this machine and at the brokers for what a `RepairChoice` needs to know.
 import Backup
+import Codec
 import Config
 import Daemon
 import Model
@@ -29,8 +30,9 @@ extension RepairChoice {
     private static func rehearse(_ configuration: Configuration) -> Rehearsal {
         do {
             guard let plan = try RestoreCommand.rehearse(configuration) else { return .nothingToRestore }
-            let unreadable = plan.unreadable.isEmpty ? [] : ["what rfmd wrote to the lost topics since then"]
-            return .planned(time: plan.backup.time, losses: plan.losses, doubts: plan.doubts + unreadable)
+            // Shards that come from snapshots are newer than the backup.
+            let time = plan.backup.shards.map(\.record.time).reduce(plan.backup.time, max)
+            return .planned(time: time, losses: plan.losses, hasDoubts: !(plan.doubts + plan.unreadable).isEmpty)
         } catch { return .failed(failureText(error)) }
     }
 }

@@ -9,8 +9,8 @@ struct RepairChoice: Sendable {
     /// What `rfmd restore` without a file would do.
     enum Rehearsal: Sendable {
         case nothingToRestore
-        /// `losses` are certain and need `--accept-loss`, and `doubts` are possible.
-        case planned(time: Int64, losses: [String], doubts: [String])
+        /// `losses` are certain, and need `--accept-loss`. With `hasDoubts`, more may be missing.
+        case planned(time: Int64, losses: [String], hasDoubts: Bool)
         /// There is something to restore, but the plan could not be made, for example for lack of an ACL.
         case failed(String)
     }
@@ -75,13 +75,13 @@ struct RepairChoice: Sendable {
         case .nothingToRestore: return nil
         case .failed(let reason):
             outcome = "restores the newest state, but rfmd could not check what it lacks: \(reason)"
-        case .planned(let time, let losses, let doubts):
+        case .planned(let time, let losses, let hasDoubts):
             let start = "restores the state of \(CivilTime.text(time))"
             if !losses.isEmpty {
                 words.append("--accept-loss")
-                outcome = "\(start), and loses: \(losses.joined(separator: "; "))"
-            } else if !doubts.isEmpty {
-                outcome = "\(start), and may lose: \(doubts.joined(separator: "; "))"
+                outcome = "\(start), and accepts this loss: \(losses.joined(separator: "; "))"
+            } else if hasDoubts {
+                outcome = "\(start), and loses whatever only the lost topics held"
             } else {
                 outcome = "\(start), and loses no record, because the inputs reach back that far"
             }

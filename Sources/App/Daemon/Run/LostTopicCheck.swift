@@ -44,7 +44,9 @@ struct LostTopicCheck: Sendable {
             }
             return true
         }
-        if SnapshotFolders(configuration.settings).current != nil, try isEmpty(outputs.versions), try isEmpty(outputs.journal) {
+        if SnapshotFolders(configuration.settings).current != nil, try isEmpty(outputs.versions),
+            try isEmpty(outputs.journal)
+        {
             return "there is no journal, but snapshots: \(client.bootstrap) has no record in '\(outputs.journal)' or "
                 + "'\(outputs.versions)', so the cluster is lost, unless kafka.bootstrap or outputs.topics is wrong"
         }
