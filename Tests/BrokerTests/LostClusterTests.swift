@@ -149,18 +149,19 @@ extension BrokerTests {
         @Test func whatARecountHasSetAsideCanBeRestored() throws {
             let shop = try Shop("aside")
             try tradeAndLoseCluster(shop)
+            #expect(try shop.rfmd("recount", status: 1).contains("rfmd restore"))
             let output = try shop.rfmd("recount", "--accept-loss")
             let folder = String(
                 try #require(output.firstMatch(of: /rfmd restore --snapshots '?([^' ]+)/)?.1, "\(output)"))
             #expect(try shop.customers(in: String(#require(output.firstMatch(of: /saved: (\S+)/)?.1))) == everyone)
             var daemon = try shop.start()
-            try shop.order(["new"])
-            try shop.awaitCustomers(["new,1"])
+            try shop.order(["c19"])
+            try shop.awaitCustomers((early + late.dropLast()).map { "\($0),0" } + ["c19,1,false"])
             try daemon.stop()
 
             try shop.rfmd("restore", "--snapshots", folder, "--yes")
             daemon = try shop.start()
-            try shop.awaitCustomers(everyone.union(["new,1"]))
+            try shop.awaitCustomers(everyone.subtracting(["c19,1,false"]).union(["c19,2,false"]))
             try daemon.stop()
         }
 
@@ -176,9 +177,10 @@ extension BrokerTests {
                 before: (0..<2).map { (TopicPartition(topic: shop.fixture.outputs.journal, partition: $0), -1) })
             shop.snapshotEvery = "1s"
             daemon = try shop.start("--rebuild")
-            try shop.order(late)
             try wait(for: "both shards' snapshots to be set aside", context: daemon.log) {
-                daemon.log.ranges(of: "snapshots_set_aside").count == 2
+                // A shard cleans up with the commit that follows a snapshot.
+                try shop.order(late)
+                return daemon.log.ranges(of: "snapshots_set_aside").count == 2
             }
             try daemon.stop()
             let saved = shop.files.url("aside.rfmbackup").path

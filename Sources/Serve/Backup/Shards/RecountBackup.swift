@@ -34,7 +34,10 @@ package struct RecountBackup {
         while let section = try reader.next() {
             if case .shard(let shard) = section { try write(shard, reader.engine(of: shard), to: writer) }
         }
-        for topic in options.sources.isEmpty ? [] : [BackupTopic.erased, .intake, .events] {
+        var topics: [BackupTopic] = options.sources.isEmpty ? [] : [.erased, .intake, .events]
+        // A backup from snapshots alone has refusals and edits that Kafka has lost.
+        if backup.clusterID.isEmpty { topics.append(.versions) }
+        for topic in topics {
             try writer.beginRecords(topic)
             try open().forEachRecord(of: [topic]) { (record) throws(TextFailure) in
                 if let kept = kept(record, of: topic) { try writer.append(kept) }
