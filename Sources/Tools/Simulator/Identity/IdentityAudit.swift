@@ -99,10 +99,7 @@ struct IdentityAudit {
     }
 
     private func checkErasedList() -> String? {
-        var list = ErasedList()
-        for (_, entry) in world.cluster.log(TopicPartition(topic: World.outputs.erased, partition: 0)).committed() {
-            list.load(key: entry.key, value: entry.value)
-        }
+        let list = world.erasedList
         for (id, erasure) in model.erasures.sorted(by: { $0.key < $1.key }) {
             let stored = list[Array(id.utf8)]
             if stored?.cutoff != erasure.cutoff || stored?.returnedAt != erasure.returnedAt {

@@ -8,7 +8,7 @@ struct Exemptions {
     /// The ids that may change without an event: through a limit, such an input, backfill or a change of `visitors`.
     let muted: Set<String>
 
-    init(_ world: World, lost: [String], readsAllInputs: Bool) {
+    init(_ world: World, lost: [String], readsAllInputs: Bool, recountedAt: Int64?) {
         let (options, actions) = (world.options, world.customerActions)
         /// Adds everyone whom merges or moved orders may connect with these ids.
         func connected(_ ids: [String]) -> Set<String> {
@@ -31,7 +31,11 @@ struct Exemptions {
             refused.map(\.keyText) + actions.values.map(\.customer).filter { $0.hasPrefix("x") && !readsAllInputs }
         incomplete = connected(unread + lost)
         let journal = options.emitFrom == nil ? world.cluster.everCommitted(in: World.outputs.journal) : []
-        let emitFrom = journal.compactMap { $0.value.flatMap { JournalRecord($0) }?.genesis.emitFrom }.max() ?? .min
+        // What a recount reads again in silence has been announced before.
+        let geneses = journal.filter { $0.timestamp < recountedAt ?? .max }.compactMap {
+            $0.value.flatMap { JournalRecord($0) }?.genesis
+        }
+        let emitFrom = geneses.map(\.emitFrom).max() ?? .min
         let clears = options.hasVisitors && Set(options.rules).count > 1
         let silent = actions.filter { $0 < emitFrom || $1.isBackfill || clears && $1.kind == .click }
         muted = connected(unread + silent.values.map(\.customer))

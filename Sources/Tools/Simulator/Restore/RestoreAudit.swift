@@ -21,12 +21,13 @@ struct RestoreAttempt {
     /// The customers of the records that it may lack.
     let lostIDs: [String]
 
-    init(_ world: World, isBlind: Bool, isLossy: Bool) {
+    /// A recount knows what subscribers were told, so deleted inputs do not make it lossy.
+    init(_ world: World, isBlind: Bool, isLossy: Bool, isRecount: Bool = false) {
         (beganAt, self.isBlind, self.isLossy) = (world.scheduler.now, isBlind, isLossy)
         let records = world.producedLogs.flatMap { $0.committed(below: $0.lastStableOffset) }
         settledEvents = Set(records.compactMap { world.customerActions[$1.timestamp]?.eventID })
         let deleted = world.producedLogs.flatMap { $0.previousLogs.first ?? Array($0.entries.prefix(Int($0.start))) }
-        lostIDs = isLossy ? deleted.map(world.customer) : []
+        lostIDs = isLossy || isRecount ? deleted.map(world.customer) : []
     }
 }
 
@@ -38,7 +39,7 @@ struct RestoreAudit {
     private let records: [LogEntry]
     private let exemptions: Exemptions
     private let ledger = ContactLedger(group: World.group)
-    private var erased = ErasedList()
+    private let erased: ErasedList
 
     init(_ world: World, _ restores: [RestoreAttempt], _ exemptions: Exemptions, isRebuilt: Bool) throws(Violation) {
         (self.world, self.exemptions, self.isRebuilt) = (world, exemptions, isRebuilt)
@@ -53,9 +54,7 @@ struct RestoreAudit {
             !exemptions.incomplete.contains(world.customer(of: $0))
         }
         world.versionsRecords.forEach(ledger.load)
-        for (_, entry) in world.cluster.committed(in: World.outputs.erased) {
-            erased.load(key: entry.key, value: entry.value)
-        }
+        erased = world.erasedList
     }
 
     /// A record that overtook the order with which its erased id returned is dropped when it is first read, and kept when

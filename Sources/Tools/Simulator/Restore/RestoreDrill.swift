@@ -1,4 +1,5 @@
 // Plays an operator's bad day while faults are injected: backups, a disaster, and a restore that is run until it finishes.
+// Some days end with a recount.
 import Backup
 import Codec
 import Model
@@ -18,6 +19,10 @@ final class RestoreDrill {
     private var atBackup = (imports: 0, isRebuilt: false)
     private var former: SimulatedCluster?
     private var hasLostOutputs = false
+    private var recountedAt: Int64?
+    /// Whether the snapshots survive a lost cluster, and whether the day ends with a recount.
+    private let keepsSnapshots: Bool
+    private let recounts: Bool
     private(set) var restores: [RestoreAttempt] = []
 
     /// Returns true for one seed in six. The random stream was chosen so that no older regression seed is among them.
@@ -49,6 +54,8 @@ final class RestoreDrill {
     init(_ world: World, _ faults: FaultInjector, run: @escaping (Int64, () -> Bool) -> Bool) {
         (self.world, self.faults, self.run) = (world, faults, run)
         random = SeededRandom(world.options.seed, 72)
+        keepsSnapshots = world.mutation == nil && SeededRandom(world.options.seed, 73).one(in: 2)
+        recounts = world.mutation == nil && SeededRandom(world.options.seed, 74).one(in: 3)
     }
 
     private func wait(_ range: ClosedRange<Int64>) { _ = run(random.int64(range)) { false } }
@@ -59,11 +66,12 @@ final class RestoreDrill {
         for disaster in world.options.disasters {
             // A later disaster is mostly repaired with the same backup.
             if backup == nil || random.one(in: 3) { try backUp() }
-            guard let backup else { return }
+            guard var backup else { return }
             let trials = world.cluster.committed(in: World.outputs.trials).count
             wait(0...8_000)
             let losesTrials = disaster == .outputs && world.cluster.committed(in: World.outputs.trials).count > trials
             cockpit?.isStopped = true
+            if disaster == .cluster && keepsSnapshots { backup = try addSnapshots(to: backup) }
             strike(disaster)
             wait(0...8_000)
             try restore(backup)
@@ -72,11 +80,50 @@ final class RestoreDrill {
             let hasActions = world.options.hasPortraits && !world.options.rules.contains(2)
             try resume(mustBePaused: hasActions && (disaster == .cluster || losesTrials))
         }
-        guard let backup, faults.hasRefusedToStart || faults.mustRefuseToStart else { return }
-        faults.heal()
+        if let backup, faults.hasRefusedToStart || faults.mustRefuseToStart {
+            faults.heal()
+            cockpit?.isStopped = true
+            try restore(backup)
+            cockpit?.isStopped = false
+        } else if recounts {
+            try recount(cockpit)
+        }
+    }
+
+    /// Kills the daemons, and returns what a restore makes of the backup and of what they have left on the disk. Their
+    /// copy of the topics is up to a second old.
+    private func addSnapshots(to backup: [UInt8]) throws(Violation) -> [UInt8] {
+        guard let copy = try repeatCommand("copy", { try $0.copyTopics() }) else { return backup }
+        wait(0...1_000)
+        faults.stopForRestore()
+        self.backup = try repeatCommand("compose") { try $0.compose(backup, copy: copy) }
+        atBackup.isRebuilt = isRebuilt
+        world.statistics.salvages += 1
+        return self.backup ?? backup
+    }
+
+    private func recount(_ cockpit: SimulatedCockpit?) throws(Violation) {
+        let mayBeDamaged = faults.mayRefuseToStart
+        faults.stopForRestore()
+        world.editPublisher.stop()
+        defer { faults.startDaemons() }
+        wait(200...200)
+        guard let file = try repeatCommand("reduce", mayFail: true, { try $0.reduceState() }) else {
+            faults.mayRefuseToStart = faults.mayRefuseToStart || mayBeDamaged
+            return
+        }
         cockpit?.isStopped = true
-        try restore(backup)
+        (atBackup.isRebuilt, recountedAt) = (isRebuilt, world.scheduler.now)
+        try repeatCommand("recount") { [self] command in
+            faults.stopForRestore()
+            restores.append(RestoreAttempt(world, isBlind: false, isLossy: false, isRecount: true))
+            var ports = command
+            if random.one(in: 2) { ports.onDeletion = { [self] in faults.startDaemons() } }
+            try ports.recount(from: file)
+        }
+        world.imports.forEach(world.sendImport)
         cockpit?.isStopped = false
+        world.statistics.recounts += 1
     }
 
     /// True if the current state descends from one that `--rebuild` made.
@@ -86,7 +133,8 @@ final class RestoreDrill {
 
     func audit(isComplete: Bool) throws(Violation) {
         let readsAllInputs = world.options.rules == [0, 1] && faults.inputs == world.options.topics
-        let exemptions = Exemptions(world, lost: restores.flatMap(\.lostIDs), readsAllInputs: readsAllInputs)
+        let exemptions = Exemptions(
+            world, lost: restores.flatMap(\.lostIDs), readsAllInputs: readsAllInputs, recountedAt: recountedAt)
         let audit = try RestoreAudit(world, restores, exemptions, isRebuilt: isRebuilt)
         guard isComplete else { return }
         let count = world.options.shards
@@ -119,7 +167,10 @@ final class RestoreDrill {
                 process.kill()
             }
             // No daemon ends a hanging transaction during a restore, which asks the operator to do so.
-            for _ in 1...6 where !process.isDead && !run(10_000, { process.isDead }) && name == "restore" {
+            for _ in 1...6
+            where !process.isDead && !run(10_000, { process.isDead })
+                && ["restore", "reduce", "recount", "copy"].contains(name)
+            {
                 world.cluster.abortHangingTransactions()
             }
             process.kill()

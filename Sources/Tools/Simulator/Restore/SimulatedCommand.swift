@@ -1,4 +1,4 @@
-// Connects `rfmd backup` and `rfmd restore` to the simulated cluster and disk. The backup file is kept in memory.
+// Connects `rfmd backup`, `restore` and `recount` to the simulated cluster and disk. Backup files are kept in memory.
 import Backup
 import Codec
 import Model
@@ -30,27 +30,18 @@ struct SimulatedCommand: RestoreCluster, RestorePorts {
             executors: SimulatedExecutorFactory(world: world, process: process), clock: clock, progress: {})
     }
 
-    func backUp() throws -> [UInt8] {
-        let file = ByteBuffer()
-        let writer = try BackupWriter(time: clock.now(), group: World.group) { file.append(contentsOf: $0) }
-        writer.manifest.clusterID = id
-        var options = BackupCut.Options(
-            topics: World.outputs, version: world.versions[process.version], partitions: try topics())
-        options.snapshotInterval = world.options.snapshotEvery
-        try BackupCut(options, logReader, clock, writer).run(shards)
-        try writer.finish()
-        return file.array
-    }
-
-    func plan(_ file: [UInt8], former: SimulatedCluster?) throws -> Restore {
+    private var options: RestoreOptions {
         let hasIntake = world.options.topics(process.version).contains(World.outputs.events)
         var options = RestoreOptions(
             group: World.group, topics: World.outputs, version: world.versions[process.version],
             sources: hasIntake ? world.sourceOptions.topics.map(\.name) : [])
         (options.partitions, options.acceptsLoss) = (world.options.shards, true)
         options.editing = world.editPublisher.rules(process.version)
-        options.former = former.map { _ in (World.outputs, options.ladders, options.optionalOutputs) }
-        return try Restore(options, self, formerCluster: former.map { SimulatedCommand(process, reading: $0) }) {
+        return options
+    }
+
+    private static func opener(_ file: [UInt8]) -> () throws -> BackupReader {
+        return {
             var rest = file[...]
             return try BackupReader(name: "backup") { buffer in
                 let part = rest.prefix(buffer.count)
@@ -59,6 +50,79 @@ struct SimulatedCommand: RestoreCluster, RestorePorts {
                 return part.count
             }
         }
+    }
+
+    /// A lenient backup also saves a state that is damaged, or is still catching up.
+    func backUp(isLenient: Bool = false) throws -> [UInt8] {
+        let file = ByteBuffer()
+        let writer = try BackupWriter(time: clock.now(), group: World.group) { file.append(contentsOf: $0) }
+        writer.manifest.clusterID = id
+        var options = BackupCut.Options(
+            topics: World.outputs, version: world.versions[process.version], partitions: try topics())
+        (options.snapshotInterval, options.isLenient) = (world.options.snapshotEvery, isLenient)
+        try BackupCut(options, logReader, clock, writer).run(shards)
+        try writer.finish()
+        return file.array
+    }
+
+    /// Returns the copy of the rules and the erased list that a daemon keeps beside its snapshots.
+    func copyTopics() throws -> [UInt8] {
+        var copy = TopicCopy(group: World.group, clusterID: id, shards: world.options.shards)
+        _ = try copy.refresh(.versions, named: World.outputs.versions, reader)
+        if world.options.hasIdentity { _ = try copy.refresh(.erased, named: World.outputs.erased, reader) }
+        let file = ByteBuffer()
+        try copy.write(at: clock.now()) { file.append(contentsOf: $0) }
+        return file.array
+    }
+
+    /// Adds the surviving snapshots and the copy of the topics to a backup.
+    func compose(_ backup: [UInt8], copy: [UInt8]) throws -> [UInt8] {
+        let snapshots = SnapshotSet(group: World.group, shards: world.options.shards, in: [process.makeStorage()])
+        let composed = try ComposedBackup(
+            options, base: Self.opener(backup), snapshots: snapshots, copies: [TopicCopy(Self.opener(copy)())])
+        let file = ByteBuffer()
+        try composed.write { file.append(contentsOf: $0) }.finish()
+        return file.array
+    }
+
+    /// Returns the backup that a recount restores. Like the command, it stops if the state is damaged.
+    func reduceState() throws -> [UInt8] {
+        let open = Self.opener(try backUp(isLenient: true))
+        let manifest = try open().verify()
+        if let omission = manifest.stateOmissions.first { throw TextFailure(text: omission) }
+        if manifest.partitions == 0 { throw TextFailure(text: "there is no state") }
+        var published = PublishedState(group: World.group)
+        for record in world.versionsRecords { published.add(record) }
+        let version = world.versions[process.version]
+        let edited = try options.editing?.inForce(published).compiled ?? (version: version, rules: version.ruleset())
+        let file = ByteBuffer()
+        try RecountBackup(
+            of: manifest, version: edited.version.with(published.fits.inForce(for: edited)?.fit),
+            erased: world.erasedList, options, self
+        ).write(from: open, to: BackupWriter(time: clock.now(), group: World.group) { file.append(contentsOf: $0) })
+        return file.array
+    }
+
+    /// Deletes the state, and restores the result of `reduceState`. The requests stay, in place of the merges that the
+    /// command sends again.
+    func recount(from file: [UInt8]) throws {
+        let topics = World.outputs
+        try deleteConsumerGroups()
+        let writer = RecordWriter(try sink("recount"))
+        let marker = RestoreMarker.record(group: World.group, isSet: true)
+        try writer.add(CopiedRecord(key: marker.key, value: marker.value), to: topics.versions)
+        try writer.commit()
+        try deleteTopics([topics.journal, topics.events, topics.intake, topics.relay])
+        var options = options
+        options.isRecount = true
+        try Restore(options, self, open: Self.opener(file)).run(self)
+    }
+
+    func plan(_ file: [UInt8], former: SimulatedCluster?) throws -> Restore {
+        var options = options
+        options.former = former.map { _ in (World.outputs, options.ladders, options.optionalOutputs) }
+        let formerCluster = former.map { SimulatedCommand(process, reading: $0) }
+        return try Restore(options, self, formerCluster: formerCluster, open: Self.opener(file))
     }
 
     func topics() throws(TransportFailure) -> [String: Int32] { try process.request("topics") { cluster.topics } }

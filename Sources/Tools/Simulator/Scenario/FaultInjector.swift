@@ -12,7 +12,7 @@ final class FaultInjector {
     private var startCount = 0
     private var rulesIndex = 0
     /// True if a fault may have made data unavailable that recovery needs. A process may then refuse to start.
-    private(set) var mayRefuseToStart = false
+    var mayRefuseToStart = false
     /// True if a worker learnt only in its final commit that it was fenced. It then leaves no snapshot, as if killed.
     private var hasFailedToStop = false
     private var usesRebuild = false

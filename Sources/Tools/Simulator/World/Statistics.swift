@@ -20,6 +20,9 @@ public struct Statistics: Sendable {
     public var rebuilds = 0
     public var refusals = 0
     public var restores = 0
+    /// The number of restores that used the snapshots which had survived a lost cluster.
+    public var salvages = 0
+    public var recounts = 0
     public var clockJumps = 0
     public var versions = 0
     /// The number of fits (sets of estimated rule parameters) that workers had to adopt.
@@ -84,7 +87,7 @@ public struct Statistics: Sendable {
         let counters: [WritableKeyPath<Statistics, Int>] = [
             \.seeds, \.steps, \.records, \.events, \.deadLetters, \.batches, \.kills, \.resets, \.fromSnapshot,
             \.fromGenesis, \.fromMemory, \.replayedBatches, \.snapshots, \.unusableSnapshots, \.rebuilds, \.refusals,
-            \.clockJumps, \.restores, \.profiles,
+            \.clockJumps, \.restores, \.salvages, \.recounts, \.profiles,
             \.versions, \.fits, \.edits, \.downgradeEvents, \.tagEvents, \.actionEvents, \.intakes, \.intakeWaits,
             \.sourcesLost,
             \.followerQueries,
@@ -119,6 +122,6 @@ public struct Statistics: Sendable {
             + "the intake started \(intakes) times, waited \(intakeWaits) times and skipped lost records \(sourcesLost) times; "
             + "\(merges) merges, \(erasures) erasures; "
             + "followers were queried \(followerQueries) times and dropped \(droppedShards) shards; \(versions) rules versions, \(fits) fits, \(edits) edits, "
-            + "\(downgradeEvents) events about pending downgrades, \(tagEvents) about tags, \(actionEvents) about actions, \(clockJumps) clock jumps, \(refusals) refusals, \(restores) restores, \(profiles) profiles, \(rebuilds) rebuilds"
+            + "\(downgradeEvents) events about pending downgrades, \(tagEvents) about tags, \(actionEvents) about actions, \(clockJumps) clock jumps, \(refusals) refusals, \(restores) restores (\(salvages) with surviving snapshots), \(recounts) recounts, \(profiles) profiles, \(rebuilds) rebuilds"
     }
 }

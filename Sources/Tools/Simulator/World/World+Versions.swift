@@ -1,8 +1,16 @@
+// Reads and writes the simulated `rfm.versions` and `rfm.erased` from outside a process, for audits and for the
+// operator's commands.
 import Codec
-// Reads and writes the simulated `rfm.versions` from outside a process, for audits and for the operator's commands.
+import Intake
 import Worker
 
 extension World {
+    var erasedList: ErasedList {
+        var list = ErasedList()
+        for (_, entry) in cluster.committed(in: World.outputs.erased) { list.load(key: entry.key, value: entry.value) }
+        return list
+    }
+
     /// The committed records of the daemon's group, oldest first.
     var versionsRecords: [VersionsRecord] {
         cluster.committed(in: World.outputs.versions).compactMap(\.entry.versionsRecord)
