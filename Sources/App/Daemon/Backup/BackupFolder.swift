@@ -52,7 +52,7 @@ package struct BackupFolder: Sendable {
     private static func modified(_ path: String) -> Int64? {
         var status = stat()
         guard lstat(path, &status) == 0, status.st_mode & S_IFMT == S_IFREG else { return nil }
-        return Int64(status.st_mtim.tv_sec) * 1_000 + Int64(status.st_mtim.tv_nsec) / 1_000_000
+        return status.st_mtim.milliseconds
     }
 
     func add(to metrics: inout MetricsText) {
@@ -111,4 +111,8 @@ package struct BackupFolder: Sendable {
         path == nil || within ?? .max >= 2 * Self.day
             ? nil : "a nightly rotation cannot meet erasure.within: run 'rfmd backup' at least twice within that time"
     }
+}
+
+extension timespec {
+    var milliseconds: Int64 { Int64(tv_sec) * 1_000 + Int64(tv_nsec) / 1_000_000 }
 }

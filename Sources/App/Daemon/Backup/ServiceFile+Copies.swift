@@ -17,7 +17,7 @@ extension ServiceFile {
             var status = stat()
             guard lstat(path, &status) == 0 else { continue }
             // A copy that a wrong clock has dated ahead must not stay for longer.
-            let age = abs(now - Int64(status.st_mtim.tv_sec) * 1_000)
+            let age = abs(now - status.st_mtim.milliseconds)
             if age > lifetime && unlink(path) != 0 && errno != ENOENT {
                 problems.append("cannot delete \(path): \(String(cString: strerror(errno)))")
             }

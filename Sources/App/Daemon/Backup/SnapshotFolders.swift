@@ -133,8 +133,8 @@ package struct SnapshotFolders: Sendable {
     private func expiry(of file: String, setAsideAt: Int64? = nil) -> Int64? {
         var status = stat()
         guard lstat(file, &status) == 0 else { return nil }
-        if let maxAge, !file.hasSuffix(topicCopyName) { return Int64(status.st_mtim.tv_sec) * 1_000 + maxAge }
-        return (setAsideAt ?? Int64(status.st_ctim.tv_sec) * 1_000) + (maxAge ?? Self.defaultAge)
+        if let maxAge, !file.hasSuffix(topicCopyName) { return status.st_mtim.milliseconds + maxAge }
+        return (setAsideAt ?? status.st_ctim.milliseconds) + (maxAge ?? Self.defaultAge)
     }
 
     /// Deletes what has been aside for long enough, and returns the problems.
