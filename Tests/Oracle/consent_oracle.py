@@ -6,7 +6,7 @@ from events import Event
 from identity import address_of, plain
 from identity_oracle import IdentityOracle
 from ledger import Ledger
-from portrait import Statement
+from portrait import Statement, latest_explicit
 
 KEPT_ADDRESSES = 16
 
@@ -121,14 +121,19 @@ class ConsentOracle(IdentityOracle):
         super()._unite(old, survivor)
         self._record(survivor.id)
 
+    def _refusals_after_erasure(self, names: list[str]) -> dict[str, Statement]:
+        """docs/consent.md, "After an erasure": the latest refusal under any id stands, unless a later grant came from
+        an id that had refused before."""
+        said: dict[str, list[Statement]] = defaultdict(list)
+        for name in names:
+            for consent, statement in self.ledger.history(name).items():
+                said[consent].append(statement)
+        latest = {consent: latest_explicit(statements) for consent, statements in said.items()}
+        return {consent: statement for consent, statement in latest.items() if not statement.value}
+
     def _erase_person(self, survivor: str, cutoff: int) -> None:
-        # Only the ledger outlives an erasure, and it has no grant by an id that had not refused.
-        names, kept = self.people.ids(survivor), Ledger()
-        for name in names:
-            kept.add(survivor, self.ledger.refusals(name))
-        for name in names:
-            kept.add(survivor, self.ledger.history(name))
-        refusals = kept.refusals(survivor)
+        names = self.people.ids(survivor)
+        refusals = self._refusals_after_erasure(names)
         super()._erase_person(survivor, cutoff)
         self.reached["erasure of someone who refused"] += bool(refusals)
         for name in names:
