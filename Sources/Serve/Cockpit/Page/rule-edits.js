@@ -84,9 +84,6 @@ const presetButton = ({ presets, revision }) =>
 const latest = (history, { kind, name }) =>
   history.flatMap(({ changes }) => changes).find(other => other.kind === kind && other.name === name);
 
-/** @type {(entry: Object, days: number) => boolean} */
-const isWithin = ({ time }, days) => Date.now() - Date.parse(time) < days * DAY;
-
 /** @type {(entry: Object) => boolean} Whether it ends overridden edits. Release 0.4.0 did that by itself, as `rfmd`. */
 const isOverride = ({ discards_overridden, author, changes }) =>
   discards_overridden || (author === 'rfmd' && !changes.some(isOneOff));
@@ -96,8 +93,9 @@ const isOfRules = entry => !isOverride(entry) && entry.changes.every(({ kind }) 
 
 /** @type {(edits: ?Edits, rule: Rule) => boolean} */
 export function isJustChanged(edits, rule) {
-  const last = edits?.history[0];
-  return Boolean(last && isOfRules(last) && isWithin(last, 1) && last.changes.some(each => rule[each.kind] === each.name));
+  const last = edits?.history[0],
+    isRecent = last && Date.now() - Date.parse(last.time) < DAY;
+  return Boolean(isRecent && isOfRules(last) && last.changes.some(each => rule[each.kind] === each.name));
 }
 
 /** @type {(objects: Object[]) => string} */
@@ -115,7 +113,6 @@ const discardOverriddenButton = ({ revision, file, overridden }) =>
 export function editNotices(edits, only) {
   const { revision, file, settled, history } = edits,
     isShown = ({ kind }) => kind === (only ?? kind),
-    changes = history.flatMap(entry => entry.changes).filter(isShown),
     inForce = ({ kind, name }) => objectOf(edits, { [kind]: name })?.definition ?? null,
     overridden = edits.overridden.filter(isShown),
     // An edit that was moved into the file is not lost.
@@ -133,7 +130,7 @@ export function editNotices(edits, only) {
     !settled && !only && caution(t('edit.pending')),
     overridden.length > 0 &&
       caution(h('span', {}, sentence('edit.overridden', lost), sentence('edit.moved', moved), discardOverriddenButton(edits))),
-    changes.filter(each => each.problem).map(leftOut),
+    history.flatMap(entry => entry.changes).filter(each => isShown(each) && each.problem).map(leftOut),
   ];
 }
 
