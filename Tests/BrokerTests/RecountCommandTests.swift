@@ -75,7 +75,7 @@ extension BrokerTests {
             #expect(try run().count { !$0.valueText.contains(#""orders_total":100,"#) } == 0)
         }
 
-        @Test func recountAppliesAFixedMappingWithoutEmittingEvents() throws {
+        @Test func recountAppliesAFixedMappingWithoutRepeatingEvents() throws {
             let fixture = try DaemonFixture("recounted", partitions: 2)
             fixture.hasProfiles = true
             let producer = try fixture.producer()
