@@ -95,6 +95,17 @@ import Testing
         for (key, value) in misplaced {
             #expect(record(key, value).map { $0.fit == nil && $0.revision == nil } == true)
         }
+        let longEntry = "02 00010000" + String(repeating: "61", count: 256) + Self.time
+        for facts in [
+            Self.saleEntry + Self.mailRefusal, longEntry, Self.saleEntry + "00", "00 01000000 ff \(Self.time)",
+        ] {
+            #expect(
+                try #require(record("contacts:shop:0/s/\(Self.hex)", bytes(Self.emptyHistory + facts))).history == nil)
+        }
+        // An unknown format, and format 2 without the time of a merge.
+        for header in ["03 \(Self.time)", "02 \(Self.time)", "02 \(Self.time) 0000000000000080"] {
+            #expect(try #require(record("contacts:shop:0/s/\(Self.hex)", bytes(header))).history == nil)
+        }
         for (pattern, key) in Self.keys {
             for value in [nil, [], [2, 0]] as [[UInt8]?] {
                 let read = try #require(record(pattern.replacing("GROUP", with: "shop"), value))

@@ -56,10 +56,20 @@ public struct Digest: Hashable, Sendable, CustomStringConvertible {
     }
 
     /// Parses 32 hexadecimal digits, as in `description`. Returns nil if the text cannot be parsed.
-    public init?(hex text: some StringProtocol) {
-        guard text.utf8.count == 32, let high = UInt64(text.prefix(16), radix: 16),
-            let low = UInt64(text.suffix(16), radix: 16)
-        else { return nil }
-        self.init(high: high, low: low)
+    public init?(hex text: some StringProtocol) { self.init(hexBytes: ArraySlice(text.utf8)) }
+
+    package init?(hexBytes digits: ArraySlice<UInt8>) {
+        guard digits.count == 32 else { return nil }
+        self.init(high: 0, low: 0)
+        for digit in digits {
+            let nibble: UInt8
+            switch digit {
+            case UInt8(ascii: "0")...UInt8(ascii: "9"): nibble = digit - UInt8(ascii: "0")
+            case UInt8(ascii: "a")...UInt8(ascii: "f"): nibble = digit - UInt8(ascii: "a") + 10
+            case UInt8(ascii: "A")...UInt8(ascii: "F"): nibble = digit - UInt8(ascii: "A") + 10
+            default: return nil
+            }
+            (high, low) = (high << 4 | low >> 60, low << 4 | UInt64(nibble))
+        }
     }
 }

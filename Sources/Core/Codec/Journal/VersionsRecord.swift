@@ -146,7 +146,7 @@ extension VersionsRecord.Key {
             case "fit" where isOfGroup: .fit(name: Self.text(name))
             case "edit" where isOfGroup: Self.editKey(name)
             case "profiles" where isOfGroup: Int32(Self.text(name)).map(Self.profileMarker)
-            case "rules" where first == last: Digest(hex: Self.text(name)).map(Self.rules)
+            case "rules" where first == last: Digest(hexBytes: name).map(Self.rules)
             case "restore" where bytes[(first + 1)...].elementsEqual(group.utf8): .restoreMarker
             default: nil
             }
@@ -155,11 +155,12 @@ extension VersionsRecord.Key {
     }
 
     private static func contactKey(_ name: ArraySlice<UInt8>) -> Self? {
-        let parts = name.split(separator: UInt8(ascii: "/")).map(text)
+        let parts = name.split(separator: UInt8(ascii: "/"))
         switch parts.count {
-        case 1: return VersionsRecord.PauseCounter(rawValue: parts[0]).map(pause)
-        case 2 where parts[1] == "complete": return Int32(parts[0]).map(complete)
-        case 3: return Digest(hex: parts[2]).map { .history(writer: parts[0], salt: parts[1], person: $0) }
+        case 1: return VersionsRecord.PauseCounter(rawValue: text(parts[0])).map(pause)
+        case 2 where text(parts[1]) == "complete": return Int32(text(parts[0])).map(complete)
+        case 3:
+            return Digest(hexBytes: parts[2]).map { .history(writer: text(parts[0]), salt: text(parts[1]), person: $0) }
         default: return nil
         }
     }

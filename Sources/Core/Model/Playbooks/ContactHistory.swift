@@ -101,18 +101,22 @@ package struct ContactHistory: Equatable, Sendable {
         var reader = ByteReader(bytes)
         guard let format = try? reader.read(UInt8.self), let erasedAt = try? reader.read(Int64.self) else { return nil }
         self.init(erasedAt: erasedAt)
-        if format == 2, let time = try? reader.read(Int64.self) { mergedAt = time }
+        if format != 1 {
+            guard format == 2, let time = try? reader.read(Int64.self), time != .min else { return nil }
+            mergedAt = time
+        }
         while reader.remaining > 0 {
             guard let fact = try? Fact(rawValue: reader.read()), let name = try? reader.readString(), !name.isEmpty,
                 let time = try? reader.read(Int64.self), (Limits.earliestTime...Limits.latestTime).contains(time)
             else { return nil }
-            if fact != .entry {
-                statements.append(Statement(name, at: time, isRefusal: fact == .refusal))
-            } else if name.utf8.count <= Limits.campaignNameBytes {
+            if fact == .entry {
+                guard name.utf8.count <= Limits.campaignNameBytes else { return nil }
                 entries.append(Entry(playbook: name, time: time))
+            } else {
+                guard entries.isEmpty else { return nil }
+                statements.append(Statement(name, at: time, isRefusal: fact == .refusal))
             }
         }
-        guard encoded.elementsEqual(bytes) else { return nil }
     }
 }
 
