@@ -39,7 +39,9 @@ class ConsentOracle(IdentityOracle):
     def _read_feedback(self, record: dict) -> Event:
         event = super()._read_feedback(record)
         name, event.is_unsubscribe = event.customer_id, bool(event.attributes)
-        if event.attributes and name not in self.addresses and name not in self.people.merged_into:
+        # The spelling of an erased id is not new. Only the refusal of its record is kept (docs/erasure.md).
+        is_erased = name in self.people.erasures and self.people.erasures[name].returned_at is None
+        if event.attributes and name not in self.addresses and name not in self.people.merged_into and not is_erased:
             event.customer_id = plain(name)
             self.reached["unsubscribe in a new spelling"] += event.customer_id != name
         return event
