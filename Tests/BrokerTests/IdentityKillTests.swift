@@ -96,8 +96,7 @@ extension BrokerTests {
             var random = TestRandom("killsLoseNoOrderAndRepeatNoMerge")
             let (fixture, folder) = (try DaemonFixture("merges", ladders: ["reach"]), try TemporaryFolder())
             (fixture.hasIdentity, fixture.hasErasure) = (true, true)
-            let (records, settings) = try workload(
-                TestMode.choose(short: 1 + random.seed % 16, long: random.seed), folder)
+            let (records, settings) = try workload(random.seed, folder)
             func start(_ index: Int) throws -> DaemonProcess {
                 try DaemonProcess(yaml(fixture, ["one", "two"][index], settings)).awaitReady()
             }
