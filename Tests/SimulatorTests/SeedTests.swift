@@ -75,6 +75,28 @@ import Testing
             (all.followerQueries, "follower queries"), (all.droppedShards, "shards dropped by followers"),
         ] { #expect(count > 5, "expected more than 5 \(counterName), got \(count)") }
         for situation in IdentitySituation.allCases { #expect(all[situation] > 0, "\(situation) never occurred") }
+        #expect(all.percent(all.waivedRuns) <= 55, "\(all.waiverSummary)")
+    }
+
+    /// Most waivers concern restores, whose runs are too few to show in the share of all runs.
+    @Test func waiversLeaveEnoughOfTheRestoresChecked() {
+        var all = Statistics()
+        for seed in (1...).lazy.filter(RestoreDrill.isEnabled).prefix(50) {
+            let outcome = Simulation.run(seed)
+            #expect(outcome.passed, "make simulate SEED=\(seed): \(outcome.violations)")
+            all.add(outcome.statistics)
+        }
+        let limits: [Waiver: Int] = [.mutedCustomers: 75, .reportedLoss: 75, .damagedSnapshot: 50, .lostRecords: 25]
+        for waiver in Waiver.allCases {
+            #expect(all.percent(all[waiver]) <= limits[waiver, default: 20], "\(waiver): \(all.waiverSummary)")
+        }
+        #expect(all.salvages >= 3 && all.recounts >= 3, "\(all.summary)")
+    }
+
+    @Test func documentationListsEveryWaiver() throws {
+        let page = try Repository.text("docs/development/simulation.md")
+        let documented = page.matches(of: /(?m)^\| `(\w+)` \|.*\| \d+ % \|$/).map { String($0.1) }
+        #expect(documented == Waiver.allCases.map { "\($0)" })
     }
 
     @Test func aSeedProducesTheSameRunEveryTime() {
