@@ -181,6 +181,16 @@ import Testing
             })
     }
 
+    /// The audit lets the ledger lack a finished one-off campaign, but no other entry.
+    @Test func aMissingEntryInTheLedgerIsDetected() {
+        let isDetected = (1...UInt64(Mutation.entriesNotWritten.seedBudget)).contains { seed in
+            Simulation.run(seed, mutation: .entriesNotWritten).violations.contains {
+                $0.contains("contact ledger lacks")
+            }
+        }
+        #expect(isDetected)
+    }
+
     /// A follower keeps a copy of the daemon's state by replaying every committed batch. It therefore reports a
     /// mismatch while the daemon is running, even if no recovery takes place.
     @Test func followerDetectsAReplayMismatch() {

@@ -120,6 +120,7 @@ final class MutantSink: TransactionSink, @unchecked Sendable {
             if inputs.offsets.allSatisfy({ lastOffsets[$0.0] == $0.1 }) { positions.offsets = [] }
             for (partition, position) in inputs.offsets { lastOffsets[partition] = position }
         case .versionNotWritten: dropLastMessage(&changed) { $0 == World.outputs.versions }
+        case .entriesNotWritten: changed.messages.removeAll { holdsOnlyEntries($0, transaction) }
         case .eventsSwapped: swapEvents(&changed)
         case .wrongPartition:
             if let index = changed.messages.firstIndex(where: { isEvent($0, transaction) }), world.options.shards > 1 {
@@ -157,6 +158,13 @@ final class MutantSink: TransactionSink, @unchecked Sendable {
 
     private func isEvent(_ message: OutputMessage, _ transaction: BufferedTransaction) -> Bool {
         World.eventTopics.contains(transaction.topics[message.topic])
+    }
+
+    private func holdsOnlyEntries(_ message: OutputMessage, _ transaction: BufferedTransaction) -> Bool {
+        let bytes = transaction.bytes.bytes
+        let record = VersionsRecord(
+            key: message.key.map { bytes[$0] }, value: message.value.map { bytes[$0] }, group: World.group)
+        return record?.history?.statements.isEmpty == true
     }
 
     /// Swaps the first event with the next one for the same partition.

@@ -64,6 +64,8 @@ public enum Mutation: String, CaseIterable, Sendable {
     case clockJumpTrusted
     /// A rules version is not written together with the first batch that refers to it.
     case versionNotWritten
+    /// A history that holds only entries into playbooks is not written to the contact ledger.
+    case entriesNotWritten
     /// A commit with an unknown outcome is treated as successful.
     case inDoubtCommitTrusted
     /// Two events of a batch are swapped, or an event is sent to the wrong partition.
@@ -189,7 +191,7 @@ public enum Mutation: String, CaseIterable, Sendable {
             .queryMovesClock, .profileLost:
             10
         case .fileNotSynced, .folderNotSynced, .firedAgain, .watermarkReadLate, .newestFitOverlooked, .fitsNotWatched,
-            .partitionCountsStale, .revisionOverlooked:
+            .partitionCountsStale, .revisionOverlooked, .entriesNotWritten:
             25
         case .abortedSnapshot, .laterGeneration, .journalReadTooShort, .hangingTransactionIgnored, .offsetsOmitted: 60
         case .everyJoinLast, .eventsHeldBack, .eventsDropped, .joinDropped, .aliasNotErased, .erasedListNotStored: 15
@@ -256,6 +258,9 @@ public enum Mutation: String, CaseIterable, Sendable {
             faults = []
             (options.records, options.snapshotEvery, options.snapshotsKept) = (160, 100, 100)
         case .suspendDropped: faults = [.newVersion]
+        case .entriesNotWritten:
+            faults = []
+            (options.hasPortraits, options.isEventClock, options.rules, options.emitFrom) = (true, true, [0], .min)
         case .profileLost: (faults, options.profileRules) = ([], [0, 1, 2])
         case .staleKeysUnread:
             (faults, options.profileRules, options.disasters) = ([.retention], [0, 1, 2], [.outputs])
@@ -288,7 +293,7 @@ public enum Mutation: String, CaseIterable, Sendable {
         switch self {
         case .commitBeforeFlush, .deadLetterLost, .offsetTooSmall, .offsetTooLarge, .committedAgain, .clockNotJournaled,
             .laterGeneration, .offsetsOmitted, .versionNotWritten, .inDoubtCommitTrusted, .eventsSwapped,
-            .wrongPartition, .profileLost, .stateRelayedAgain, .stateLostInRebuild:
+            .wrongPartition, .profileLost, .stateRelayedAgain, .stateLostInRebuild, .entriesNotWritten:
             MutantSink(sink, self, world)
         default: sink
         }
