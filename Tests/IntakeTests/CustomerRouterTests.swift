@@ -152,6 +152,18 @@ extension CustomerRouter {
     }
 
     /// The expected digests were computed with Python's `hashlib.blake2b(id, digest_size=16, key=salt)`.
+    /// A restore from snapshots has the aliases from after the records that it reads again.
+    @Test(arguments: [true, false]) func anOldRequestSparesTheSurvivorOfAReturnedID(isWholePerson: Bool) {
+        let router = CustomerRouter(maxIDs: 9)
+        router.send(.erase, "back", at: 10)
+        router.send(.purchase, "back", at: 20)
+        router.send(.merge, "back", into: "other", at: 30)
+        router.position = ("shop", 0, 0, 10)
+        #expect(router.send(.erase, "back", at: 10, isWholePerson: isWholePerson, now: 40) == [])
+        router.position = ("shop", 0, 9, 50)
+        #expect(router.send(.erase, "back", at: 50, isWholePerson: true) == ["erase other", "erase back"])
+    }
+
     @Test func theErasedListHasAFixedFormat() {
         var list = ErasedList()
         for (key, value) in [

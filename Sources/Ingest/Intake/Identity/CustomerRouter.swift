@@ -360,13 +360,19 @@ package final class CustomerRouter {
     {
         if erasure == nil { throw Rejection(.erasureOff) }
         let named = spellings(of: Array(event.customer))
+        let cutoff = max(event.time ?? .min, receivedAt)
+        // A restore from snapshots may read a request again whose id has since returned and been merged into someone.
+        if position != nil, aliases[named[0]] != nil, let earlier = erased[exactly: named[0]],
+            cutoff <= earlier.cutoff || precedes(earlier)
+        {
+            return
+        }
         if named.contains(where: { !named.contains(aliases.survivor(of: $0)) }) && !event.isWholePerson {
             throw Rejection(.erasesAlias)
         }
         // Also erase the request's additional ids, except for aliases. The person's own aliases are erased with the
         // survivor anyway, and someone else's aliases must stay.
         let survivors = withOtherSpellings(named.map(aliases.survivor) + event.also.filter { aliases[$0] == nil })
-        let cutoff = max(event.time ?? .min, receivedAt)
         let isRepeated = survivors.allSatisfy { id in
             erased[id].map { $0.returnedAt == nil || cutoff <= $0.cutoff || precedes($0) } == true
         }
