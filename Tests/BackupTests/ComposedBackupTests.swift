@@ -27,6 +27,15 @@ private final class TwoShards {
     /// Counts orders, batches and offsets.
     private var counter: UInt64 = 1
     var erased: [String]? = []
+    /// When the erased ids have ordered again, if they have.
+    var returnedAt: Int64?
+    /// The time of the next order.
+    var time = TwoShards.now
+    /// The ids whose erasure the last result announces, and those that it leaves to the intake.
+    private(set) var announced: [String] = []
+    private(set) var erasedList = ErasedList()
+    /// The ids that the last result marks as accounts.
+    private(set) var accounts: Set<String> = []
 
     private static func id(in shard: Int32, skipping: Int) -> String {
         (0..<50).map { "c\($0)" }.filter { Self.shard(of: $0) == shard }[skipping]
@@ -60,8 +69,8 @@ private final class TwoShards {
             withUnsafeBytes(of: counter) { order in
                 withEngine(of: id) { engine, id in
                     let input = EngineInput(
-                        kind: .purchase, customer: id, event: order, order: order, occurredAt: Self.now, amount: 100)
-                    _ = engine.apply(input, at: Self.now)
+                        kind: .purchase, customer: id, event: order, order: order, occurredAt: time, amount: 100)
+                    _ = engine.apply(input, at: time)
                 }
             }
         }
@@ -150,7 +159,7 @@ private final class TwoShards {
     private func topicCopy(erasing ids: [String]) throws -> TopicCopy {
         var (list, file) = (ErasedList(), [UInt8]())
         let writer = try BackupWriter(time: Self.now + 2, group: "g") { file += $0 }
-        let erasure = ErasedList.Erasure(cutoff: Self.now + 1, erasedAt: Self.now + 1)
+        let erasure = ErasedList.Erasure(cutoff: Self.now + 1, erasedAt: Self.now + 1, returnedAt: returnedAt)
         try writer.write(ids.flatMap { list.set(erasure, for: Array($0.utf8)) }, of: .erased)
         try writer.finish()
         return try TopicCopy(reader(file))
@@ -163,9 +172,18 @@ private final class TwoShards {
             base: base.map { bytes in { try self.reader(bytes) } },
             snapshots: SnapshotSet(group: "g", shards: 2, in: [storage]),
             copies: erased.map { [try topicCopy(erasing: $0)] } ?? [])
+        composed.marksAccounts = true
         var (file, orders) = ([UInt8](), [String: Int]())
         let writer = try composed.write { file += $0 }
         try writer.finish()
+        try reader(file).forEachRecord(of: [.events]) { record in
+            if record.control?.kind == .erase { announced.append(String(decoding: record.key ?? [], as: UTF8.self)) }
+        }
+        try reader(file).forEachRecord(of: [.erased]) { $0.withBytes { erasedList.load(key: $0, value: $1) } }
+        try reader(file).forEachRecord(of: [.intake]) { record in
+            guard case .addresses(_, let entry?) = record.intakeState, entry.isAccount else { return }
+            accounts.insert(String(decoding: entry.id, as: UTF8.self))
+        }
         for shard in try SettledBackup(reader(file), onFile: { _ in }).shards {
             #expect(shard.engine.suspendedIDs.isEmpty)
             let customers = CustomerReader(shard.engine)
@@ -232,6 +250,29 @@ private final class TwoShards {
         shop.erased = hasCopy ? [gone] : nil
         let (orders, manifest, _) = try shop.compose()
         #expect(orders == [old: 1, kept: 1] && manifest.erased == (hasCopy ? 1 : 0))
+    }
+
+    /// An announcement removes the customer, so it must not follow a snapshot that has their new order.
+    @Test(arguments: [Moment.before, .after]) func aReturnedIDIsAnnouncedOnlyIfThatIsHarmless(snapshot: Moment) throws {
+        shop.order(gone, gone)
+        try shop.backUp()
+        if snapshot == .before { try shop.snapshot(0) }
+        shop.erase(gone)
+        shop.time += 10
+        shop.order(gone)
+        if snapshot == .after { try shop.snapshot(0) }
+        (shop.erased, shop.returnedAt) = ([gone, "stranger"], shop.time)
+        #expect(try shop.compose().orders[gone] == (snapshot == .after ? 1 : nil))
+        #expect(shop.announced == (snapshot == .after ? [] : [gone]))
+        #expect([gone, "stranger"].map { shop.erasedList.isUnannounced(Array($0.utf8)) } == [false, true])
+    }
+
+    @Test func whoeverFirstOrderedSinceTheBackupIsAnAccountUnlessTheyAreAnAddress() throws {
+        try shop.backUp()
+        shop.order(old, "new", "guest@example.com")
+        for shard in 0..<2 { try shop.snapshot(shard) }
+        _ = try shop.compose()
+        #expect(shop.accounts == ["new"])
     }
 
     @Test func anOlderSnapshotOrTheBackupStandsInForADamagedOne() throws {

@@ -121,7 +121,7 @@ enum BackupCommand {
         -> BackupManifest
     {
         let folders = SnapshotFolders(configuration.settings)
-        let composed = try folders.compose(RestoreOptions(configuration), base: nil, with: found)
+        let composed = try folders.compose(configuration, base: nil, with: found)
         for problem in composed.problems { printError("rfmd: passing over a snapshot: \(problem)\n") }
         return try composed.write(toFile: path) { writer in
             writer.manifest.omissions += try ServiceFile.backUp(configuration.settings, to: writer)

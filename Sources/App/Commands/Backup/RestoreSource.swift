@@ -4,6 +4,7 @@ import Backup
 import Config
 import Daemon
 import Glibc
+import Intake
 import Model
 import Options
 import Settings
@@ -129,7 +130,7 @@ final class RestoreSource {
 
     /// Returns nil if the disk has nothing that the base lacks.
     private func compose(_ base: Opener?, _ found: SnapshotFolders.Found?) throws -> Opener? {
-        let composed = try folders.compose(options, base: base, with: found)
+        let composed = try folders.compose(configuration, base: base, with: found)
         choices += composed.problems.map { "Pass over a snapshot: \($0)." }
         hasNewerTopics = composed.hasNewerTopics
         if let found, let (shards, times) = composed.fromSnapshots {
@@ -139,6 +140,9 @@ final class RestoreSource {
                 "Take the customers of \(shards.counted("partition")) from the snapshots in \(found.folders[0]), "
                     + "with their orders, merges and opt-outs as of \(period).")
             if base != nil { choices += explanations }
+            if composed.mayLackMerged {
+                choices.append("  After a crash, they may lack a customer who was merged in that period.")
+            }
         } else if case .inFolder(let path) = choice {
             throw TextFailure(text: "no snapshot in \(path) is usable and newer than the backup")
         }
@@ -168,9 +172,13 @@ extension SnapshotFolders {
     }
 
     /// Fails if there is neither a base nor a snapshot that can be loaded.
-    func compose(_ options: RestoreOptions, base: ComposedBackup.Opener?, with found: Found?) throws -> ComposedBackup {
+    func compose(_ configuration: Configuration, base: ComposedBackup.Opener?, with found: Found?) throws
+        -> ComposedBackup
+    {
         let copies = topicCopies(in: Set([path] + aside + (found?.folders ?? [])).sorted())
-        let composed = try ComposedBackup(options, base: base, snapshots: found?.snapshots, copies: copies)
+        let composed = try ComposedBackup(
+            RestoreOptions(configuration), base: base, snapshots: found?.snapshots, copies: copies)
+        composed.marksAccounts = configuration.identity?.linksAccounts == false
         if base != nil || composed.fromSnapshots != nil { return composed }
         throw TextFailure(text: "no snapshot can be loaded: \(composed.problems.joined(separator: "; "))")
     }

@@ -40,11 +40,9 @@ extension ComposedBackup {
         }
         while writer.manifest.partitions < count { try writeShard(nil, nil) }
 
-        var erase = ControlRecord(.erase)
-        erase.announcesUnknown = true
         // A restore sends each record to the shard of its key.
-        controls[0] += people.unannounced.sorted { $0.lexicographicallyPrecedes($1) }.map {
-            control(erase, for: $0, in: writer.manifest.shards[0])
+        controls[0] += people.takeAnnouncements().map {
+            control(.announcedErasure, for: $0, in: writer.manifest.shards[0])
         }
         for (partition, records) in zip(Int32(0)..., controls) where !records.isEmpty {
             try writer.beginRecords(.events, partition: partition)
@@ -52,8 +50,7 @@ extension ComposedBackup {
         }
         try writer.write(newVersions.map { $0.encoded(group: options.group) } + histories, of: .versions)
         try writer.write(people.newErasures, of: .erased)
-        let aliasRecords = people.aliases.map { IntakeStateRecord.alias(key: $0, $1) }.map { ($0.key, $0.value ?? []) }
-        try writer.write(aliasRecords.sorted { $0.0.lexicographicallyPrecedes($1.0) }, of: .intake)
+        try writer.write(people.intakeRecords, of: .intake)
         (writer.manifest.aliases, writer.manifest.openMerges) = (aliases.count, aliases.openMerges.count)
         writer.manifest.erased = people.erased.count
         writer.manifest.fits = max(base.fits, newVersions.count { $0.fit != nil })
@@ -75,12 +72,9 @@ extension ComposedBackup {
             return try emptyState(of: index)
         }
         people.removeErased(from: engine, isOfBase: false)
-        // Without the erased list, a customer who has left the snapshots may have been erased instead of merged.
-        let knowsErased = hasNewerTopics || !shard.version.erasesCustomers
-        guard continuesBase(index), knowsErased, !options.sources.isEmpty, let older = try loadSaved()?.engine else {
-            return (shard, engine)
-        }
-        if shard.version.mergesCustomers { try people.addUnjoined(of: older, to: engine) }
+        let older = continuesBase(index) && !options.sources.isEmpty ? try loadSaved()?.engine : nil
+        if marksAccounts { people.addAccounts(of: engine, since: older) }
+        if let older, knowsErased, shard.version.mergesCustomers { try people.addUnjoined(of: older, to: engine) }
         return (shard, engine)
     }
 

@@ -11,6 +11,8 @@ import Worker
 package final class ComposedBackup {
     package typealias Opener = () throws -> BackupReader
 
+    /// Set this if the intake must know which ids are accounts, because it does not link those.
+    package var marksAccounts = false
     let options: RestoreOptions
     let openBase: Opener?
     /// The manifest of the base, which has no shards if there is none.
@@ -44,6 +46,8 @@ package final class ComposedBackup {
         }
         // An erasure is never undone, whereas the edits of another cluster belong to another history.
         for copy in copies { people.erased.unite(with: copy.erased) }
+        // Without a base, nobody can tell the latest erasures from those of years ago.
+        if openBase != nil { people.erased.expectAnnouncements(since: people.erasedInBase) }
         let related = copies.filter { base.clusterID.isEmpty || $0.clusterID == base.clusterID }
         if let newest = related.max(by: { $0.time < $1.time }) {
             hasNewerTopics = true
@@ -61,6 +65,14 @@ package final class ComposedBackup {
         let times = chosen.values.map(\.record.time).sorted()
         return times.isEmpty ? nil : (times.count, times[0]...times[times.count - 1])
     }
+
+    /// Whether a customer who is between two snapshots cannot be taken from the base, as `SurvivingPeople` would.
+    package var mayLackMerged: Bool {
+        options.version.mergesCustomers && count > 1 && !(knowsErased && (0..<count).allSatisfy(continuesBase))
+    }
+
+    /// Without the erased list, a customer who has left the snapshots may have been erased instead of merged.
+    var knowsErased: Bool { hasNewerTopics || !options.version.erasesCustomers }
 
     /// Returns the base's rules versions, fits and edits.
     private func readBase() throws -> [VersionsRecord] {

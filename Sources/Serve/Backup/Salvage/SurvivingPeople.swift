@@ -6,6 +6,7 @@ import Codec
 import Engine
 import Intake
 import Model
+import Rules
 import Worker
 
 struct SurvivingPeople {
@@ -13,12 +14,15 @@ struct SurvivingPeople {
     var erased = ErasedList()
     /// The base's aliases, as the snapshots have corrected them.
     private(set) var aliases: [Digest: AliasTable.Alias] = [:]
+    /// The base's address book, and the entries that the snapshots add to it.
+    private var book: [Digest: AddressBook.Entry] = [:]
+    private var newAccounts: [AddressBook.Entry] = []
     /// The ids whose state a survivor has in a snapshot.
     private var joined: Set<[UInt8]> = []
     /// The ids whose state the base has in the relay topic.
     private var relayed: Set<[UInt8]> = []
-    /// The erased ids that were found. Their announcements may have been lost with the cluster.
-    private(set) var unannounced: Set<[UInt8]> = []
+    /// The ids that were removed because they are erased. The list itself has only digests.
+    private var removed: Set<[UInt8]> = []
 
     var newErasures: [ErasedList.Record] { erased.records(missingFrom: erasedInBase) }
 
@@ -26,7 +30,32 @@ struct SurvivingPeople {
     mutating func add(_ record: CopiedRecord, of topic: BackupTopic) {
         if topic == .erased { record.withBytes { erasedInBase.load(key: $0, value: $1) } }
         if topic == .relay, let id = record.key { relayed.insert(id) }
-        if topic == .intake, case .alias(let key, let alias)? = record.intakeState { aliases[key] = alias }
+        switch topic == .intake ? record.intakeState : nil {
+        case .alias(let key, let alias): aliases[key] = alias
+        case .addresses(let key, let entry): book[key] = entry
+        default: break
+        }
+    }
+
+    /// The records that bring the base's intake up to date, in a fixed order.
+    var intakeRecords: [(key: [UInt8], value: [UInt8])] {
+        let records: [IntakeStateRecord] =
+            aliases.map { .alias(key: $0, $1) } + newAccounts.map { .addresses(key: Digest(of: $0.id), $0) }
+        return records.map { ($0.key, $0.value ?? []) }.sorted { $0.key.lexicographicallyPrecedes($1.key) }
+    }
+
+    /// Takes each customer who has first ordered since `saved` for an account, unless their id is an address. Otherwise
+    /// a shared browser could link two of them. A guest who is taken for an account merely stays a customer of their own.
+    mutating func addAccounts(of engine: Engine, since saved: Engine?) {
+        let (reader, older) = (CustomerReader(engine), saved.map(CustomerReader.init))
+        for ordinal in 0..<reader.customerCount where reader.features(ordinal).ordersTotal > 0 {
+            let id = reader.withID(ordinal) { Array($0) }
+            if let older, let known = id.withUnsafeBytes(older.ordinal(of:)), older.features(known).ordersTotal > 0 {
+                continue
+            }
+            let addresses = isErasedSinceBase(id) ? [] : book[Digest(of: id)]?.addresses ?? []
+            if id.plainAddress == nil { newAccounts.append(.init(id: id, addresses: addresses, isAccount: true)) }
+        }
     }
 
     /// Returns true if all that the base holds under this id belongs to a person who has been erased since.
@@ -40,8 +69,11 @@ struct SurvivingPeople {
         let reader = CustomerReader(engine)
         for ordinal in 0..<reader.customerCount {
             let ids = reader.formerIDs(of: ordinal)
-            if ids.isEmpty || reader.withID(ordinal, { erased.covers($0, in: engine) }) { continue }
+            if ids.isEmpty && !erased.hasUnannounced { continue }
             let survivor = reader.withID(ordinal) { Array($0) }
+            if survivor.withUnsafeBytes({ erased.covers($0, in: engine) }) { continue }
+            // An erased id that is still here has returned, and announcing its erasure would remove the new customer.
+            for id in [survivor] + ids { _ = erased.takeUnannounced(id) }
             for id in ids {
                 // A snapshot does not say who asked for a merge. An explicit one would keep a guest from registering.
                 let link = AliasTable.Alias(id: id, into: survivor, isExplicit: false, openMerge: nil)
@@ -57,7 +89,7 @@ struct SurvivingPeople {
     mutating func settleAliases() -> AliasTable {
         for (key, alias) in aliases where !joined.contains(alias.id) && isErasedSinceBase(alias.id) {
             aliases[key] = nil
-            noteErased(alias.id)
+            removed.insert(alias.id)
         }
         return AliasTable(aliases.values)
     }
@@ -65,13 +97,21 @@ struct SurvivingPeople {
     /// Removes the erased from a shard of the base, or from a snapshot, which may have them as returned customers.
     mutating func removeErased(from engine: Engine, isOfBase: Bool) {
         if erased.isEmpty { return }
-        let removed = engine.removeErased(from: 0) {
+        let ids = engine.removeErased(from: 0) {
             isOfBase ? isErasedSinceBase(Array($0)) : erased.covers($0, in: engine)
         }
-        for id in removed where isErasedSinceBase(id) { noteErased(id) }
+        removed.formUnion(ids)
     }
 
-    private mutating func noteErased(_ id: [UInt8]) { if erased[id]?.returnedAt == nil { unannounced.insert(id) } }
+    /// Returns a removed id once for each erasure that subscribers may have missed. The intake announces the other
+    /// erasures when it meets their ids.
+    mutating func takeAnnouncements() -> [[UInt8]] {
+        removed.sorted { $0.lexicographicallyPrecedes($1) }.flatMap { id in
+            // Without a base nothing is marked, but an erasure that no snapshot has applied must be recent.
+            let isRecent = isErasedSinceBase(id) && erased[id]?.returnedAt == nil
+            return repeatElement(id, count: max(erased.takeUnannounced(id).count, isRecent ? 1 : 0))
+        }
+    }
 
     /// Gives a snapshot those customers of the base who had left it for a shard whose snapshot does not have them yet.
     /// The erased must have been removed from `saved`.

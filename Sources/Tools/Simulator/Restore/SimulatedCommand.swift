@@ -77,7 +77,9 @@ struct SimulatedCommand: RestoreCluster, RestorePorts {
 
     /// Adds the surviving snapshots and the copy of the topics to a backup.
     func compose(_ backup: [UInt8], copy: [UInt8]) throws -> [UInt8] {
-        let snapshots = SnapshotSet(group: World.group, shards: world.options.shards, in: [process.makeStorage()])
+        let found = SnapshotSet(group: World.group, shards: world.options.shards, in: [process.makeStorage()])
+        // Like `rfmd restore FILE`, this uses no snapshots from after another restore.
+        let snapshots = try found.continues(Self.opener(backup)().verify()) ? found : nil
         let composed = try ComposedBackup(
             options, base: Self.opener(backup), snapshots: snapshots, copies: [TopicCopy(Self.opener(copy)())])
         let file = ByteBuffer()
