@@ -6,7 +6,8 @@ import confluent_kafka as kafka
 from confluent_kafka import admin
 from processes import TIMEOUT
 
-CLUSTER_IDS = {"broker": "cmVmZXJlbmNlLXNob3AtMQ", "new-broker": "cmVmZXJlbmNlLXNob3AtMg"}
+CLUSTER_IDS = {
+    "broker": "cmVmZXJlbmNlLXNob3AtMQ", "new-broker": "cmVmZXJlbmNlLXNob3AtMg", "last-broker": "cmVmZXJlbmNlLXNob3AtMw"}
 PROPERTIES = """
 process.roles=broker,controller
 node.id=1
@@ -25,17 +26,17 @@ group.initial.rebalance.delay.ms=0
 """
 
 
-def mirror(records: list[kafka.Message], address: str) -> None:
-    """Copies records with their timestamps. Each topic's first is left out, so that the offsets differ."""
-    settings, topics = {"bootstrap.servers": address, "log_level": 0}, {record.topic() for record in records}
-    client = admin.AdminClient(settings)
+def create(topics: list[str], address: str) -> None:
+    client = admin.AdminClient({"bootstrap.servers": address, "log_level": 0})
     for creation in client.create_topics([admin.NewTopic(topic, 1, 1) for topic in topics]).values():
         creation.result()
-    producer = kafka.Producer(settings | {"max.in.flight": 1})
+
+
+def copy(records: list[kafka.Message], address: str) -> None:
+    """Writes records to the topics of the same names, with their timestamps."""
+    producer = kafka.Producer({"bootstrap.servers": address, "log_level": 0, "max.in.flight": 1})
     for each in records:
-        if each.offset() > 0:
-            producer.produce(each.topic(), each.value(), each.key(), timestamp=each.timestamp()[1],
-                             headers=each.headers())
+        producer.produce(each.topic(), each.value(), each.key(), timestamp=each.timestamp()[1], headers=each.headers())
     producer.flush()
 
 

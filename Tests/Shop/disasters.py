@@ -1,4 +1,7 @@
-"""Backs the shop up under load, and restores that one file three times: on new disks, partitions and brokers."""
+"""Backs the shop up under load, and restores that one file three times: on new disks, partitions and brokers.
+
+At last the cluster is lost, and only the snapshots have what followed the newest backup.
+"""
 
 import concurrent.futures
 import json
@@ -8,6 +11,7 @@ import signal
 import threading
 from collections.abc import Iterator
 
+import broker
 import scenes
 import trade
 from audit import Audit
@@ -48,6 +52,8 @@ class Subscriber:
     def __init__(self, site: Installation, ledger: Ledger) -> None:
         self.tiers = {person.id: ledger.tier(person) for person in ledger.buyers()}
         self.known_ids = {event["id"] for event in taken(site, "erp", "events")}
+        # The ids whose erasure a restore announces again, because it cannot see whether that has been done.
+        self.may_repeat: set[str] = set()
 
     def told_once(self, site: Installation, ledger: Ledger) -> Iterator[str]:
         told = {(name, "rfm.tier.changed.v1"): tier for name, tier in self.tiers.items()}
@@ -56,6 +62,8 @@ class Subscriber:
             if name in self.known_ids:
                 continue
             data = event["data"]
+            if event["type"] == "rfm.customer.erased.v1" and data["customer_id"] in self.may_repeat:
+                continue
             subject = data["customer_id"], data.get("warning") or data.get("tag") or event["type"]
             news = data.get("to", event["type"])
             if subject in told and (told[subject] == news or data.get("from", told[subject]) != told[subject]):
@@ -81,8 +89,33 @@ def restore(site: Installation, options: str = "") -> None:
         site.start(name, f"rfmd {command} --config shop.yaml")
 
 
+def lose_cluster(site: Installation, shop: Shop, audit: Audit, subscriber: Subscriber, size: int) -> None:
+    site.report.begin("Lose the cluster")
+    site.run("rfmd backup shop.rfmbackup --config shop.yaml")
+    saved, erased = {(each.topic(), each.offset()) for each in site.kafka.read(site.inputs)}, len(shop.ledger.erased)
+    trade.orders(shop, size // 20)
+    trade.opt_outs(shop)
+    trade.merges_and_erasures(shop)
+    audit()
+    lost = [each for each in site.kafka.read(site.inputs) if (each.topic(), each.offset()) not in saved]
+    subscriber.may_repeat = {name for person in shop.ledger.erased[erased:] for name in (person.id, person.email)}
+    for name in SERVICES:
+        site.stop(name)
+    site.change_cluster("last", mirrors=False)
+    site.services.pop("new-broker").stop(signal.SIGKILL)
+    restore(site)
+    site.run("rfmd resume --yes --config shop.yaml")
+    audit()
+
+    site.report.begin("Send the lost records again")
+    broker.copy(lost, site.address("last-broker"))
+    trade.orders(shop, size // 20)
+    audit()
+
+
 def survive(site: Installation, shop: Shop, audit: Audit, size: int) -> None:
-    audit.checks.append(Subscriber(site, shop.ledger).told_once)
+    subscriber = Subscriber(site, shop.ledger)
+    audit.checks.append(subscriber.told_once)
     back_up(site, shop)
     trade.opt_outs(shop)
     trade.merges_and_erasures(shop)
@@ -115,10 +148,11 @@ def survive(site: Installation, shop: Shop, audit: Audit, size: int) -> None:
     site.report.begin("Move to another cluster")
     outage(site, shop, size)
     shutil.copy(site.folder / "shop.yaml", site.folder / "old.yaml")
-    site.change_cluster()
+    site.change_cluster("new", mirrors=True)
     restore(site, "--old-config old.yaml")
     site.services.pop("broker").stop(signal.SIGKILL)
     trade.orders(shop, size // 10)
     audit()
     scenes.play(scenes.one_mail, site, shop)
     audit()
+    lose_cluster(site, shop, audit, subscriber, size)

@@ -29,7 +29,8 @@ class Installation:
     def __init__(self, folder: pathlib.Path, binary: pathlib.Path, report: Report) -> None:
         self.folder, self.report = folder, report
         self.ports = free_ports([
-            "broker", "controller", "sasl", "new-broker", "new-controller", "second", "webhooks", *SERVICES.values()])
+            "broker", "controller", "sasl", "new-broker", "new-controller", "last-broker", "last-controller", "second",
+            "webhooks", *SERVICES.values()])
         self.database = f"postgresql://admin@/postgres?host={folder}/database&port=5432"
         self.page = Page({
             "localhost:9092": self.address("broker"), "Europe/London": ZONE_NAME,
@@ -76,16 +77,19 @@ class Installation:
         self.run(f"kafka-storage.sh format -t {broker.CLUSTER_IDS[name]} -c {name}.properties")
         self.start(name, f"kafka-server-start.sh {name}.properties")
 
-    def change_cluster(self) -> None:
-        """Starts a second cluster, mirrors the inputs into it, and points shop.yaml at it."""
-        self.start_broker("new-broker", "new-controller")
-        records = self.kafka.read([each["topic"] for each in self.settings["inputs"]])
-        self.former_events = self.kafka.read(list(ERP_EVENTS.values()))
-        self.kafka = broker.Reader(self.ports["new-broker"])
+    def change_cluster(self, name: str, mirrors: bool) -> None:
+        """Starts another cluster with the inputs, which are mirrored or empty, and points shop.yaml at it."""
+        self.start_broker(f"{name}-broker", f"{name}-controller")
+        address, topics = self.address(f"{name}-broker"), self.inputs
+        # Each topic's first record is left out, so that the offsets differ.
+        records = [each for each in self.kafka.read(topics) if mirrors and each.offset() > 0]
+        self.former_events += self.kafka.read(list(ERP_EVENTS.values()))
+        self.kafka = broker.Reader(self.ports[f"{name}-broker"])
         self.wait("the new broker", self.kafka.is_up)
-        broker.mirror(records, self.address("new-broker"))
+        broker.create(topics, address)
+        broker.copy(records, address)
         file = self.folder / "shop.yaml"
-        file.write_text(file.read_text().replace(self.address("broker"), self.address("new-broker")))
+        file.write_text(file.read_text().replace(self.settings["kafka"]["bootstrap"], address))
         self.services["receiver"].stop()
         self.services["receiver"].start()
 
@@ -114,6 +118,10 @@ class Installation:
     @property
     def settings(self) -> dict:
         return yaml.safe_load((self.folder / "shop.yaml").read_text())
+
+    @property
+    def inputs(self) -> list[str]:
+        return sorted({each["topic"] for each in self.settings["inputs"]})
 
     def configure(self, keys: dict) -> None:
         """Replaces keys of shop.yaml. Everything in which the test's configuration differs from the page's is here."""
@@ -161,7 +169,7 @@ class Installation:
         """Waits until the daemons have applied every webhook, and the cockpit and the sender are ready."""
         if "daemon" not in self.services:
             return
-        topics = [each["topic"] for each in self.settings["inputs"]]
+        topics = self.inputs
         self.wait("the intake to catch up", lambda: self.kafka.intake_has_read(topics))
         self.await_readiness()
 
