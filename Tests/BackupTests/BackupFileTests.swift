@@ -78,7 +78,7 @@ import Worker
     @Test func theFirstFormatStillOpens() throws {
         let path = Repository.root.appending(path: "Tests/Backups/format-1.rfmbackup").path
         let manifest = try BackupReader(path: path).verify()
-        #expect(manifest.time == 1_798_430_705_628)
+        #expect(manifest.time == 1_798_430_705_628 && !manifest.servicesWereStopped)
         #expect(manifest.release == "0.4.0" && manifest.group == "rfmd" && manifest.topics["relay"] == "rfm.relay")
         let counts: [Int] = [manifest.partitions, manifest.customers, manifest.erased, manifest.aliases]
         #expect(counts == [12, 2, 1, 0])

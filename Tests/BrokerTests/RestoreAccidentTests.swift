@@ -1,5 +1,6 @@
 // Tests two accidents that lose what people entered after the backup: a lost folder of the cockpit, and a lost cluster.
 // The plan of the restore must name the loss, and nobody may regain access or be contacted by surprise.
+// A move looks like a lost folder, but must lose no access.
 import Codec
 import Foundation
 import KafkaTransport
@@ -69,6 +70,8 @@ extension BrokerTests {
             return try Command.run("curl", options + ["\(address)/v1/session"]).outputText
         }
 
+        private func loseFolder() throws { try FileManager.default.removeItem(at: files.url("cockpit")) }
+
         /// Restores at a terminal, and returns what that showed.
         private func restore(answering answers: String) throws -> String {
             let script = """
@@ -92,7 +95,6 @@ extension BrokerTests {
             try rfmd("backup", backup)
             try rfmd("cockpit", "token", "revoke", "leaked")
             for process in [cockpit, daemon] { try process.stop() }
-            func loseFolder() throws { try FileManager.default.removeItem(at: files.url("cockpit")) }
             func statuses() throws -> [String] { try (tokens + ["none"]).map { try status(of: $0, at: cockpit) } }
 
             try loseFolder()
@@ -116,13 +118,45 @@ extension BrokerTests {
             #expect(questions == ["mei", "leaked", "till"], "\(dialogue)")
             #expect(dialogue.matches(of: /\S+ cockpit .*confirm.* (\w+)\n/).map(\.1) == ["leaked"], "\(dialogue)")
 
-            // To the restore, another machine looks like a lost folder.
             try loseFolder()
             try rfmd("restore", backup, "--yes", "--keep-access")
             cockpit = try startCockpit()
             #expect(try statuses() == ["200", "200", "401"])
             #expect(try rfmd("cockpit", "user").contains(/mei +work\n/))
             try cockpit.stop()
+        }
+
+        /// Both cases begin like a move. If the services run on instead, the backup no longer knows who has access.
+        @Test(arguments: [true, false]) func aBackupOfAStoppedCockpitKeepsAccessOnlyInAMove(isMove: Bool) throws {
+            var daemon = try DaemonProcess(yaml).awaitReady()
+            try send("purchase", "ann", day: 0, to: daemon)
+            var cockpit = try startCockpit()
+            let token = try rfmd("cockpit", "token", "create", "till")
+            try rfmd("cockpit", "user", "mei", input: "12345678\n")
+            for process in [cockpit, daemon] { try process.stop() }
+            try rfmd("backup", backup)
+            if !isMove {
+                (daemon, cockpit) = (try DaemonProcess(yaml).awaitReady(), try startCockpit())
+                try send("purchase", "ann", day: 1, to: daemon)
+                try rfmd("cockpit", "token", "revoke", "till")
+                for process in [cockpit, daemon] { try process.stop() }
+            }
+
+            try loseFolder()
+            try FileManager.default.removeItem(at: fixture.folder.url)
+            let plan = try rfmd("restore", backup, "--yes")
+            for words in ["KEEP ACCESS", "Nothing will be missing"] {
+                #expect(plan.contains(words) == isMove, "\(plan)")
+            }
+            for words in ["MISSING", "stay OFF"] { #expect(plan.contains(words) != isMove, "\(plan)") }
+            cockpit = try startCockpit()
+            #expect(try status(of: token, at: cockpit) == (isMove ? "200" : "401"))
+            #expect(try rfmd("cockpit", "user").contains(/mei +work\n/) == isMove)
+            try cockpit.stop()
+
+            // The move's backup does not vouch for anybody a second time.
+            try loseFolder()
+            #expect(try rfmd("restore", backup, "--dry-run").contains("stay OFF"))
         }
 
         private func pause(_ playbook: String) throws {

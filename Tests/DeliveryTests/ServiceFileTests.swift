@@ -107,6 +107,13 @@ import Worker
         }
     }
 
+    @Test func aBackupRecordsWhetherTheServicesWereStopped() throws {
+        try withExtendedLifetime(SenderLock(folder.url("data").path)) { _ = try backUp(at: 1) }
+        try backUp(at: 2)
+        let manifests = try ["backup1", "backup2"].map { try BackupReader(path: folder.url($0).path).verify() }
+        #expect(manifests.map(\.servicesWereStopped) == [false, true])
+    }
+
     @Test func aTokenThatOnlyTheBackupKnowsStaysOffUntilItIsConfirmed() throws {
         try writeTokens("a\tviewer\t1", "b\trevoked\t2", "c\teditor\t1")
         try backUp()

@@ -29,7 +29,9 @@ extension OptionTable {
             interrupted, run it again. '-' is standard input.
 
             Tokens and users that may have been revoked since the backup stay off until you confirm them. The \
-            command asks for each by name. With --yes it does not, and they stay off unless you add --keep-access.
+            command asks for each by name. With --yes it does not, and they stay off unless you add --keep-access. \
+            A move keeps them all: the cockpit and the sender were stopped for the backup, and the daemon has not \
+            worked since.
             """,
         options: [
             configOption(defaultText: defaultConfig), yes,

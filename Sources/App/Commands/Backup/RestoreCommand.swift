@@ -44,7 +44,7 @@ enum RestoreCommand {
             try ports.checkTopics(restore.plan)
             return restore
         }
-        let keepsAccess = invocation.flags.contains("keep-access")
+        let keepsAccess = invocation.flags.contains("keep-access") || restore.plan.hasStayedStopped
         printOut(
             RestorePlanText(restore: restore, source: source, files: files, ports: ports, keepsAccess: keepsAccess).text
         )

@@ -14,7 +14,7 @@ struct RestorePlanText {
     let source: RestoreSource
     let files: ServiceFileRestore
     let ports: KafkaRestorePorts
-    /// Whether the operator has confirmed all tokens and users beforehand.
+    /// Whether all tokens and users keep their access without being confirmed one by one.
     let keepsAccess: Bool
 
     private var plan: RestorePlan { restore.plan }
@@ -23,9 +23,10 @@ struct RestorePlanText {
     private var isElsewhere: Bool { backup.clusterID != ports.id }
 
     var text: String {
+        let lostEntries = plan.hasStayedStopped ? [] : files.survey.lostEntries
         let harm = [
             section("These will be MISSING:", plan.losses + files.leftOut), section("These may be missing:", doubts),
-            section("Whatever people entered here since the backup will be MISSING:", files.survey.lostEntries),
+            section("Whatever people entered here since the backup will be MISSING:", lostEntries),
             section("These may be sent AGAIN:", repeats),
         ].joined()
         return [
@@ -127,9 +128,13 @@ struct RestorePlanText {
 
     private var access: String {
         let title =
-            keepsAccess
-            ? "These REGAIN ACCESS with the backup's passwords and roles, because of --keep-access:"
-            : "These stay OFF until you confirm them, because they may have been revoked or changed since the backup:"
+            if plan.hasStayedStopped {
+                "These KEEP ACCESS, because the cockpit was stopped for the backup, and the daemon has not worked since:"
+            } else if keepsAccess {
+                "These REGAIN ACCESS with the backup's passwords and roles, because of --keep-access:"
+            } else {
+                "These stay OFF until you confirm them, because they may have been revoked or changed since the backup:"
+            }
         return section(title, files.doubtfulAccess.map(\.description))
     }
 }

@@ -80,8 +80,11 @@ package struct ServiceFile {
     /// Writes a consistent copy of each file that exists on this machine. Returns a problem for each one that is damaged
     /// or unreadable, which must not keep the rest from being saved.
     package static func backUp(_ settings: Settings, to writer: BackupWriter) throws(TextFailure) -> [String] {
+        let files = all(settings)
+        func areStopped() -> Bool { !Set(files.map(\.folder)).contains(where: SenderLock.isHeld) }
+        let wereStoppedBefore = areStopped()
         var problems: [String] = []
-        for file in all(settings) where file.exists {
+        for file in files where file.exists {
             let source: ByteSource
             do { source = try file.copy(at: writer.manifest.time) } catch {
                 problems.append("\(file.path)\(BackupManifest.fileOmission)\(text(of: error))")
@@ -89,6 +92,8 @@ package struct ServiceFile {
             }
             try writer.write(file: file.name, from: source)
         }
+        // Whoever cannot read a service's files may not see its lock either.
+        writer.manifest.servicesWereStopped = wereStoppedBefore && areStopped() && problems.isEmpty
         return problems
     }
 

@@ -22,6 +22,8 @@ package struct BackupManifest: Equatable, Sendable, FieldCodable {
     package var omissions: [String] = []
     /// The words that distinguish the omission of a service's file from one of state.
     package static let fileOmission = " is not in the backup: "
+    /// Whether neither the cockpit nor the sender was running while their files were copied.
+    package var servicesWereStopped = false
 
     // The writer and the reader derive the remaining fields from the other frames.
     package var time: Int64 = 0
@@ -43,6 +45,7 @@ package struct BackupManifest: Equatable, Sendable, FieldCodable {
     mutating func code(_ coder: inout FieldCoder) {
         coder.code(&self, \.release, \.clusterID, \.topics, \.sources, \.outputs, \.aliases, \.erased, \.refusals)
         coder.code(&self, \.fits, \.openMerges, \.omissions, \.customersByShard, \.files, \.records)
+        if !coder.isAtEnd { coder.code(&self, \.servicesWereStopped) }
     }
 
     package struct Position: Equatable, Sendable, FieldCodable {

@@ -12,6 +12,8 @@ struct FieldCoder {
     var output: ByteBuffer?
     var input = ByteReader(UnsafeRawBufferPointer(start: nil, count: 0))
     var isCorrupt = false
+    /// Whether everything has been decoded. The fields that a later release has added then keep their defaults.
+    var isAtEnd: Bool { output == nil && input.remaining == 0 }
 
     mutating func code<Root, each Field: FieldCodable>(
         _ root: inout Root, _ fields: repeat WritableKeyPath<Root, each Field>
@@ -41,6 +43,11 @@ extension UInt32: FieldCodable {}
 extension Int: FieldCodable {}
 extension Int64: FieldCodable {}
 extension UInt64: FieldCodable {}
+
+extension Bool: FieldCodable {
+    static var blank: Self { false }
+    mutating func code(_ coder: inout FieldCoder) { self = coder.coded(UInt8(self ? 1 : 0)) != 0 }
+}
 
 extension Digest: FieldCodable {
     static var blank: Self { .zero }

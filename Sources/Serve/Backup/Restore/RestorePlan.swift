@@ -16,6 +16,9 @@ package struct RestorePlan {
     /// The inputs whose records have other offsets than before.
     private(set) var renumbered: Set<String> = []
     package private(set) var replacesState = false
+    /// Whether the backup was made with the cockpit and the sender stopped, and the daemon has not worked since. That
+    /// is how a move looks, so the backup's files count as the latest.
+    package private(set) var hasStayedStopped = false
     /// A sentence for each input.
     package private(set) var resumptions: [String] = []
     /// Records that are known to be missing. The operator must accept these.
@@ -60,6 +63,8 @@ package struct RestorePlan {
         if !options.isRecount {
             try findOmissions(in: origin)
             try findGap(in: origin)
+            // A journal that cannot be read is no evidence, but no obstacle to the restore either.
+            hasStayedStopped = backup.servicesWereStopped && (try? journalEndsWithBackup(in: origin)) == true
         }
         for topic in options.directInputs + options.sources where topic != options.topics.requests {
             try resume(topic, isOnOrigin: origin.id == cluster.id)
@@ -124,6 +129,18 @@ package struct RestorePlan {
             try lacksGap(requests, continuedIn: options.topics.requests)
         else { return }
         doubts.append("\(requests): repeat any 'rfmd merge', 'erase' or 'import --send' since \(backup.timeText)")
+    }
+
+    private func journalEndsWithBackup(in origin: any RestoreCluster) throws -> Bool {
+        guard origin.id == backup.clusterID, let journal = backup.topics["journal"] else { return false }
+        var last: [Int32: [UInt8]] = [:]
+        try origin.scan(journal) { record, shard in last[shard] = record.value }
+        let records = last.sorted { $0.key < $1.key }.map { $0.value.withUnsafeBytes { JournalRecord($0) } }
+        guard records == backup.shards.map(\.record) else { return false }
+        // After an earlier move, the former journal stands still while the daemon works in the restored one.
+        let restored = options.topics.journal
+        if origin.id == cluster.id && restored == journal { return true }
+        return try cluster.offsets(in: restored, at: backup.time) == cluster.offsets(in: restored, at: .max)
     }
 
     private func lacksImports(_ events: String, in origin: any RestoreCluster) throws -> Bool {
