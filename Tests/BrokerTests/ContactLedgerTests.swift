@@ -65,6 +65,9 @@ extension BrokerTests {
             }.sorted()
         }
 
+        /// Nobody enters a playbook before a recount has caught up, and no later record would advance the event clock.
+        private func awaitCatchUp(_ daemon: DaemonProcess) throws { try daemon.awaitLog("code=restore_caught_up") }
+
         private func expireInput() throws {
             let admin = try KafkaAdmin(fixture.cluster.options)
             defer { admin.close() }
@@ -88,6 +91,7 @@ extension BrokerTests {
                 try run("recount", "--accept-loss")
             }
             var daemon = try fixture.startDaemon(configure, arguments: isRebuild ? ["--rebuild"] : []).awaitReady()
+            if !isRebuild { try awaitCatchUp(daemon) }
             try send(["met", "no", "new"].map { event("purchase", $0, day: 5) }, daemon)
             // The replay must take what was recalled from the journal.
             try daemon.kill9()
@@ -102,6 +106,7 @@ extension BrokerTests {
             try fixture.cluster.delete(fixture.outputs.versions)
             try run("recount", "--accept-loss")
             var daemon = try fixture.startDaemon(configure).awaitReady()
+            try awaitCatchUp(daemon)
             try send(["no", "new"].map { event("purchase", $0, day: 5) } + [event("click", "x", day: 8)], daemon)
             try daemon.kill9()
             daemon = try fixture.startDaemon(configure).awaitReady()
@@ -157,6 +162,7 @@ extension BrokerTests {
             try expireInput()
             try run("recount", "--accept-loss")
             daemon = try fixture.startDaemon(configure).awaitReady()
+            try awaitCatchUp(daemon)
             try send(
                 [
                     event("purchase", "a@x.org", day: 5), event("purchase", "new", day: 5),
