@@ -36,9 +36,9 @@ import Testing
             child.process.pollUntilExit()
         }
         var log = ""
-        try wait(for: "the start", seconds: 20, context: log) {
+        try wait(for: "the warning", seconds: 20, context: log) {
             log = try String(contentsOf: folder.url("log"), encoding: .utf8)
-            return log.contains(" is starting")
+            return log.contains("code=files_lost")
         }
         #expect(log.contains("code=files_lost files=\(root)/\(lost) cost="), "\(log)")
         #expect(log.contains("repair=\"\(binary) restore --config \(config)\""), "\(log)")

@@ -58,9 +58,19 @@ import Worker
         #expect(
             command(.committedOffsets, whole)
                 == "sleep 46 && kafka-consumer-groups.sh --bootstrap-server b:9092 --delete --group g")
-        #expect(command(.partitioning, whole) == "rfmd backup move.rfmbackup && rfmd restore move.rfmbackup")
+        #expect(
+            command(.partitioning, whole)
+                == "rfmd backup move.rfmbackup && rfmd restore move.rfmbackup && rm move.rfmbackup")
         choice.hasBackupFolder = true
         #expect(command(.partitioning, whole) == "rfmd backup && rfmd restore")
+    }
+
+    @Test mutating func theCommandGetsTheSecretsOfTheService() {
+        choice.commands.useService(units: ["rfmd"], hasCredentials: true, hasEnvironmentFile: true)
+        #expect(
+            command(.topic, whole).contains(
+                " && systemd-run --quiet --pty --wait --collect --same-dir -p EnvironmentFile=/etc/default/rfmd "
+                    + "env CREDENTIALS_DIRECTORY=/etc/rfmd/credentials rfmd restore; "))
     }
 
     @Test mutating func theCommandFitsTheInstallation() {
@@ -69,7 +79,7 @@ import Worker
         choice.commands = OperatorCommands(units: ["rfmd", "rfmd-deliver"])
         #expect(
             command(.topic, whole) == "systemctl reset-failed rfmd; systemctl stop rfmd rfmd-cockpit rfmd-deliver && "
-                + "rfmd restore && systemctl start rfmd rfmd-deliver")
+                + "rfmd restore; systemctl start rfmd rfmd-deliver")
         #expect(command(.unreadRecords).hasPrefix("echo RFMD_OPTS=--rebuild >> /etc/default/rfmd; "))
         #expect(command(.unreadRecords).hasSuffix("; sed -i '/^RFMD_OPTS=--rebuild$/d' /etc/default/rfmd"))
     }

@@ -128,18 +128,11 @@ enum BackupCommand {
         }
     }
 
-    /// Whether the daemon has left snapshots, but no partition of the journal has ever had a record.
+    /// Whether the daemon has left snapshots, but Kafka has no journal.
     private static func hasLostJournal(_ configuration: Configuration) throws -> Bool {
         guard SnapshotFolders(configuration.settings).current?.newest.isDaemonsWork == true else { return false }
         let client = ClientOptions(configuration, instance: "backup")
-        do throws(TransportFailure) {
-            let reader = try client.reader()
-            defer { reader.close() }
-            for partition in try client.topics().partitions(of: configuration.outputs.journal) {
-                if try reader.range(of: partition).end > 0 { return false }
-            }
-            return true
-        } catch { throw client.failure(error) }
+        return try !client.ask(client.hasJournal(configuration.outputs))
     }
 
     private static func salvage(to path: String, _ configuration: Configuration) throws -> BackupManifest {

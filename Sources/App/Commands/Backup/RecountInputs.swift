@@ -33,7 +33,8 @@ struct RecountInputs {
         defer { live.close() }
         let found = SnapshotFolders(configuration.settings).current
         snapshotTime = found?.newest.time
-        hasState = try live.ranges(of: live.outputs.journal).contains { $0.first < $0.end } || found != nil
+        let client = ClientOptions(configuration, instance: "recount")
+        hasState = try client.ask(client.hasJournal(configuration.outputs)) || found != nil
         var read = try Self.progress(found, live)
         let events = live.outputs.events
         if let mapped = read.removeValue(forKey: events), try Self.endsEarlier(events, than: mapped, live) {

@@ -19,12 +19,13 @@ struct OperatorCommands: Sendable {
         "\(program) \(ShellText.line(words + (configPath.map { ["--config", $0] } ?? [])))"
     }
 
-    /// Joins `steps` so that the first failure ends them. Under systemd, it stops and starts the services around them.
+    /// Joins `steps` so that the first failure ends them. Under systemd, it stops the services, and starts them
+    /// again in any case, so that a failed or declined repair leaves nothing down that could run.
     func whileStopped(_ steps: [String]) -> String {
         guard let units else { return steps.joined(separator: " && ") }
         let stop = ShellText.line(["systemctl", "stop", "rfmd"] + Self.otherUnits)
         let start = ShellText.line(["systemctl", "start"] + units)
-        return "systemctl reset-failed rfmd; " + ([stop] + steps + [start]).joined(separator: " && ")
+        return "systemctl reset-failed rfmd; \(([stop] + steps).joined(separator: " && ")); \(start)"
     }
 
     /// Starts the daemon once with `--rebuild`. The option must not stay, or it would accept later losses too.
@@ -44,9 +45,22 @@ extension OperatorCommands {
         configPath = invocation.configPath == OptionTable.defaultConfig ? nil : absolute(invocation.configPath)
         guard invocation.isForService else { return }
         let enabled = Files.names(inFolder: "/etc/systemd/system/multi-user.target.wants") ?? []
-        units = ["rfmd"] + Self.otherUnits.filter { enabled.contains("\($0).service") }
+        useService(
+            units: ["rfmd"] + Self.otherUnits.filter { enabled.contains("\($0).service") },
+            hasCredentials: getenv("CREDENTIALS_DIRECTORY") != nil,
+            hasEnvironmentFile: access("/etc/default/rfmd", F_OK) == 0)
+    }
+
+    /// Gives the commands the secrets that the service has.
+    mutating func useService(units: [String], hasCredentials: Bool, hasEnvironmentFile: Bool) {
+        self.units = units
         // The service's own folder of credentials vanishes when it stops. This is the one that the manual sets up.
-        if getenv("CREDENTIALS_DIRECTORY") != nil { program = "CREDENTIALS_DIRECTORY=/etc/rfmd/credentials \(program)" }
+        if hasCredentials { program = "env CREDENTIALS_DIRECTORY=/etc/rfmd/credentials \(program)" }
+        // A shell would misread a value with a space or a dollar sign, so systemd reads the file.
+        if hasEnvironmentFile {
+            program =
+                "systemd-run --quiet --pty --wait --collect --same-dir -p EnvironmentFile=/etc/default/rfmd \(program)"
+        }
     }
 }
 

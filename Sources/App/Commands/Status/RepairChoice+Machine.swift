@@ -10,9 +10,13 @@ import Worker
 
 extension RepairChoice {
     /// Returns the function that names the repair of a loss. It may read the whole state, and changes nothing.
-    static func finder(_ configuration: Configuration, _ invocation: Invocation) -> @Sendable (Loss) -> Repair {
+    static func finder(_ configuration: Configuration, _ invocation: Invocation) -> RepairSearch.Finder {
         let commands = OperatorCommands(invocation)
-        return { loss in RepairChoice(configuration, commands).repair(of: loss) { rehearse(configuration) } }
+        return { loss, rehearses in
+            RepairChoice(configuration, commands).repair(of: loss) {
+                rehearses ? rehearse(configuration) : .failed("it has not finished reading that state")
+            }
+        }
     }
 
     private init(_ configuration: Configuration, _ commands: OperatorCommands) {

@@ -59,9 +59,13 @@ struct RepairChoice: Sendable {
 
     private var move: Repair {
         let file = hasBackupFolder ? [] : ["move.rfmbackup"]
+        let steps = [commands.rfmd(["backup"] + file), commands.rfmd(["restore"] + file)]
+        // Nothing else would ever delete a backup outside backup.folder, and it holds personal data.
         return Repair(
-            command: commands.whileStopped([commands.rfmd(["backup"] + file), commands.rfmd(["restore"] + file)]),
-            cost: "This loses nothing: it moves the customers to their new partitions.")
+            command: commands.whileStopped(steps + file.map { "rm \($0)" }),
+            cost: "This loses nothing: it moves the customers to their new partitions. If the restore refuses because "
+                + "of unread records from before the change, set intake: true on that input, and run the restore again."
+        )
     }
 
     private func rebuild(losing loss: String) -> Repair {

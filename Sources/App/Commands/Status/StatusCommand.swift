@@ -18,9 +18,11 @@ struct StatusCommand {
     static func run(_ invocation: Invocation) throws {
         // A user who only checks the status does not need permission to read the Kafka password.
         let configuration = try invocation.configuration(isForKafka: false)
+        let note = RefusalNote(configuration.settings).text
+        // A daemon that systemd keeps restarting responds for a moment, and then refuses again.
+        defer { printError(note ?? "") }
         do throws(TextFailure) { try show(configuration, invocation) } catch {
-            guard let note = RefusalNote(configuration.settings).text else { throw error }
-            printError(note)
+            if note == nil { throw error }
             throw CommandExit(code: ExitCode.failure)
         }
     }

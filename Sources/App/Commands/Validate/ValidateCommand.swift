@@ -113,9 +113,8 @@ struct ValidateCommand {
                 return lines.isEmpty ? "" : "\n\(lines.joined(separator: "\n"))\n"
             } catch { return allowsEditing ? "\nThe cockpit's edits cannot be read: \(error.text)\n" : "" }
         case .refused(let refusal):
-            guard let repair = refusal.loss.map(RepairChoice.finder(configuration, invocation)) else {
-                return refuse(refusal.reason)
-            }
+            guard let loss = refusal.loss else { return refuse(refusal.reason) }
+            let repair = RepairChoice.finder(configuration, invocation)(loss, true)
             return refuse("\(refusal.reason)\n\n\(repair.text.dropLast())")
         case .unavailable(let reason):
             printError("\(path): \(isRequired ? "" : "warning: ")the topics were not checked: \(reason)\n")

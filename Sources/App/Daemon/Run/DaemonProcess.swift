@@ -20,7 +20,7 @@ package struct DaemonProcess {
     private let startup: StartupNotifier
     private let signals: StopSignals
     private let reload: Reload
-    private let findRepair: @Sendable (Loss) -> Repair
+    private let repairSearch: RepairSearch
     private let onReady: () -> Void
     private var note: RefusalNote { RefusalNote(configuration.settings) }
 
@@ -31,11 +31,11 @@ package struct DaemonProcess {
 
     package init(
         _ configuration: Configuration, from path: String, allowsRebuild: Bool,
-        findRepair: @escaping @Sendable (Loss) -> Repair, onReady: @escaping () -> Void
+        findRepair: @escaping RepairSearch.Finder, onReady: @escaping () -> Void
     ) {
         self.configuration = configuration
         self.allowsRebuild = allowsRebuild
-        self.findRepair = findRepair
+        repairSearch = RepairSearch(configuration: configuration, configPath: path, find: findRepair)
         self.onReady = onReady
         let logger = Logger()
         self.logger = logger
@@ -60,7 +60,6 @@ package struct DaemonProcess {
                 ("rules", configuration.version.digest.short), ("workers", String(settings.workers)),
             ])
         configuration.logWarnings(to: logger)
-        note.remove()
         do throws(Stop) {
             if let problem = ProcessSetup.checkResourceLimits() { throw .failed(problem) }
             let health = HealthEndpoints(stallLimitMilliseconds: DaemonProcess.stallLimitMilliseconds, configuration)
@@ -107,8 +106,10 @@ package struct DaemonProcess {
     /// Logs each refusal, and returns the exit code. The gravest loss comes last, and only it names a command.
     private func fail(_ refusals: [DaemonRefusal]) -> Int32 {
         let gravest = refusals.compactMap(\.loss).max()
-        let repair = gravest.flatMap(awaitRepair)
         let ordered = refusals.filter { $0.loss != gravest } + refusals.filter { $0.loss == gravest }
+        let reasons = ordered.map(\.reason)
+        let repair = gravest.map { repairSearch.repair(of: $0, reasons: reasons, wait: keepServiceManagerWaiting) }
+        if repair == nil { note.write(reasons, nil) }
         for (index, refusal) in ordered.enumerated() {
             var fields = [("reason", refusal.reason)]
             var status = refusal.reason
@@ -119,23 +120,15 @@ package struct DaemonProcess {
             logger.log(.error, .fatalError, "rfmd cannot continue", fields, id: refusal.reason)
             notifier.status(status)
         }
-        note.write(ordered.map(\.reason), repair)
         if let repair, isatty(STDERR_FILENO) == 1 { printError("\n\(repair.text)") }
         return refusals.last?.exitCode ?? ExitCode.failure
     }
 
-    /// Finding the repair may read a whole backup, so the main thread keeps systemd waiting in the meantime. Returns nil
-    /// on a stop signal.
-    private func awaitRepair(of loss: Loss) -> Repair? {
-        notifier.status("data is lost: looking for the repair")
-        let result = Mailbox<Repair>()
-        SystemThread.detached("repair") { [findRepair] in result.put(findRepair(loss)) }
-        while !signals.wait(milliseconds: 100) {
-            if let repair = result.take() { return repair }
-            notifier.watchdog()
-            notifier.extendTimeout(microseconds: DaemonProcess.timeoutExtensionSeconds * 1_000_000)
-        }
-        return nil
+    /// Waits for a moment, and returns false on a stop signal.
+    private func keepServiceManagerWaiting() -> Bool {
+        notifier.watchdog()
+        notifier.extendTimeout(microseconds: DaemonProcess.timeoutExtensionSeconds * 1_000_000)
+        return !signals.wait(milliseconds: 100)
     }
 
     private var librdkafkaHandler: @Sendable (Int32, String, String) -> Void {
@@ -229,6 +222,7 @@ package struct DaemonProcess {
 
     private func supervise(_ service: Service) -> Int32 {
         var isReady = false
+        var hasWorked = false
         var isStopping = false
         var stopRequested = false
         var nextExtensionAt: Int64 = 0
@@ -282,6 +276,11 @@ package struct DaemonProcess {
                 logger.notice(.ready, "ready: processing records")
                 onReady()
             }
+            // The intake can still refuse after the workers are ready.
+            if !hasWorked && service.isReady && service.intake?.status.phase ?? .running == .running {
+                hasWorked = true
+                note.remove()
+            }
             if !isReady && !isStopping && isAlive {
                 let brokersUnreachable = service.workers.contains { $0.status.connectionProblem != nil }
                 startup.poll(at: TrustedClock.monotonic(), brokersUnreachable: brokersUnreachable)
@@ -293,7 +292,7 @@ package struct DaemonProcess {
             if let endings = service.endings {
                 service.close()
                 logger.flush()
-                return reportOutcome(endings, StatusLine.totals(service.workers.map(\.status)))
+                return reportOutcome(endings, StatusLine.totals(service.workers.map(\.status)), hasWorked: hasWorked)
             }
         }
     }
@@ -304,7 +303,7 @@ package struct DaemonProcess {
         min(1_000, notifier.watchdogMicroseconds.map { Int64($0 / 3_000) } ?? 1_000)
     }
 
-    private func reportOutcome(_ endings: [WorkerEnding], _ totals: [(String, String)]) -> Int32 {
+    private func reportOutcome(_ endings: [WorkerEnding], _ totals: [(String, String)], hasWorked: Bool) -> Int32 {
         var refusals: [DaemonRefusal] = []
         for ending in Set(endings.map { "\($0)" }).compactMap({ text in endings.first { "\($0)" == text } }) {
             switch ending {
@@ -325,8 +324,8 @@ package struct DaemonProcess {
             }
         }
         guard refusals.isEmpty else { return fail(refusals) }
-        // Another process with this configuration may have failed while this one ran.
-        note.remove()
+        // Another process with this configuration may have failed while this one worked.
+        if hasWorked { note.remove() }
         logger.notice(.stopped, "stopped", totals)
         return ExitCode.success
     }

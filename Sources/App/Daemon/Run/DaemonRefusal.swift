@@ -1,5 +1,4 @@
 // Why the daemon cannot continue, and the note in which it leaves that reason for `rfmd status`.
-import Config
 import Glibc
 import Model
 import Settings
@@ -30,7 +29,8 @@ package struct Repair: Sendable, Equatable {
     package var text: String { "To repair this, run:\n\n  \(command)\n\n\(TextTable.wrapped(cost, indent: 0))\n" }
 }
 
-/// A text file in the snapshot folder that exists from a fatal error until the next start, restore or recount.
+/// A text file in the snapshot folder that exists from a fatal error until the daemon works again, or a repair has
+/// ended. Its first three lines let the next start reuse the repair, and the rest is for the operator.
 package struct RefusalNote {
     private let path: String
 
@@ -38,12 +38,22 @@ package struct RefusalNote {
         path = "\(settings.snapshots.folder.value)/.\(settings.kafka.group.percentEncoded)-last-refusal"
     }
 
+    private var parts: (situation: String, repair: Repair, text: String)? {
+        let lines = Files.contents(of: path)?.split(separator: "\n", maxSplits: 3, omittingEmptySubsequences: false)
+        guard let lines = lines?.map(String.init), lines.count == 4 else { return nil }
+        return (lines[0], Repair(command: lines[1], cost: lines[2]), lines[3])
+    }
+
     /// Nil if there is no note, or if this user may not read it.
-    package var text: String? { Files.contents(of: path) }
+    package var text: String? { parts?.text }
+
+    /// Returns the repair that an earlier start has found in the same situation.
+    func repair(for situation: String) -> Repair? { parts.flatMap { $0.situation == situation ? $0.repair : nil } }
 
     /// A failure is ignored: the folder may be the very reason for the refusal, and the log says the same.
-    func write(_ reasons: [String], _ repair: Repair?) {
-        var text = "rfmd stopped at \(CivilTime.text(TrustedClock().now())), because it cannot continue:\n\n"
+    func write(_ reasons: [String], _ repair: Repair?, for situation: String = "") {
+        var text = [situation, repair?.command ?? "", repair?.cost ?? ""].map { ShellText.escaped($0) + "\n" }.joined()
+        text += "rfmd stopped at \(CivilTime.text(TrustedClock().now())), because it cannot continue:\n\n"
         for reason in reasons { text += "  \(TextTable.wrapped(ShellText.escaped(reason), indent: 2))\n\n" }
         text += repair?.text ?? "Fix that, and start rfmd again.\n"
         try? AtomicFile(path).write { $0.buffer.append(text: text) }

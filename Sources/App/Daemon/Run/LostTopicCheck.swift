@@ -44,20 +44,34 @@ struct LostTopicCheck: Sendable {
             }
             return true
         }
+        func hasJournal() throws(TransportFailure) -> Bool { try client.hasJournal(outputs) }
         if SnapshotFolders(configuration.settings).current != nil, try isEmpty(outputs.versions),
-            try isEmpty(outputs.journal)
+            try !hasJournal()
         {
             return "there is no journal, but snapshots: \(client.bootstrap) has no record in '\(outputs.journal)' or "
                 + "'\(outputs.versions)', so the cluster is lost, unless kafka.bootstrap or outputs.topics is wrong"
         }
-        if BackupFolder(configuration.settings).onlyState != nil, try isEmpty(outputs.journal) {
+        if BackupFolder(configuration.settings).onlyState != nil, try !hasJournal() {
             return "there is no journal and no snapshot, but a backup"
         }
         let checksIntake = !configuration.sources.isEmpty && !allowsRebuild
-        if checksIntake, try isEmpty(outputs.intake), try !isEmpty(outputs.events), try !isEmpty(outputs.journal) {
+        if checksIntake, try isEmpty(outputs.intake), try !isEmpty(outputs.events), try hasJournal() {
             return "the topic '\(outputs.intake)' has lost its records, so the intake would forget all merges, and "
                 + "read its sources a second time"
         }
         return nil
+    }
+}
+
+extension Brokers {
+    /// False if the journal is missing, was never written, or has lost all of its records.
+    package func hasJournal(_ outputs: OutputTopics) throws(TransportFailure) -> Bool {
+        let reader = try reader()
+        defer { reader.close() }
+        for partition in try topics().partitions(of: outputs.journal) {
+            let range = try reader.range(of: partition)
+            if range.first < range.end { return true }
+        }
+        return false
     }
 }
