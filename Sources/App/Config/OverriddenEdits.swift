@@ -49,9 +49,14 @@ extension Edit.Object {
     package var title: String { "the \(kind) '\(SourceText.sanitised(name, maxLength: 100))'" }
 }
 
+extension Edit {
+    /// The file wins if it has changed the object since the edit was made. `digest` is that of the file's object, in
+    /// the form in which a daemon saves it.
+    fileprivate func isOverridden(by digest: String?) -> Bool { object.kind != .pause && base?.description != digest }
+}
+
 extension Configuration {
-    /// Whether this file has changed the edit's object since the edit was made. The file then wins.
-    package func overrides(_ edit: Edit) -> Bool { edit.object.kind != .pause && edit.base != base(of: edit.object) }
+    package func overrides(_ edit: Edit) -> Bool { edit.isOverridden(by: base(of: edit.object)?.description) }
 
     package func overriddenEdits(in log: EditLog) -> [Edit] { log.revisions.latestEdits.filter(overrides) }
 
@@ -59,7 +64,8 @@ extension Configuration {
     /// changing the running rules. If the snapshot folder does not say which file that was, this one stands in for it.
     package func editsOverriddenInDaemon(in log: EditLog) -> [Edit] {
         let edits = log.revisions.latestEdits
-        if let loaded = loadedDigests { return edits.filter { $0.base?.description != loaded[$0.object] } }
+        if let loaded = loadedDigests { return edits.filter { $0.isOverridden(by: loaded[$0.object]) } }
+        // Before the first start after an upgrade, only the former list knows that a playbook was in the file.
         guard let list = Files.contents(of: formerListPath) else { return overriddenEdits(in: log) }
         return edits.filter { edit in
             guard let revision = log.revisions.last(where: { $0.edits.contains(edit) }) else { return false }
