@@ -165,6 +165,18 @@ extension BrokerTests {
             try daemon.stop()
         }
 
+        @Test func undoingARecountUsesItsOwnBackupAndSaysSo() throws {
+            let shop = try Shop("undone")
+            let daemon = try shop.start()
+            try shop.order(early)
+            try shop.awaitCustomers(early.map { "\($0),1" })
+            try daemon.stop()
+            try shop.rfmd("recount")
+            let plan = try shop.rfmd("restore", "--snapshots", #require(shop.asideFolders().first), "--dry-run")
+            #expect(plan.contains("Use the backup") && plan.contains("holds 10 customers"), "\(plan)")
+            #expect(try shop.rfmd("restore", "--dry-run").contains("UNDO the recount of"))
+        }
+
         @Test func aRebuildSetsTheFormerSnapshotsAside() throws {
             let shop = try Shop("rebuilt")
             var daemon = try shop.start()
@@ -183,9 +195,15 @@ extension BrokerTests {
                 return daemon.log.ranges(of: "snapshots_set_aside").count == 2
             }
             try daemon.stop()
-            let saved = shop.files.url("aside.rfmbackup").path
-            try shop.rfmd("backup", saved, "--snapshots", #require(shop.asideFolders().first), status: 1)
+            let (saved, folder) = (shop.files.url("aside.rfmbackup").path, try #require(shop.asideFolders().first))
+            try shop.rfmd("backup", saved, "--snapshots", folder, status: 1)
             #expect(try shop.customers(in: saved) == Set(early.map { "\($0),1" }))
+            for name in try FileManager.default.contentsOfDirectory(atPath: folder) where name.contains(".0000000001.")
+            {
+                try FileManager.default.removeItem(atPath: "\(folder)/\(name)")
+            }
+            let plan = try shop.rfmd("restore", "--snapshots", folder, "--dry-run")
+            #expect(plan.contains("shard 1 has no usable snapshot"), "\(plan)")
         }
 
         @Test(arguments: [true, false]) func mergesErasuresAndRefusalsSurvive(hasBackup: Bool) throws {

@@ -7,10 +7,10 @@ package final class ScratchFolder {
     private let temporary: TemporaryPath
     package var path: String { temporary.path }
 
-    /// Creates an empty folder in `$TMPDIR`, or in `/tmp` if the variable is not set. The folder is removed when this
-    /// object is released.
+    /// Creates an empty folder in `$TMPDIR`, or else in `/var/tmp`, because `/tmp` may be in memory and too small for a
+    /// copy of the state. The folder is removed when this object is released.
     package init() throws(TextFailure) {
-        let base = getenv("TMPDIR").map { String(cString: $0) } ?? "/tmp"
+        let base = getenv("TMPDIR").map { String(cString: $0) } ?? (access("/var/tmp", W_OK) == 0 ? "/var/tmp" : "/tmp")
         var template = Array("\(base)/rfmd-XXXXXX".utf8CString)
         guard mkdtemp(&template) != nil else {
             throw TextFailure(text: SnapshotFailure.failed("cannot create a temporary folder", base).text)

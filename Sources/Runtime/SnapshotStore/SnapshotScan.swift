@@ -23,9 +23,11 @@ package enum SnapshotScan {
     {
         (FileCalls.system.names(folder) ?? []).sorted().compactMap { text in
             guard let name = SnapshotName(text), name.group == prefix(ofGroup: group) else { return nil }
-            return (text, name.shard, (try? SnapshotFile("\(folder)/\(text)", .system))?.identity)
+            return (text, name.shard, identity(of: "\(folder)/\(text)"))
         }
     }
+
+    package static func identity(of path: String) -> SnapshotIdentity? { (try? SnapshotFile(path, .system))?.identity }
 
     /// Calls `body` with the index and the decompressed bytes of each chunk. The file may lack its footer. `body` is
     /// not called if the file no longer exists, is empty or belongs to another group.

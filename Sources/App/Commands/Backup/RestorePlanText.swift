@@ -25,7 +25,7 @@ struct RestorePlanText {
     var text: String {
         let lostEntries = plan.hasStayedStopped ? [] : files.survey.lostEntries
         let harm = [
-            section("These will be MISSING:", plan.losses + files.leftOut), section("These may be missing:", doubts),
+            section("These will be MISSING:", losses), section("These may be missing:", doubts),
             section("Whatever people entered here since the backup will be MISSING:", lostEntries),
             section("These may be sent AGAIN:", repeats),
         ].joined()
@@ -61,8 +61,10 @@ struct RestorePlanText {
         return steps
     }
 
+    private var losses: [String] { plan.losses + (backup.isFromSnapshotsAlone ? plan.notes : []) + files.leftOut }
+
     private var doubts: [String] {
-        var doubts = plan.doubts + plan.notes
+        var doubts = plan.doubts + (backup.isFromSnapshotsAlone ? [] : plan.notes)
         if plan.unreadable.isEmpty { return doubts }
         doubts += entriesInLostTopics
         doubts.append(

@@ -14,6 +14,7 @@ import Worker
 
 final class RestoreSource {
     typealias Opener = ComposedBackup.Opener
+    typealias Planner = (@escaping Opener) throws -> Restore
 
     enum Snapshots: Equatable {
         /// Whichever are newest, if Kafka makes them necessary.
@@ -37,6 +38,7 @@ final class RestoreSource {
     private var choices: [String] = []
     /// Whether the copy beside the snapshots has supplied the edits, fits and erasures since the backup.
     private(set) var hasNewerTopics = false
+    private var usesSnapshots = false
 
     /// A backup of what Kafka still had when a restore without any backup began.
     private static let remains = "remains\(BackupFormat.suffix)"
@@ -62,44 +64,71 @@ final class RestoreSource {
 
     /// Returns the restore of `file`, or of the newest state if that is nil. Returns nil if there is no state. `plan`
     /// may be called twice, and its last result counts.
-    func restore(_ file: Opener?, plan: (@escaping Opener) throws -> Restore) throws -> Restore? {
-        var sets = choice == .ignored ? [] : folders.all
-        if case .inFolder(let path) = choice {
-            // A repeated restore must find the snapshot folder's files where the first one has moved them.
-            let isOwn = resolvedPath(path) == resolvedPath(folders.path) && !sets.isEmpty
-            sets = isOwn ? [sets[0]] : [try folders.require(in: path)]
+    func restore(_ file: Opener?, plan: Planner) throws -> Restore? {
+        let chosen =
+            switch choice {
+            case .newest: try restoreNewest(file, plan)
+            case .ignored: try (file ?? newestBackup()).map { try add(nil, to: $0, plan($0), plan) }
+            case .inFolder(let path): try restore(folder: path, file, plan)
+            }
+        if let chosen, let undone = BackupFolder(configuration.settings).recountUndone(by: chosen.plan.backup) {
+            choices.append("UNDO \(undone).")
         }
-        guard let base = try file ?? newestBackup(before: sets.first) ?? sets.first.flatMap(remains) else {
+        return chosen
+    }
+
+    private func restoreNewest(_ file: Opener?, _ plan: Planner) throws -> Restore? {
+        let sets = folders.all
+        guard let base = try file ?? newestBackup() ?? sets.first.flatMap(remains) else {
             return try sets.first.flatMap { try compose(nil, $0) }.map(plan)
         }
         let plain = try plan(base)
-        let gap = plain.plan
-        // `--from` leaves a gap on purpose.
-        let lacksInputs = !(gap.losses + gap.doubts).isEmpty && (options.from == nil || !gap.unreadable.isEmpty)
-        guard gap.backup.group == configuration.settings.kafka.group,
-            choice != .newest || lacksInputs || !gap.unreadable.isEmpty
-        else {
-            return plain
-        }
+        let backup = plain.plan.backup
+        guard lacksInputs(plain.plan) else { return try add(nil, to: base, plain, plan) }
         // The snapshots on this machine may be of quite another shop than a file that was brought here.
-        let usable = file != nil && choice == .newest ? sets.filter { $0.snapshots.continues(gap.backup) } : sets
-        let found = lacksInputs || choice != .newest ? usable.first : nil
-        if lacksInputs, let newest = sets.first, newest.folders != found?.folders, newest.newest.time > gap.backup.time
-        {
+        let found = file == nil ? sets.first : sets.first { $0.snapshots.continues(backup) }
+        if let newest = sets.first, newest.folders != found?.folders, newest.newest.time > backup.time {
             let folder = ShellText.word(newest.folders[0])
             choices.append("NOT use newer snapshots, which are of another state. '--snapshots \(folder)' uses them.")
         }
+        return try add(found, to: base, plain, plan)
+    }
+
+    private func restore(folder: String, _ file: Opener?, _ plan: Planner) throws -> Restore? {
+        // A repeated restore must find the snapshot folder's files where the first one has moved them.
+        let moved = resolvedPath(folder) == resolvedPath(folders.path) ? folders.newest : nil
+        let found = try moved ?? folders.require(in: folder)
+        guard let base = try file ?? newestBackup(where: found.snapshots.continues) ?? remains(of: found) else {
+            return try compose(nil, found).map(plan)
+        }
+        let plain = try plan(base)
+        let restore = try add(found, to: base, plain, plan)
+        // A backup of the same state may be as new as its snapshots.
+        if usesSnapshots || found.snapshots.continues(plain.plan.backup) { return restore }
+        throw TextFailure(text: "no snapshot in \(folder) is usable and newer than the backup")
+    }
+
+    /// `--from` leaves a gap on purpose, which counts only if rfmd's own topics are lost too.
+    private func lacksInputs(_ plan: RestorePlan) -> Bool {
+        !(plan.losses + plan.doubts).isEmpty && (options.from == nil || !plan.unreadable.isEmpty)
+    }
+
+    /// Adds the snapshots and the copy of the topics to the base. Returns `plain`, the restore of the base alone, if
+    /// they have nothing that it lacks.
+    private func add(_ found: SnapshotFolders.Found?, to base: @escaping Opener, _ plain: Restore, _ plan: Planner)
+        throws -> Restore
+    {
+        let isOfThisGroup = plain.plan.backup.group == configuration.settings.kafka.group
+        guard isOfThisGroup, found != nil || !plain.plan.unreadable.isEmpty else { return plain }
         return try compose(base, found).map(plan) ?? plain
     }
 
-    /// Returns the newest backup in `backup.folder` that is intact. A folder that the operator has named needs a backup
-    /// from before its snapshots.
-    private func newestBackup(before found: SnapshotFolders.Found?) -> Opener? {
+    /// Returns the newest backup in `backup.folder` that is intact and fits.
+    private func newestBackup(where fits: (BackupManifest) -> Bool = { _ in true }) -> Opener? {
         for path in BackupFolder(configuration.settings).completeBackups {
             do {
                 let open = try RestoreCommand.opener(path)
-                let manifest = try open().verify()
-                if case .inFolder = choice, found?.snapshots.continues(manifest) != true { continue }
+                guard fits(try open().verify()) else { continue }
                 choices.append("Use the backup \(path).")
                 return open
             } catch { choices.append("Pass over a backup: \(failureText(error)).") }
@@ -125,14 +154,14 @@ final class RestoreSource {
     /// Call this before the first change, so that a repeated restore finds what this one has deleted from Kafka.
     func keepRemains() throws {
         let path = "\(scratch.path)/\(Self.remains)"
-        if access(path, F_OK) == 0 { try folders.setAside(copyOf: path, as: Self.remains) }
+        if access(path, F_OK) == 0 { try folders.setAside(copyOf: path, as: Self.remains, in: folders.nextFolder) }
     }
 
     /// Returns nil if the disk has nothing that the base lacks.
     private func compose(_ base: Opener?, _ found: SnapshotFolders.Found?) throws -> Opener? {
         let composed = try folders.compose(configuration, base: base, with: found)
         choices += composed.problems.map { "Pass over a snapshot: \($0)." }
-        hasNewerTopics = composed.hasNewerTopics
+        (hasNewerTopics, usesSnapshots) = (composed.hasNewerTopics, composed.fromSnapshots != nil)
         if let found, let (shards, times) = composed.fromSnapshots {
             let period = Set([times.lowerBound, times.upperBound]).sorted().map(CivilTime.text).joined(
                 separator: " to ")
@@ -143,8 +172,6 @@ final class RestoreSource {
             if composed.mayLackMerged {
                 choices.append("  After a crash, they may lack a customer who was merged in that period.")
             }
-        } else if case .inFolder(let path) = choice {
-            throw TextFailure(text: "no snapshot in \(path) is usable and newer than the backup")
         }
         guard composed.hasNews else { return nil }
         if hasNewerTopics { choices.append("Take the erasures, edits and fits from the copy beside the snapshots.") }

@@ -36,7 +36,9 @@ extension RepairChoice {
             guard let plan = try RestoreCommand.rehearse(configuration) else { return .nothingToRestore }
             // Shards that come from snapshots are newer than the backup.
             let time = plan.backup.shards.map(\.record.time).reduce(plan.backup.time, max)
-            return .planned(time: time, losses: plan.losses, hasDoubts: !(plan.doubts + plan.unreadable).isEmpty)
+            let undone = BackupFolder(configuration.settings).recountUndone(by: plan.backup)
+            let losses = plan.losses + (undone.map { ["it undoes \($0)"] } ?? [])
+            return .planned(time: time, losses: losses, hasDoubts: !(plan.doubts + plan.unreadable).isEmpty)
         } catch { return .failed(failureText(error)) }
     }
 }

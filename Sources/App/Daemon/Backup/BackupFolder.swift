@@ -1,5 +1,6 @@
 // Names and rotates the backups in `backup.folder`, and knows when the last good one was made.
 import Backup
+import Codec
 import Glibc
 import Model
 import Settings
@@ -80,6 +81,13 @@ package struct BackupFolder: Sendable {
     var onlyState: String? {
         if Files.names(inFolder: snapshots)?.contains(where: { $0.hasSuffix(".snapshot") }) == true { return nil }
         return files.first { $0.kind.isEmpty && $0.time > Self.modified(recountMarker) ?? .min }?.path
+    }
+
+    /// Names the last recount, if the backup's state is from before it.
+    package func recountUndone(by backup: BackupManifest) -> String? {
+        guard let time = Self.modified(recountMarker), backup.shards.allSatisfy({ $0.record.genesis.createdAt < time })
+        else { return nil }
+        return "the recount of \(CivilTime.text(time)), so recount again if you still need it"
     }
 
     private func touch(_ marker: String) {

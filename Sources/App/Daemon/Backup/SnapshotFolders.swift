@@ -99,11 +99,11 @@ package struct SnapshotFolders: Sendable {
         try move([topicCopyName] + snapshots(in: path).map(\.name), to: nextFolder)
     }
 
-    /// Puts a copy of a file with the current snapshots, where it expires like them.
-    package func setAside(copyOf file: String, as name: String) throws(TextFailure) {
-        let folder = nextFolder
+    /// Puts a copy of a file with snapshots that are set aside, where it expires like them.
+    package func setAside(copyOf file: String, as name: String, in folder: String) throws(TextFailure) {
         create(folder)
         try StreamFile.write("\(folder)/\(name)") { sink throws(TextFailure) in try StreamFile.copy(file, to: sink) }
+        ServiceFile.handOver("\(folder)/\(name)", in: path)
     }
 
     /// Moves a shard's snapshots from before its genesis, and returns their number.
@@ -111,6 +111,10 @@ package struct SnapshotFolders: Sendable {
         let own = snapshots(in: path).filter { $0.shard == shard }
         guard let current = own.first(where: { $0.record?.genesis.id == genesis })?.record else { return 0 }
         let names = own.filter { $0.record?.genesis.createdAt ?? .max < current.genesis.createdAt }.map(\.name)
+        // The copy has the number of shards, without which a restore would take some of them for the whole state.
+        if !names.isEmpty && topicCopies(in: [folder]).isEmpty && !topicCopies(in: [path]).isEmpty {
+            try setAside(copyOf: "\(path)/\(topicCopyName)", as: topicCopyName, in: folder)
+        }
         try move(names, to: folder)
         return names.count
     }
@@ -133,7 +137,11 @@ package struct SnapshotFolders: Sendable {
     private func expiry(of file: String, setAsideAt: Int64? = nil) -> Int64? {
         var status = stat()
         guard lstat(file, &status) == 0 else { return nil }
-        if let maxAge, !file.hasSuffix(topicCopyName) { return status.st_mtim.milliseconds + maxAge }
+        if let maxAge, !file.hasSuffix(topicCopyName) {
+            // Copying a file gives it a new modification time.
+            let batchTime = SnapshotScan.identity(of: file)?.record?.slices.last?.wallTime
+            return min(status.st_mtim.milliseconds, batchTime ?? .max) + maxAge
+        }
         return (setAsideAt ?? status.st_ctim.milliseconds) + (maxAge ?? Self.defaultAge)
     }
 

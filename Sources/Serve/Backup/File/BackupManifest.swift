@@ -36,6 +36,11 @@ package struct BackupManifest: Equatable, Sendable, FieldCodable {
     /// The number of records, by the raw value of their `BackupTopic`.
     package var records: [String: Int] = [:]
 
+    /// Such a backup has no position in Kafka. All its omissions are of state, although some are worded like those of
+    /// files, because no better copy is left and so a restore needs no `--accept-loss` for them.
+    package var isFromSnapshotsAlone: Bool {
+        clusterID.isEmpty && !outputs.isEmpty && outputs.values.allSatisfy(\.isEmpty)
+    }
     package var partitions: Int { shards.count }
     package var customers: Int { customersByShard.reduce(0, &+) }
 

@@ -37,12 +37,10 @@ package struct SnapshotSet {
     /// The record of each shard's newest snapshot, if it has one.
     package var newestByShard: [JournalRecord?] { shards.map(\.first?.record) }
 
-    /// Whether a snapshot is of the very state that the backup saved, at a later batch.
+    /// Whether a snapshot is of the very state that the backup saved, at any batch.
     package func continues(_ backup: BackupManifest) -> Bool {
         zip(shards, backup.shards).contains { snapshots, saved in
-            snapshots.contains {
-                $0.record.genesis.id == saved.record.genesis.id && $0.record.batch > saved.record.batch
-            }
+            snapshots.contains { $0.record.genesis.id == saved.record.genesis.id }
         }
     }
 }

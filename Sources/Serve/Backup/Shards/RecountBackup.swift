@@ -36,7 +36,7 @@ package struct RecountBackup {
         }
         var topics: [BackupTopic] = options.sources.isEmpty ? [] : [.erased, .intake, .events]
         // A backup from snapshots alone has refusals and edits that Kafka has lost.
-        if backup.clusterID.isEmpty { topics.append(.versions) }
+        if backup.isFromSnapshotsAlone { topics.append(.versions) }
         for topic in topics {
             try writer.beginRecords(topic)
             try open().forEachRecord(of: [topic]) { (record) throws(TextFailure) in
@@ -104,8 +104,7 @@ package struct RecountBackup {
 extension BackupManifest {
     /// What a recount cannot do without. It leaves the services' files alone, and continues a catch-up.
     package var stateOmissions: [String] {
-        // A backup from snapshots alone has no positions in Kafka, and words its omissions like those of files.
-        if outputs.values.allSatisfy(\.isEmpty) { return omissions }
+        if isFromSnapshotsAlone { return omissions }
         return omissions.filter { !$0.contains(BackupManifest.fileOmission) && $0 != BackupCut.catchUpOmission }
     }
 }
