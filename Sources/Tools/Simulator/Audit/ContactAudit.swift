@@ -19,15 +19,18 @@ final class ContactAudit: ContactMemory {
         world.versionsRecords.forEach(ledger.load)
     }
 
-    /// Returns true for an entry into the one-off campaign that a later entry has made unnecessary (docs/consent.md). The
-    /// state may hold it for longer than the ledger, for example after a merge.
-    private func mayBeForgotten(_ entry: ContactHistory.Entry, in history: [ContactHistory.Entry]) -> Bool {
-        let later = history.filter { $0.time >= entry.time && $0 != entry }
-        guard entry.playbook == SimulatedPlaybooks.oneOff.name, let age = later.last.map({ $0.time - entry.time })
-        else {
-            return false
-        }
-        return age >= PlaybookSource.maxOnceDelay && caps.allSatisfy { later.count >= $0.times || age >= $0.period }
+    /// Returns true for an entry into the one-off campaign that rfmd may forget (docs/consent.md), given the entries in
+    /// the customer's state. The state may hold it for longer than the ledger, for example after a merge.
+    private func mayBeForgotten(_ entry: ContactHistory.Entry, among own: [ContactHistory.Entry], _ rules: Ruleset)
+        -> Bool
+    {
+        let campaign = SimulatedPlaybooks.oneOff
+        let later = own.filter { $0.time >= entry.time && $0 != entry }
+        guard entry.playbook == campaign.name, !rules.playbooks.contains(where: { $0.source.name == campaign.name }),
+            let age = later.last.map({ $0.time - entry.time })
+        else { return false }
+        return age >= max(campaign.again, PlaybookSource.maxOnceDelay)
+            && caps.allSatisfy { later.count >= $0.times || age >= $0.period }
     }
 
     func recall(_ id: UnsafeRawBufferPointer) -> ContactHistory? { nil }
@@ -46,7 +49,7 @@ final class ContactAudit: ContactMemory {
                 throw Violation("shard \(shard.last.shard) has forgotten a refusal of \(name)")
             }
             var needed = own
-            needed.entries.removeAll { mayBeForgotten($0, in: ledger[id]?.entries ?? []) }
+            needed.entries.removeAll { mayBeForgotten($0, among: own.entries, rules) }
             let hasEntries = needed.entries.allSatisfy((ledger[id]?.entries ?? []).contains)
             if !hasEntries || id.withUnsafeBytes({ ledger.add(needed, for: $0, writer: "audit") }) != nil {
                 throw Violation("the contact ledger lacks a refusal or an entry of \(name)")
