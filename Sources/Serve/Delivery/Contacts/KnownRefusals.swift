@@ -21,8 +21,10 @@ package final class KnownRefusals: Sendable {
 
     /// Adds one record of `rfm.versions`.
     package func load(_ record: VersionsRecord) {
-        // Most histories hold only entries into playbooks, which the sender never asks for.
-        if record.history?.statements.isEmpty == false { ledger.withLock { $0.load(record) } }
+        // The sender never asks for entries into playbooks, which would grow with every campaign.
+        if let statements = record.history?.statements, !statements.isEmpty {
+            ledger.withLock { $0.load(VersionsRecord(record.key, ContactHistory(statements: statements).encoded)) }
+        }
         pause.withLock { $0.add(record) }
     }
 
