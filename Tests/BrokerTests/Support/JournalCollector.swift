@@ -106,7 +106,7 @@ final class JournalCollector: Sendable {
                     let key = String(
                         decoding: UnsafeRawBufferPointer(start: message.pointee.key, count: message.pointee.key_len),
                         as: UTF8.self)
-                    if ["fit:", "contacts:", "profiles:"].contains(where: key.hasPrefix) { return }
+                    if ["fit:", "contacts:", "profiles:", "restore:"].contains(where: key.hasPrefix) { return }
                     guard let digest = Digest(hex: key.split(separator: ":").last ?? "") else {
                         state.problem = state.problem ?? "\(partition), offset \(offset): invalid key '\(key)'"
                         return
