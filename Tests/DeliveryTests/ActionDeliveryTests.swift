@@ -43,7 +43,12 @@ extension SenderSimulation {
 
     /// Queues the withdrawal for a trial. The event id is the trial number plus 1000.
     func withdraw(_ trial: Int, reason: String = "ordered") throws {
-        try read(1_000 + trial, "withdrawn", trial: trial, "c\(trial)", "coupon", #""reason":"\#(reason)""#)
+        let rest = """
+            "reason":"\(reason)","consents":{"marketing":true},"scores":{"churn":0.75},"values":{"recency":41,\
+            "orders":{"90d":2,"365d":7},"spend":{"90d":"180.00","365d":"612.50"}},\
+            "cause":{"kind":"event","event_id":"order-77"},"rules_version":"6a41d07be3c9"
+            """
+        try read(1_000 + trial, "withdrawn", trial: trial, "c\(trial)", "coupon", rest)
     }
 
     private func read(_ id: Int, _ type: String, trial: Int, _ customer: String, _ arm: String, _ rest: String) throws {

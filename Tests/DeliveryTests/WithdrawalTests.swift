@@ -12,6 +12,10 @@ import Testing
 
 private let (hour, day): (Int64, Int64) = (3_600_000, 86_400_000)
 private let firstAddress = #""contacts":{"email":"Ann1@shop.example"}"#
+private let noFigures = """
+    "values":{"recency":null,"orders":{"90d":0,"365d":0},"spend":{"90d":"0","365d":"0"}},"cause":{"kind":"merge"},\
+    "rules_version":"6a41d07be3c9"}}
+    """
 
 @Suite struct WithdrawalTests {
     private let cockpit = SimulatedCockpit()
@@ -62,7 +66,15 @@ private let firstAddress = #""contacts":{"email":"Ann1@shop.example"}"#
         for _ in 0..<2 { try simulation.withdraw(1) }
         try simulation.run(for: 2_000)
         #expect(simulation.sent == [1, 1_001] && simulation.bodies.last?.contains(firstAddress) == true)
+        #expect(simulation.bodies.last?.contains("612.50") == true)
         #expect(try storedContacts().isEmpty)
+    }
+
+    @Test func theFiguresStayBackBeforeTheListShowsTheErasure() throws {
+        try deliverAction()
+        try simulation.withdraw(1, reason: "erased")
+        try simulation.run(for: 2_000)
+        #expect(simulation.bodies.last?.hasSuffix(noFigures) == true)
     }
 
     @Test func aRepeatKeepsTheAddressOfARequestThatMayHaveArrived() throws {
@@ -107,7 +119,7 @@ private let firstAddress = #""contacts":{"email":"Ann1@shop.example"}"#
     }
 
     @Test(arguments: ["erased", "ordered"], [true, false])
-    func anErasureRemovesTheAddressButNotTheWithdrawal(reason: String, isReceiverUp: Bool) throws {
+    func anErasureRemovesTheAddressAndTheFiguresButNotTheWithdrawal(reason: String, isReceiverUp: Bool) throws {
         var known = KnownErasures(ErasurePolicy(within: 30 * day))
         simulation.erasures = { [unowned simulation] in
             known.readAt = simulation.now
@@ -122,9 +134,10 @@ private let firstAddress = #""contacts":{"email":"Ann1@shop.example"}"#
         if !isReceiverUp { simulation.respond = { _ in (.notSent("refused"), 10) } }
         try simulation.run(for: 3_000)
         #expect(simulation.sent.last == 1_001 && !simulation.bodies.dropFirst().joined().contains("shop.example"))
+        #expect(simulation.bodies.last?.hasSuffix(#""reason":"\#(reason)",\#(noFigures)"#) == true)
         simulation.now += day
         try simulation.run(for: 2_000)
-        #expect(!filesContain("Ann1@shop.example"))
+        #expect(["Ann1@shop.example", "612.50", "order-77"].filter(filesContain).isEmpty)
         #expect(try simulation.queue.counts().waiting == (isReceiverUp ? 0 : 1))
         simulation.now += 26 * day
         try simulation.run(for: 2_000)

@@ -60,7 +60,7 @@ extension DeliveryQueue {
         }
     }
 
-    /// Undoes `beginRequest` for a request that never left this machine.
+    /// Undoes `beginRequest` for a request that never left this machine, or that the receiver has turned down.
     func forgetRequest(with claims: [Claim]) throws(DatabaseFailure) {
         let actions = claims.filter(\.isAction)
         if actions.isEmpty { return }
@@ -173,6 +173,8 @@ extension DeliveryQueue.Entry {
     ) {
         let isDue = action.due != nil
         if isDue && !destination.receives(action, writtenAt: writtenAt ?? event.time) { return nil }
+        // The sender may read this before the list of erased ids shows the erasure.
+        let body = action.isErased ? OutputEvent.withoutFigures(body) : body
         self.init(event, body: body, sendsEvent: isDue || destination.kind == .webhook)
     }
 }

@@ -79,7 +79,7 @@ struct ContactResolver {
 
     private func needsLookup(_ claim: Claim, _ event: OutputEvent) -> Bool {
         if claim.isWithdrawal && (claim.hasSentContact || event.action?.isErased == true) { return false }
-        return event.customer != nil && event.kind != .merged && !claim.outlivesErasure
+        return event.customer != nil && event.kind != .merged && !claim.isCustomerErased
     }
 
     private mutating func decide(

@@ -19,6 +19,7 @@ extension DeliveryQueue {
         let document = Document()
         while hasMore {
             var (numbers, rows) = ([Int64](), 0)
+            var reducedBodies: [Int64: [UInt8]] = [:]
             try reading { database throws(DatabaseFailure) in
                 try database.run(
                     "SELECT number, customer, type, queued_at, body FROM messages WHERE number > ? ORDER BY number LIMIT ?",
@@ -33,15 +34,25 @@ extension DeliveryQueue {
                             OutputEvent.time(of: row.bytes(4), document)
                         }
                     }
-                    let outlivesErasure = type == .erased || type == .actionWithdrawn
-                    if outlivesErasure && !erasures.isOverdue(customer: customer, queuedAt: queuedAt, now: now) {
-                        return
-                    }
                     if ruling == .keep { return }
-                    if ruling == .drop && !held.contains(last) { numbers.append(last) } else { isComplete = false }
+                    if ruling == .wait {
+                        isComplete = false
+                    } else if type?.outlivesErasure == true
+                        && !erasures.isOverdue(customer: customer, queuedAt: queuedAt, now: now)
+                    {
+                        let reduced = OutputEvent.withoutFigures(row.bytes(4))
+                        if reduced != row.bytes(4) { reducedBodies[last] = reduced }
+                    } else if held.contains(last) {
+                        isComplete = false
+                    } else {
+                        numbers.append(last)
+                    }
                 }
             }
             try removeErased(numbers)
+            for (number, body) in reducedBodies {
+                try run("UPDATE messages SET body = ? WHERE number = ?", .bytes(body), .number(number))
+            }
             hasMore = rows == DeliveryQueue.rowsPerPage
         }
         return isComplete
@@ -51,10 +62,9 @@ extension DeliveryQueue {
     /// as discarded.
     func removeErased(_ numbers: [Int64]) throws(DatabaseFailure) {
         if numbers.isEmpty { return }
-        let outliving = [EventType.erased, .actionWithdrawn].map(\.rawValue)
         try writing { database, counts throws(DatabaseFailure) in
             try database.removeMessages(numbers, &counts) { _, type in
-                outliving.contains(type) ? \.expired : \.discarded
+                EventType(rawValue: type)?.outlivesErasure == true ? \.expired : \.discarded
             }
         }
     }

@@ -2,6 +2,7 @@
 // queue, which deletes the queued messages about such customers.
 import History
 import Intake
+import Model
 
 struct ErasureGuard {
     private let latest: () -> KnownErasures
@@ -43,17 +44,14 @@ struct ErasureGuard {
         var (result, erased) = (ContactResolver.Resolution(), [Int64]())
         for var item in messages {
             let claim = item.claim
-            let ruling: KnownErasures.Ruling =
-                claim.outlivesErasure
-                ? .keep
-                : known.ruling(customer: claim.customer, queuedAt: claim.queuedAt, now: now) {
-                    OutputEvent.time(of: item.message.body, Document())
-                }
+            let ruling = known.ruling(customer: claim.customer, queuedAt: claim.queuedAt, now: now) {
+                OutputEvent.time(of: item.message.body, Document())
+            }
             switch ruling {
             case .keep: result.ready.append(item)
-            case .drop where claim.isWithdrawal, .wait where claim.isWithdrawal:
-                // Without the withdrawal, the receiver would go on to contact the erased person.
-                (item.claim.outlivesErasure, item.message.contact) = (true, nil)
+            case _ where claim.type?.outlivesErasure == true:
+                (item.claim.isCustomerErased, item.message.contact) = (true, nil)
+                item.message.body = OutputEvent.withoutFigures(item.message.body)
                 result.ready.append(item)
             case .drop: erased.append(claim.number)
             case .wait:

@@ -10,16 +10,17 @@ struct Claim: Sendable {
     var attempts: Int64
     /// The message's state in the queue.
     var state: MessageState
-    /// Whether the message is an action, which is an automated campaign's request to contact a customer. An action can
-    /// expire or be withdrawn. This is false for the withdrawal itself.
-    var isAction = false
+    var type: EventType?
     var queuedAt: Int64 = 0
-    /// Whether the message is sent although its customer is erased: the event that says so, or a withdrawal.
-    var outlivesErasure = false
     var customer: [UInt8] = []
-    var isWithdrawal = false
+    var isCustomerErased = false
     /// Whether an earlier request with the action has fixed the message's contact, or that it has none.
     var hasSentContact = false
+
+    /// Whether the message is an action, which is an automated campaign's request to contact a customer. An action can
+    /// expire or be withdrawn. This is false for the withdrawal itself.
+    var isAction: Bool { type == .actionDue }
+    var isWithdrawal: Bool { type == .actionWithdrawn }
 }
 
 /// The outcome of an attempt to send a message.
@@ -48,12 +49,10 @@ extension DeliveryQueue {
         var message = Message(number: row.number(0), id: row.text(5), body: row.bytes(6))
         (message.sendsEvent, message.updatesProfile) = (row.number(3) == 1, row.number(4) == 1)
         message.isRepeat = row.number(2) > 0
-        let type = row.text(7)
+        let type = EventType(rawValue: row.text(7))
         let claim = Claim(
             number: message.number, customerHash: row.number(1), attempts: row.number(2), state: .ready,
-            isAction: type == EventType.actionDue.rawValue, queuedAt: row.number(8),
-            outlivesErasure: type == EventType.erased.rawValue, customer: row.bytes(9),
-            isWithdrawal: type == EventType.actionWithdrawn.rawValue)
+            type: type, queuedAt: row.number(8), customer: row.bytes(9), isCustomerErased: type == .erased)
         return (claim, message)
     }
 

@@ -297,7 +297,7 @@ final class Sender {
         var contacts = sent.compactMap(\.message.contact)
         // The receiver's response may be logged, and an erased id must not appear in the log.
         let first = offered[0].claim
-        if first.outlivesErasure { contacts.append(Secret(String(decoding: first.customer, as: UTF8.self))) }
+        if first.isCustomerErased { contacts.append(Secret(String(decoding: first.customer, as: UTF8.self))) }
         let withdrawable = destination.kind == .webhook ? sent.filter(\.claim.isAction).map(\.message) : []
         return (request, sent.map(\.claim), isRepeatable, contacts, withdrawable)
     }
