@@ -36,6 +36,30 @@ import Testing
         #expect(try remaining(at: 128 * day + 1) == Set(others))
     }
 
+    /// The erasure of day 60 had left the queue by day 100, but the event that announces that of day 80 may be in it.
+    @Test func aQueueThatWasSetAsideCountsFromTheEarliestErasureThatItMayHold() throws {
+        let (folder, day) = (try TemporaryFolder(), CivilTime.millisecondsPerDay)
+        let (queues, stores) = (["erp.db.aside", "erp.db.aside-wal", "alerts.db.aside"], ["history.db.aside"])
+        for name in queues + stores + ["alerts.db.lock"] {
+            try FileManager.default.setAttributes(
+                [.modificationDate: Date(timeIntervalSince1970: 100 * 86_400)], ofItemAtPath: folder.write("", to: name)
+            )
+        }
+        var known = KnownErasures(ErasurePolicy(within: 30 * day))
+        for time in [60 * day, 80 * day, 95 * day] {
+            _ = known.list.set(.init(cutoff: day, erasedAt: time), for: Array("c\(time)".utf8))
+        }
+        let watch = ErasureWatch(known.policy, folder: folder.url.path, Logger(format: .text))
+        func remaining(at now: Int64) throws -> Set<String> {
+            watch.sweepIdleQueues(known, now: now)
+            return Set(try FileManager.default.contentsOfDirectory(atPath: folder.url.path)).subtracting([
+                "alerts.db.lock"
+            ])
+        }
+        #expect(try remaining(at: 108 * day) == Set(queues + stores))
+        #expect(try remaining(at: 108 * day + 1) == Set(stores))
+    }
+
     @Test func onlyQueuesWithoutARunningDestinationAreSwept() throws {
         let folder = try TemporaryFolder()
         for name in ["removed", "running"] {

@@ -73,7 +73,7 @@ final class ErasureWatch: Sendable {
     }
 
     func sweepIdleQueues(_ known: KnownErasures, now: Int64) {
-        for problem in ServiceFile.deleteExpiredCopies(in: folder, known.policy, now: now) {
+        for problem in ServiceFile.deleteExpiredCopies(in: folder, known.policy, erased: known.list, now: now) {
             logger.log(
                 .error, .destinationStalled, "erased customers cannot be removed from a queue that was set aside",
                 [("reason", problem)], id: problem)
