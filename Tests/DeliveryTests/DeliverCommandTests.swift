@@ -157,6 +157,14 @@ import Worker
         #expect(try queue.owner().successor == nil)
     }
 
+    @Test func eventsOfAnUnknownKindOfDestinationDoNotMoveToAMarketingSystem() throws {
+        let queue = try DeliveryQueue(Format2Queue.write("crm", in: folder, expiresAt: 1))
+        try configure([Self.erp, "{ name: mail, kind: klaviyo, key: { file: /nowhere } }"])
+        #expect(try deliver("move", "crm", "mail").errorText.contains("did not record the kind of crm"))
+        #expect(try queue.owner().successor == nil)
+        #expect(try deliver("move", "crm", "erp").status == 0)
+    }
+
     @Test func noSubcommandCreatesAQueueByAccident() throws {
         #expect(try deliver("status").status == 0)
         #expect(try deliver("list").status == 0)

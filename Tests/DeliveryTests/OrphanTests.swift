@@ -129,6 +129,19 @@ private final class ActionsTopic: AssignedSource, @unchecked Sendable {
         for queue in [old.queue, new.queue] { #expect(try queue.number("SELECT count(*) FROM sent_actions") == 0) }
     }
 
+    @Test(arguments: [KindName.webhook, .klaviyo, .slack])
+    func aQueueOfAnUnknownKindPassesWithdrawalsOnlyToAWebhook(kind: KindName) throws {
+        try old.restart()
+        try old.due(1)
+        try old.run(for: 2_000)
+        try old.queue.run("UPDATE owner SET kind = NULL, successor = 'new'")
+        try new.queue.setOwner(Destination(name: "new", kind: kind))
+        topic.add("withdrawn", 1)
+        try runOrphan()
+        #expect(try ids(in: new.queue) == (kind == .webhook ? ["withdrawn1"] : []))
+        #expect(try old.states() == ["done": 1, "skipped": 1])
+    }
+
     @Test func aRestoredQueuePassesOnTheWithdrawalOfAnActionFromTheGap() throws {
         topic.add("due", 1)
         topic.add("withdrawn", 1)

@@ -45,6 +45,14 @@ extension DeliverCommand {
                     "\(name) had the kind \(kind.rawValue), so its messages cannot go to \(successor), which has the kind \(target.kind.rawValue)"
             )
         }
+        // Events are checked for consent as they are queued, and only for a marketing system. Actions are checked earlier.
+        if kind == nil && target.kind.isMarketing,
+            try queue.explainingFailure({ () throws(DatabaseFailure) in try queue.hasPlainEvents() })
+        {
+            throw TextFailure(
+                text: "an earlier release did not record the kind of \(name), so its events may be about people whom "
+                    + "\(successor) must not get: configure \(name) again as it was and reload, or discard them")
+        }
         if messages.actions > 0 && configuration.topics(of: target).actions == nil {
             throw TextFailure(text: "\(successor) takes no actions: name it in a playbook's 'to', and reload")
         }

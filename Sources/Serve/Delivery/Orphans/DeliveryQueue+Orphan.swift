@@ -1,6 +1,7 @@
 // A queue is orphaned when its destination leaves the sender's file, by a removal or under a new name. It then has to
 // know by itself what the destination was, and its messages can be moved to a successor or discarded.
 import History
+import Model
 import Synchronization
 
 extension DeliveryQueue {
@@ -53,6 +54,13 @@ extension DeliveryQueue {
 
     func noteRemoval(now: Int64) throws(DatabaseFailure) {
         try run("UPDATE owner SET removed_at = ? WHERE removed_at IS NULL", .number(now))
+    }
+
+    /// Whether the queue holds any message other than actions and withdrawals.
+    package func hasPlainEvents() throws(DatabaseFailure) -> Bool {
+        try number(
+            "SELECT 1 FROM messages WHERE type NOT IN (?, ?) LIMIT 1", .text(EventType.actionDue.rawValue),
+            .text(EventType.actionWithdrawn.rawValue)) != nil
     }
 
     /// Asks the sender to move the present and future messages of this orphaned queue to another destination.
@@ -108,6 +116,10 @@ extension DeliveryQueue {
             guard try database.seesWithdrawalsOfOrphan(in: actionsTopic) else { return 0 }
             // Such a crash leaves the messages in both files.
             try database.execute("DELETE FROM orphan.messages WHERE id IN (SELECT id FROM main.messages)")
+            // A queue of an unknown kind collects withdrawals, in case it was a webhook's. No other kind takes them.
+            try database.run(
+                "DELETE FROM orphan.messages WHERE type = ? AND (SELECT kind FROM main.owner) != ?",
+                .text(EventType.actionWithdrawn.rawValue), .text(KindName.webhook.rawValue))
             var moved: Int64 = 0
             try database.run("SELECT state, count(*) FROM orphan.messages GROUP BY state") { row in
                 counts[MessageState(rawValue: row.number(0)) ?? .refused] += row.number(1)
