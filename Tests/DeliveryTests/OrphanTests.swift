@@ -89,6 +89,16 @@ private final class ActionsTopic: AssignedSource, @unchecked Sendable {
         #expect(messages.count == 1 && messages.actions == 1)
     }
 
+    @Test func itReportsThatTheTopicWasReplaced() throws {
+        try old.queue.append([], offsets: [ActionsTopic.partition: 9], now: 0)
+        var replaced: [TopicPartition] = []
+        try OrphanFeed(
+            "old", old.queue, actionsTopic: "actions", statesRoutes: false, topic.ports, clock: TrustedClock(),
+            report: { if case .topicReplaced(let partition) = $0 { replaced.append(partition) } }
+        ).step(running: [:])
+        #expect(replaced == [ActionsTopic.partition])
+    }
+
     @Test func itGivesUpAnActionThatAnotherDestinationHas() throws {
         for trial in 1...2 { topic.add("due", trial) }
         try new.due(1)

@@ -107,6 +107,19 @@ import Worker
         }
     }
 
+    @Test(arguments: [true, false]) func anOrphanedQueueMovesLikeAnyOther(isLost: Bool) throws {
+        let body = Array(ChatSamples.warning("c1").utf8)
+        let event = try #require(Message(number: 0, id: "e1", body: body).event(Document()))
+        try queue("crm").setOwner(Destination(name: "crm", kind: .webhook))
+        try queue("crm").append([DeliveryQueue.Entry(event, body: body)], offsets: [tiers: 7], now: 1_000)
+        try backUp()
+        if isLost { try FileManager.default.removeItem(atPath: path("")) }
+        #expect(try staged().positions(isMove: true) == [tiers: [7]])
+        try restore(.moved) { $0.mapValues { $0 + 30 } }
+        #expect(QueueFolder.orphans(in: path(""), configured: []).map(\.destination) == ["crm"])
+        #expect(try queue("crm").offsets() == [tiers: 37] && queue("crm").counts().waiting == 1)
+    }
+
     @Test func aBackupRecordsWhetherTheServicesWereStopped() throws {
         try withExtendedLifetime(SenderLock(folder.url("data").path)) { _ = try backUp(at: 1) }
         try backUp(at: 2)

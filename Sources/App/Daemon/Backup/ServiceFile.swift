@@ -57,14 +57,20 @@ package struct ServiceFile {
         let stores = cockpitStores.map { name, kind in
             ServiceFile(name: "cockpit/\(name)", folder: cockpit, path: "\(cockpit)/\(name)", kind: kind)
         }
-        let queues = settings.destinations.filter { $0.kind != .postgres }.map { destination in
-            let (name, traits) = (destination.name.value, destination.kind.implementation.traits)
-            return ServiceFile(
-                name: DeliveryQueue.path(of: name, in: Service.sender.rawValue), folder: sender,
-                path: DeliveryQueue.path(of: name, in: sender),
-                kind: .queue(destination: name, deduplicates: traits.deduplicatesEvents))
+        let queues = settings.destinations.filter { $0.kind != .postgres }.map {
+            queue(of: $0.name.value, kind: $0.kind, in: sender)
         }
-        return stores + queues
+        let orphans = Set(QueueFolder.names(in: sender)).subtracting(settings.destinations.map(\.name.value))
+        return stores + queues + orphans.sorted().map { queue(of: $0, kind: nil, in: sender) }
+    }
+
+    /// A destination of an unknown kind counts as one that cannot deduplicate.
+    static func queue(of destination: String, kind: KindName?, in folder: String) -> ServiceFile {
+        ServiceFile(
+            name: DeliveryQueue.path(of: destination, in: Service.sender.rawValue), folder: folder,
+            path: DeliveryQueue.path(of: destination, in: folder),
+            kind: .queue(destination: destination, deduplicates: kind?.implementation.traits.deduplicatesEvents == true)
+        )
     }
 
     var isDatabase: Bool { kind != .users && kind != .tokens }

@@ -64,11 +64,12 @@ package final class ServiceFileRestore {
 
     /// Takes a file of the backup, and decides whether it is needed. This writes only to a temporary folder.
     package func stage(_ name: String, _ chunks: (ByteSink) throws(TextFailure) -> Void) throws(TextFailure) {
-        guard let file = files.first(where: { $0.name == name }) else {
-            return leftOut.append("\(name.debugDescription): its messages, because no such destination is configured")
-        }
         let copy = "\(scratch.path)/\(plan.count)"
         try StreamFile.write(copy) { sink throws(TextFailure) in try chunks(sink) }
+        guard let file = orphanedQueue(name, copy: copy) ?? files.first(where: { $0.name == name }) else {
+            unlink(copy)
+            return leftOut.append("\(name.debugDescription): its messages, because no such destination is configured")
+        }
         let defect = try explaining(file) { try survey.add(file, copy: copy) }
         plan.append(sentence(about: file, defect))
         if defect == nil && file.isDatabase {
@@ -77,6 +78,17 @@ package final class ServiceFileRestore {
         }
         staged[name] = copy
         if !file.isDatabase { try explaining(file) { try findDoubtfulAccess(in: copy, of: file) } }
+    }
+
+    /// Returns nil unless this file of the backup is the queue of a destination that is not configured.
+    private func orphanedQueue(_ name: String, copy: String) -> ServiceFile? {
+        let destination = String(name.drop { $0 != "/" }.dropFirst().dropLast(".db".count))
+        guard name == DeliveryQueue.path(of: destination, in: ServiceFile.Service.sender.rawValue),
+            DestinationSettings.isValid(name: destination),
+            !configuration.settings.destinations.contains(where: { $0.name.value == destination })
+        else { return nil }
+        let kind = try? DeliveryQueue(copy).owner().kind
+        return .queue(of: destination, kind: kind, in: configuration.settings.deliver.folder.value)
     }
 
     private func sentence(about file: ServiceFile, _ defect: ServiceFileSurvey.Defect?) -> String {

@@ -15,7 +15,7 @@ package struct ServiceFileSurvey {
         case outdated = "comes from an older backup"
     }
 
-    let files: [ServiceFile]
+    private(set) var files: [ServiceFile]
     /// The names of the files that the backup holds.
     private var saved: Set<String> = []
     private(set) var defects: [String: Defect] = [:]
@@ -28,6 +28,12 @@ package struct ServiceFileSurvey {
     /// carry no identity and are judged by those databases.
     mutating func add(_ file: ServiceFile, copy: String) throws -> Defect? {
         let defect = try defect(of: file, comparedTo: copy)
+        // The backup can hold an orphaned queue that this machine lacks, and only the copy tells its kind.
+        if let index = files.firstIndex(where: { $0.name == file.name }) {
+            files[index] = file
+        } else {
+            files.append(file)
+        }
         saved.insert(file.name)
         defects[file.name] = defect
         return defect

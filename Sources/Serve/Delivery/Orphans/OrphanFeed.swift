@@ -34,7 +34,7 @@ package final class OrphanFeed {
         let topics = DestinationTopics(events: [], ladders: [], actions: actionsTopic)
         feed =
             hasReadActions || statesRoutes
-            ? TopicFeed(destination, topics, queue, ports, clock: clock, report: { _ in }) : nil
+            ? TopicFeed(destination, topics, queue, ports, clock: clock, report: report) : nil
         // If the name returns, it continues with the events that it has not read.
         feed?.keepsOtherOffsets = true
     }
