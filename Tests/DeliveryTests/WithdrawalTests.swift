@@ -13,7 +13,7 @@ import Testing
 private let (hour, day): (Int64, Int64) = (3_600_000, 86_400_000)
 private let firstAddress = #""contacts":{"email":"Ann1@shop.example"}"#
 private let noFigures = """
-    "values":{"recency":null,"orders":{"90d":0,"365d":0},"spend":{"90d":"0","365d":"0"}},"cause":{"kind":"merge"},\
+    "values":{"recency":null,"orders":{"90d":0,"365d":0},"spend":{"90d":"0.00","365d":"0.00"}},"cause":{"kind":"merge"},\
     "rules_version":"6a41d07be3c9"}}
     """
 
@@ -86,6 +86,18 @@ private let noFigures = """
         try simulation.run(for: 10_000)
         #expect(try storedContacts().sorted() == ["Ann1@shop.example", "new2@shop.example"])
         #expect(!simulation.bodies.joined().contains("new1"))
+    }
+
+    @Test(arguments: [(401, "new"), (422, "new"), (429, "new"), (502, "Ann1")])
+    func aRepeatHasTheCorrectedAddressIfTheReceiverHasNotActed(status: Int, mailbox: String) throws {
+        simulation.respond = { _ in (.response(WebPool.Response(status: status)), 10) }
+        try simulation.due(1, expiresIn: day)
+        try simulation.run(for: 200)
+        #expect(simulation.bodies.first?.contains(firstAddress) == true)
+        cockpit.contacts = ["c1": #""new@shop.example""#]
+        simulation.respond = { _ in (.response(WebPool.Response(status: 200)), 10) }
+        try simulation.run(for: 130_000)
+        #expect(try storedContacts() == ["\(mailbox)@shop.example"] && simulation.states() == ["done": 1])
     }
 
     @Test func aRefusedWithdrawalKeepsItsAddressUntilItIsDiscarded() throws {

@@ -52,12 +52,6 @@ extension DeliveryQueue {
                 INSERT INTO messages SELECT NULL, customer_hash, -1, 0, 0, ?,
                     sends_event, updates_profile AND NOT sends_event, NULL, id, type, customer, body FROM messages WHERE number = ?
                 """, .number(now), .number(number))
-            // If the receiver itself refused an action, the contact may be why, so it is looked up again.
-            try database.run(
-                """
-                DELETE FROM sent_actions WHERE withdrawal IS NULL AND trial =
-                    (SELECT trial FROM actions JOIN messages USING (number) WHERE number = ? AND reason LIKE 'HTTP %')
-                """, .number(number))
             try database.run("UPDATE actions SET number = last_insert_rowid() WHERE number = ?", .number(number))
             try database.run(
                 "UPDATE sent_actions SET withdrawal = last_insert_rowid() WHERE withdrawal = ?", .number(number))

@@ -389,6 +389,8 @@ final class Sender {
             }
             switch outcome {
             case .notSent, .forbidden: try queue.forgetRequest(with: flight.claims)
+            case .response(let response) where (400..<500).contains(response.status):
+                try queue.forgetRequest(with: flight.claims)
             case .response, .unanswered: break
             }
             try handle(verdict, flight)
