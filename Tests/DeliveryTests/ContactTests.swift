@@ -194,6 +194,7 @@ private func reasons(_ simulation: SenderSimulation) throws -> [String: String] 
         try simulation.add(0..<1, customers: 1)
         for (minutes, state) in [(0, "waiting"), (58, "waiting"), (2, "refused")] {
             simulation.now += Int64(minutes) * 60_000
+            try simulation.restart()
             try simulation.run(for: 31_000)
             #expect(try simulation.states() == [state: 1])
         }

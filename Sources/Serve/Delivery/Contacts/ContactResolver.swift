@@ -21,8 +21,6 @@ struct ContactResolver {
     private var isMarketing: Bool { destination.kind.isMarketing }
     private let report: (DeliveryEvent) -> Void
     private var failedAt: Int64?
-    /// When the lookup first missed the customer of each message that waits for a merge, by message number.
-    private var missedAt: [Int64: Int64] = [:]
     /// Why messages are waiting for their contacts.
     private(set) var problem: String?
 
@@ -30,8 +28,8 @@ struct ContactResolver {
     private static let failureDelay: Int64 = 1_000
     /// The retry delay for an event that the cockpit may not have seen yet, in ms.
     private static let catchUpDelay: Int64 = 250
-    /// How long an id must be unknown before it counts as lost, in ms. The cockpit sees a merge as open only once the
-    /// survivor's shard has begun it, and that shard may be behind.
+    /// How old a message must be before its unknown id counts as lost, in ms. The cockpit sees a merge as open
+    /// only once the survivor's shard has begun it, and that shard may be behind.
     private static let mergeTime: Int64 = 3_600_000
 
     init(_ lookup: ContactLookup, for destination: Destination, report: @escaping (DeliveryEvent) -> Void) {
@@ -82,7 +80,7 @@ struct ContactResolver {
         return event.customer != nil && event.kind != .merged && !claim.isCustomerErased
     }
 
-    private mutating func decide(
+    private func decide(
         _ item: DeliveryQueue.Claimed, _ event: OutputEvent, _ answer: ContactLookup.Answer, now: Int64
     ) -> Decision {
         let claim = item.claim
@@ -103,12 +101,11 @@ struct ContactResolver {
             return isMarketing ? .settle(.skipped) : .send(message)
         }
         // An open merge may still bring the contact, or a refusal.
-        let since = missedAt.removeValue(forKey: claim.number) ?? now
+        let age = now - claim.queuedAt
         let mayBeMoving =
-            isUnknown && destination.expectsMerges && (answer.hasOpenMerges || now - since < Self.mergeTime)
+            isUnknown && destination.expectsMerges && (answer.hasOpenMerges || age < Self.mergeTime)
         if found.isBeingMerged || mayBeMoving {
-            missedAt[claim.number] = since
-            return wait(min(max((now - since) / 4, Self.catchUpDelay), 30_000), "it waits for the end of a merge")
+            return wait(min(max(age / 4, Self.catchUpDelay), 30_000), "it waits for the end of a merge")
         }
         if found.isFormerID && isMarketing {
             // The old id's rungs, tags and numbers must not overwrite the survivor's profile.
