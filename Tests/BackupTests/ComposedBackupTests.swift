@@ -232,6 +232,17 @@ private final class TwoShards {
         #expect(manifest.aliases == (survivor == .after ? 1 : 0))
     }
 
+    /// The customer had left one snapshot and not reached the other, so only the lost cluster had their newest state.
+    @Test(arguments: [true, false]) func aCustomerBetweenTwoSnapshotsKeepsEveryOrder(hasBackup: Bool) throws {
+        if hasBackup { try shop.backUp() }
+        shop.order(old)
+        try merge(snapshottingSource: .after, survivor: .before)
+        let orders = try shop.compose().orders
+        withKnownIssue("no older snapshot is searched for a customer who is in neither of the newest") {
+            #expect(orders.values.reduce(0, +) == 3)
+        }
+    }
+
     @Test(arguments: [Moment.before, .after]) func aMergeThatWasOpenInTheBackupIsClosed(source: Moment) throws {
         try shop.backUp(isMerging: true)
         try merge(snapshottingSource: source, survivor: .after)
