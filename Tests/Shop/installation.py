@@ -83,7 +83,8 @@ class Installation:
         address, topics = self.address(f"{name}-broker"), self.inputs
         # Each topic's first record is left out, so that the offsets differ.
         records = [each for each in self.kafka.read(topics) if mirrors and each.offset() > 0]
-        self.former_events += self.kafka.read(list(ERP_EVENTS.values()))
+        # The oldest cluster comes last, so that an event takes the place of its copies.
+        self.former_events = self.kafka.read(list(ERP_EVENTS.values())) + self.former_events
         self.kafka = broker.Reader(self.ports[f"{name}-broker"])
         self.wait("the new broker", self.kafka.is_up)
         broker.create(topics, address)
