@@ -107,6 +107,13 @@ private struct Input {
         #expect(try read(inputs) == ["a 7"])
     }
 
+    @Test func aSpellingThatFirstAppearsAfterTheErasureIsNotAnnounced() throws {
+        let inputs = [Input("erase", "ann@x.org", at: 5), Input("purchase", "Ann@x.org", at: 7)]
+        _ = try read(inputs)
+        erased.expectAnnouncements(since: ErasedList())
+        #expect(try read(inputs) == ["ann@x.org erase", "Ann@x.org 7"])
+    }
+
     @Test func aRecreatedTopicLetsTheCustomerReturn() throws {
         _ = try read([Input("erase", "a", at: 5)])
         #expect(try read([Input("purchase", "a", at: 90)]) == ["a 90"])

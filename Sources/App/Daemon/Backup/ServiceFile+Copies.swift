@@ -20,7 +20,8 @@ extension ServiceFile {
             var status = stat()
             guard lstat(path, &status) == 0 else { continue }
             let changedAt = status.st_mtim.milliseconds
-            let erasures = wasQueue(name, in: folder) ? erased.times.filter { $0 > changedAt - policy.within } : []
+            let erasures =
+                wasQueue(name, in: folder) ? erased.erasureTimes.filter { $0 > changedAt - policy.within } : []
             // A copy that a wrong clock has dated ahead must not stay for longer.
             let age = max(abs(now - changedAt), now - (erasures.min() ?? now))
             if age > lifetime && unlink(path) != 0 && errno != ENOENT {
@@ -40,14 +41,5 @@ extension ServiceFile {
     /// A destination can have the name of one of the cockpit's stores. Its lock file then tells them apart.
     private static func wasQueue(_ name: String, in folder: String) -> Bool {
         !beginsLikeTheCockpits(name) || access("\(folder)/\(name.prefix { $0 != "." }).db.lock", F_OK) == 0
-    }
-}
-
-extension ErasedList {
-    /// When each erasure was carried out, which is the second word of its record (docs/development/formats/intake.md).
-    fileprivate var times: [Int64] {
-        records(missingFrom: ErasedList()).compactMap { record in
-            String(decoding: record.value, as: UTF8.self).split(separator: " ").dropFirst().first.flatMap { Int64($0) }
-        }
     }
 }

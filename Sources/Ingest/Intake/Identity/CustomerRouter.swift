@@ -180,6 +180,7 @@ package final class CustomerRouter {
         if drops(erasure, at: time, isOrder: isOrder) { return false }
         if time < erasure.returnedAt ?? .max {
             erasure.returnedAt = time
+            if erased[exactly: Array(id)] == nil { erasure.count = 0 }
             changes.erasedRecords += erased.set(erasure, for: Array(id))
         }
         return true
@@ -308,7 +309,7 @@ package final class CustomerRouter {
     /// The erased list has only digests, so a restore may be unable to name someone who was erased after its backup.
     /// The first record that names the id then announces the erasure.
     private func announceErasures(of ids: [[UInt8]], _ emit: (Output) -> Void) {
-        for id in ids + ids.compactMap(\.plainAddress) {
+        for id in ids + ids.compactMap(\.plainAddress) where !id.isEmpty {
             let (count, records) = erased.takeUnannounced(id)
             for _ in 0..<count { emit(.control(.announcedErasure, customer: id, isBackfill: false)) }
             changes.erasedRecords += records

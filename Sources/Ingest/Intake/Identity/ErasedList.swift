@@ -13,7 +13,8 @@ package struct ErasedList: Sendable {
         package var erasedAt: Int64
         /// The time of the first order after the cutoff, if any. That order starts a new customer with the same id.
         package var returnedAt: Int64?
-        /// How often the id has been erased. A repeated request counts only if the id had returned.
+        /// How often the id has been erased. A repeated request counts only if the id had returned. It is 0 for a
+        /// spelling of an erased address that is listed only because it has ordered since.
         package var count = 1
         /// The next offset in each partition of each source when the erasure was carried out.
         var offsets: [String: [Int64]] = [:]
@@ -41,7 +42,7 @@ package struct ErasedList: Sendable {
 
         fileprivate func record(_ digest: Digest) -> Record {
             var words = [cutoff, erasedAt, returnedAt].compactMap { $0?.description }
-            if count > 1 { words.append("#=\(count)") }
+            if count != 1 { words.append("#=\(count)") }
             if let latestRead { words.append("@=\(latestRead)") }
             words += offsets.map { "\($0)=\($1.map(\.description).joined(separator: ","))" }.sorted()
             return (Array(digest.description.utf8), Array(words.joined(separator: " ").utf8))
@@ -68,7 +69,7 @@ package struct ErasedList: Sendable {
     package var isEmpty: Bool { erasures.isEmpty }
 
     /// The distinct times at which erasures were carried out, in ascending order.
-    var erasureTimes: [Int64] { Set(erasures.values.lazy.map(\.erasedAt)).sorted() }
+    package var erasureTimes: [Int64] { Set(erasures.values.lazy.map(\.erasedAt)).sorted() }
 
     /// Returns the erasure of an id. An email address is found in any spelling.
     package subscript(id: UnsafeRawBufferPointer) -> Erasure? {
@@ -151,7 +152,8 @@ package struct ErasedList: Sendable {
     /// Notes that shards which are restored from a backup with the list `older` have announced no later erasure.
     package mutating func expectAnnouncements(since older: ErasedList) {
         unannounced = older.unannounced
-        for (digest, erasure) in erasures where erasure.erasedAt != older.erasures[digest]?.erasedAt {
+        for (digest, erasure) in erasures
+        where erasure.count > 0 && erasure.erasedAt != older.erasures[digest]?.erasedAt {
             unannounced[digest, default: 0] += max(1, erasure.count - (older.erasures[digest]?.count ?? 0))
         }
     }
@@ -159,7 +161,8 @@ package struct ErasedList: Sendable {
     /// Returns true if the id's erasure is still to be announced. An email address is found in any spelling.
     package func isUnannounced(_ id: [UInt8]) -> Bool {
         guard hasUnannounced else { return false }
-        let erasedID = self[exactly: id] == nil ? id.plainAddress ?? id : id
+        let hasOwnErasure = self[exactly: id]?.count ?? 0 > 0
+        let erasedID = hasOwnErasure ? id : id.plainAddress ?? id
         return digests(of: erasedID).contains { unannounced[$0] != nil }
     }
 

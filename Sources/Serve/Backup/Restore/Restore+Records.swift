@@ -80,8 +80,9 @@ extension Restore {
         var present: Set<Digest> = []
         try cluster.scan(name, from: start) { record, _ in present.insert(record.digest) }
         func add(_ record: CopiedRecord, _: Int32) throws {
-            record.key?.withUnsafeBytes(noteIfNewlyErased)
-            if !isErasedSince(record) && present.insert(record.digest).inserted {
+            if isErasedSince(record) {
+                record.key?.withUnsafeBytes(noteIfNewlyErased)
+            } else if present.insert(record.digest).inserted {
                 try writer.add(record.dated(), to: name)
             }
         }
