@@ -106,7 +106,6 @@ extension BrokerTests {
             try fixture.cluster.delete(fixture.outputs.versions)
             try run("recount", "--accept-loss")
             var daemon = try fixture.startDaemon(configure).awaitReady()
-            try awaitCatchUp(daemon)
             try send(["no", "new"].map { event("purchase", $0, day: 5) } + [event("click", "x", day: 8)], daemon)
             try daemon.kill9()
             daemon = try fixture.startDaemon(configure).awaitReady()
