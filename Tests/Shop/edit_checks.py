@@ -29,7 +29,15 @@ def spenders(ledger: Ledger, pounds: int) -> list[Person]:
 def post(site: Installation, path: str, body: dict, **parameters: object) -> None:
     path += "?" + urllib.parse.urlencode(parameters, quote_via=urllib.parse.quote)
     headers = {"Authorization": f"Bearer {(site.folder / 'li.token').read_text().strip()}"}
-    status, text = request(site.ports["cockpit"], path, json.dumps(body).encode(), headers)
+    answers = []
+
+    def is_answered() -> bool:
+        """A cockpit that is still applying the last change refuses a campaign, and asks to try again."""
+        answers.append(request(site.ports["cockpit"], path, json.dumps(body).encode(), headers))
+        return answers[-1][0] != 503 or "the customers are not up to date" not in answers[-1][1]
+
+    site.wait("the cockpit's customers to be up to date", is_answered)
+    status, text = answers[-1]
     if status not in (200, 204):
         site.report.add("edits", [f"{path} answered {status}: {text}"])
 
