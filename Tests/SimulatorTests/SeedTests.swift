@@ -54,6 +54,13 @@ import Testing
         #expect(outcome.passed && outcome.statistics.restores > 0, "make simulate SEED=\(seed): \(outcome.violations)")
     }
 
+    /// In the first seed, a merge brings a playbook entry from before the survivor's erasure. In the second, a ladder
+    /// that the restore's rules lacked returns during the catch-up.
+    @Test(arguments: [710_004_963, 710_000_141] as [UInt64]) func rareSeedsStillPass(seed: UInt64) {
+        let outcome = Simulation.run(seed)
+        #expect(outcome.passed, "make simulate SEED=\(seed): \(outcome.violations)")
+    }
+
     /// A fault or code path that never occurs in a run is not tested, so check that each one occurs.
     @Test func everyKindOfFaultOccurs() {
         var all = Statistics()
