@@ -135,20 +135,25 @@ import Testing
         #expect(merged(.fit(name: "held-back"), ten, preferring: nine) == nine)
     }
 
-    @Test func onlyAVersionWithAOneOffCampaignDiffersFromThatOfTheLastRelease() throws {
+    @Test func onlyAVersionWithACorrectedFeatureDiffersFromThatOfTheLastRelease() throws {
         var version = Version(
             engineNumber: 1, ladders: [], warnings: [WarningSource(name: "w", severity: .low, rule: "recency > 1")],
             halfLives: [1_000, 2_000], zone: .utc, clockMode: .wall, maxFuture: 0,
             money: MoneyRules(currency: "EUR", exponent: 2), mappings: [.native(topic: "t")])
-        let (edition, forgetsOneOffs) = (bytes("0b00 01000000 02"), bytes("0f00 00000000"))
+        let (edition, corrections) = (bytes("0b00 01000000 02"), bytes("0f00 00000000"))
         version.playbooks = [PlaybookSource(name: "call", trigger: .warning("w"))]
         #expect(version.encoded.suffix(edition.count) == edition[...])
         version.playbooks.append(PlaybookSource(name: "sale", trigger: .once(1_796_000_000_000)))
-        #expect(version.encoded.suffix(edition.count + forgetsOneOffs.count) == (edition + forgetsOneOffs)[...])
+        #expect(version.encoded.suffix(edition.count + corrections.count) == (edition + corrections)[...])
         #expect(
             try VersionsRecord(encodedVersion: version.encoded).version == version && version.ruleset().forgetsOneOffs)
         let released = try #require(
-            VersionsRecord(encodedVersion: version.encoded.dropLast(forgetsOneOffs.count)).version)
+            VersionsRecord(encodedVersion: version.encoded.dropLast(corrections.count)).version)
         #expect(try released.playbooks == version.playbooks && !released.ruleset().forgetsOneOffs)
+
+        (version.playbooks, version.limits) = ([], StateLimits(bytes: 1 << 20))
+        #expect(version.encoded.suffix(edition.count + corrections.count) == (edition + corrections)[...])
+        let limited = VersionsRecord(encodedVersion: version.encoded.dropLast(corrections.count)).version
+        #expect(limited?.limits == version.limits && limited?.isUncorrected == true)
     }
 }

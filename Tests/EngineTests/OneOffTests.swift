@@ -107,12 +107,12 @@ import Testing
     private func send(
         week: Int, _ engine: Engine, againDays: Int64 = 0, cap: ContactPolicy.Cap? = nil,
         beside others: [PlaybookSource] = [],
-        keepsOneOffs: Bool = false
+        isUncorrected: Bool = false
     ) throws -> [String] {
         var sale = PlaybookSource(name: "sale\(week)", trigger: .once(try #require(engine.clock)))
         var contact = ContactPolicy()
         (sale.again, contact.cap) = (againDays * Merging.day, cap)
-        let rules = try Merging.rules(playbooks: others + [sale], contact: contact, keepsOneOffs: keepsOneOffs)
+        let rules = try Merging.rules(playbooks: others + [sale], contact: contact, isUncorrected: isUncorrected)
         return try run(engine, rules, for: 7 * Merging.day).filter { $0.hasPrefix("a") }
     }
 
@@ -122,7 +122,7 @@ import Testing
         let engine = try shop()
         var ledger = ContactHistory()
         for week in 0..<200 {
-            try send(week: week, engine, keepsOneOffs: true)
+            try send(week: week, engine, isUncorrected: true)
             ledger.add(ContactHistory(entries: engine.playbookStates[0].entries))
         }
         #expect(ledger.entries.count == 58 && ledger.entries == engine.playbookStates[0].entries)

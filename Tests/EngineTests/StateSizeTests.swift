@@ -196,4 +196,28 @@ import Testing
         let chinese = try Repository.text("README.zh-CN.md")
         for part in ["\(days) 天", "\(monthly) 字节", state, machine] { #expect(chinese.contains(part), "\(part)") }
     }
+
+    /// Bob's order makes the engine roll up Ann's. Her click has expired when Cy's order makes it prune again.
+    /// Before 0.5.0, only the engine that had not restarted removed that click, and its batches must replay as they were.
+    @Test(arguments: [false, true]) func pruningDoesNotDependOnARestart(isUncorrected: Bool) throws {
+        let day = Self.day
+        let ladder = LadderSource(
+            name: "tier", rungs: [.init(name: "some", rule: "orders(9d) >= 1"), .init(name: "none", rule: nil)])
+        let rules = try Ruleset(
+            ladders: [ladder], warnings: [], zone: .utc, currencyExponent: 2, halfLives: [day, 2 * day],
+            isUncorrected: isUncorrected)
+        let engine = Engine(rules: rules, limits: StateLimits(bytes: 100_000), hashKey: 1)
+        let expiry = Int64(100 + rules.longestWindow) * day
+        Event(kind: .purchase, customer: "ann", id: "o1", occurredAt: 100 * day, amount: 1).apply(to: engine)
+        Event(kind: .click, customer: "ann", id: "c1", occurredAt: expiry - 2 * day, deduplication: 7 * day).apply(
+            to: engine)
+        Event(kind: .purchase, customer: "bob", id: "o2", occurredAt: expiry + 2 * day, amount: 1).apply(to: engine)
+        engine.finishSlice(advancingTo: nil)
+        let restarted = try engine.restored(rules: rules)
+        for each in [engine, restarted] {
+            Event(kind: .purchase, customer: "cy", id: "o3", occurredAt: expiry + 9 * day, amount: 1).apply(to: each)
+            each.finishSlice(advancingTo: nil)
+        }
+        #expect((engine.stateDigest() == restarted.stateDigest()) == !isUncorrected)
+    }
 }

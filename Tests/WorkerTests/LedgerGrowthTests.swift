@@ -42,7 +42,7 @@ import Testing
     private func releasedRules(cap: ContactPolicy.Cap? = nil) -> [VersionsRecord] {
         (1...46).map { week in
             var version = version(weeks: week, cap: cap)
-            version.keepsOneOffs = true
+            version.isUncorrected = true
             return VersionsRecord(encodedVersion: version.encoded)
         }
     }

@@ -95,8 +95,9 @@ package final class Ruleset: Sendable {
     package let playbooks: [Playbook]
     /// The index and the time of each playbook that is a one-off campaign.
     package let oneOffs: [(index: Int, time: Int64)]
-    /// True if there is a one-off campaign, except in the rules versions of 0.4.0 (see `Version.keepsOneOffs`).
-    package let forgetsOneOffs: Bool
+    /// See `Version.isUncorrected`.
+    package let isUncorrected: Bool
+    package var forgetsOneOffs: Bool { !oneOffs.isEmpty && !isUncorrected }
     package let retention: EntryRetention
     package let contact: ContactPolicy
     package let schema: PortraitSchema
@@ -155,7 +156,7 @@ package final class Ruleset: Sendable {
         readsSignsOfLife: Bool = true, schema: PortraitSchema = PortraitSchema(), tags tagSources: [TagSource] = [],
         playbooks playbookSources: [PlaybookSource] = [], contact: ContactPolicy = ContactPolicy(),
         mergesCustomers: Bool = false, edition: Edition = .current, visitors: VisitorPolicy? = nil, keptWindow: Int = 0,
-        keepsOneOffs: Bool = false
+        isUncorrected: Bool = false
     ) throws(RulesetProblem) {
         try Ruleset.checkShape(ladderSources, warningSources)
         if tagSources.count > Limits.tags { throw .shape("there are more than \(Limits.tags) tags") }
@@ -172,7 +173,7 @@ package final class Ruleset: Sendable {
             try Playbook(source, condition: condition, contact, ladderSources, warningSources, tagSources, schema)
         }
         oneOffs = playbookSources.enumerated().compactMap { index, source in source.onceTime.map { (index, $0) } }
-        forgetsOneOffs = !oneOffs.isEmpty && !keepsOneOffs
+        self.isUncorrected = isUncorrected
         retention = EntryRetention(playbookSources, contact)
         (self.contact, self.mergesCustomers) = (contact, mergesCustomers)
         let rules =

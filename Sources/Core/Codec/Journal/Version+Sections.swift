@@ -34,8 +34,8 @@ extension Version {
         /// An empty section whose presence means that `writesProfiles` is true.
         case profiles
         case keptWindow
-        /// An empty section whose presence means that there is a one-off campaign, and that `keepsOneOffs` is false.
-        case forgetsOneOffs
+        /// An empty section whose presence means that `usesCorrectedFeature` is true, and `isUncorrected` is false.
+        case corrections
     }
 
     var hasSections: Bool {
@@ -44,7 +44,10 @@ extension Version {
             || edition > .first || visitors != nil || writesProfiles || keptWindow > 0
     }
 
-    private var hasOneOffs: Bool { playbooks.contains { $0.onceTime != nil } }
+    /// The first edition is never corrected, so its versions need no mark.
+    private var usesCorrectedFeature: Bool {
+        edition > .first && (limits.bytes != nil || playbooks.contains { $0.onceTime != nil })
+    }
 
     private var hasFeedbackSection: Bool { mappings.contains { !$0.feedback.isEmpty } }
 
@@ -125,11 +128,12 @@ extension Version {
         }
         if writesProfiles { buffer.appendSection(Section.profiles) {} }
         if keptWindow > 0 { buffer.appendSection(Section.keptWindow) { buffer.append(keptWindow) } }
-        if hasOneOffs && !keepsOneOffs { buffer.appendSection(Section.forgetsOneOffs) {} }
+        if usesCorrectedFeature && !isUncorrected { buffer.appendSection(Section.corrections) {} }
     }
 
     mutating func readSections(_ reader: inout ByteReader) throws(ByteReader.CorruptDataError) {
-        (readsSignsOfLife, edition) = (false, .first)
+        (readsSignsOfLife, edition, isUncorrected) = (false, .first, true)
+        defer { isUncorrected = isUncorrected && usesCorrectedFeature }
         try reader.readSections { (section: Section, reader) throws(ByteReader.CorruptDataError) in
             switch section {
             case .ladders:
@@ -173,9 +177,7 @@ extension Version {
                     tags.append(TagSource(name: name, rule: try reader.readString()))
                 }
                 for mapping in mappings.indices { mappings[mapping].portrait = try PortraitMapping(&reader) }
-            case .playbooks:
-                try readPlaybooks(&reader)
-                keepsOneOffs = hasOneOffs
+            case .playbooks: try readPlaybooks(&reader)
             case .feedback: for index in mappings.indices { mappings[index].feedback = try FeedbackMapping(&reader) }
             case .identity: mergesCustomers = true
             case .erasure: erasesCustomers = true
@@ -187,7 +189,7 @@ extension Version {
                 for index in mappings.indices { mappings[index].anonymous = try reader.readSource() }
             case .profiles: writesProfiles = true
             case .keptWindow: keptWindow = try reader.read()
-            case .forgetsOneOffs: keepsOneOffs = false
+            case .corrections: isUncorrected = false
             }
         }
     }

@@ -49,9 +49,9 @@ package struct Version: Sendable, Equatable {
     package var writesProfiles = false
     /// A window, in days, whose orders are retained although an edit removed it from the rules. 0 means none.
     package var keptWindow: UInt16 = 0
-    /// True only in the versions with a one-off campaign that 0.4.0 created. Under them, the engine keeps the entries
-    /// into finished campaigns, so that replaying their journal gives the same result.
-    package var keepsOneOffs = false
+    /// True for a version of 0.4.0 that has a one-off campaign or a limit in bytes. Release 0.5.0 corrects
+    /// both features, but their old batches must replay with the same result. All other versions keep their digests.
+    package var isUncorrected = false
 
     package init(
         engineNumber: UInt32, ladders: [LadderSource], warnings: [WarningSource], halfLives: [Int64], zone: ZoneTable,
@@ -77,7 +77,7 @@ package struct Version: Sendable, Equatable {
             ladders: ladders, warnings: warnings, zone: zone, currencyExponent: money.exponent, halfLives: halfLives,
             scores: scores, fit: fit, readsSignsOfLife: readsSignsOfLife, schema: schema, tags: tags,
             playbooks: playbooks, contact: contact, mergesCustomers: mergesCustomers, edition: edition,
-            visitors: visitors, keptWindow: Int(keptWindow), keepsOneOffs: keepsOneOffs)
+            visitors: visitors, keptWindow: Int(keptWindow), isUncorrected: isUncorrected)
     }
 
     package var retention: EntryRetention { EntryRetention(playbooks, contact) }

@@ -157,7 +157,7 @@ extension Engine {
         for _ in 0..<min(Engine.pruneBatchSize, table.count) {
             if pruneCursor >= table.count { pruneCursor = 0 }
             let row = table.row(pruneCursor)
-            if !row.pointee.contents.isDisjoint(with: [.orders, .pendingRefunds]) {
+            if hasOrderOrPendingRefund(row) {
                 preserveForSnapshot(pruneCursor)
                 let savedBlock = store.open(row)
                 prune(pruneCursor, row, horizon)
@@ -165,6 +165,13 @@ extension Engine {
             }
             pruneCursor += 1
         }
+    }
+
+    /// `contents` alone cannot tell, because a flag outlasts its entries until the state is next loaded from a snapshot.
+    private func hasOrderOrPendingRefund(_ row: UnsafeMutablePointer<CustomerRow>) -> Bool {
+        if row.pointee.contents.isDisjoint(with: [.orders, .pendingRefunds]) { return false }
+        return rules.isUncorrected || rules.edition == .first
+            || store.withUnpackedEntries(row) { store.entries(of: row).contains(where: \.isOrderOrPendingRefund) }
     }
 
     /// The number of customers pruned per call. It is large enough that every customer is pruned before the rest of the
