@@ -242,6 +242,7 @@ final class CatchUpShop: LogReader {
                     #expect(throws: Never.self) { try engine.addAnnouncements(bytes, for: id, mayBeLost: lacksInputs) }
                 }
             })
+        engine.forgetLadders(otherThan: readsTopics ? engine.rules.ladders.map(\.source) : [])
         engine.dateTriggers { versions[$0] }
         subscriber.events = []
     }

@@ -27,16 +27,18 @@ import Testing
         #expect(!shop.news.contains { $0.contains("rungChanged") } && !shop.engine.isCatchingUp)
     }
 
-    /// Subscribers know that Ann's grace period has ended in bronze, but the restore does not.
-    @Test func aLadderThatReturnsDuringTheCatchUpDoesNotContinueFromTheBackup() throws {
+    /// Subscribers know that Ann's grace period has ended in bronze, but the restore does not. The daemon may get the
+    /// ladder back before it has ever run without it.
+    @Test(arguments: [true, false])
+    func aLadderThatReturnsDuringTheCatchUpDoesNotContinueFromTheBackup(wasRemoved: Bool) throws {
         let shop = try shop(backup: 9, failure: 12)
         #expect(shop.subscriber.view["ann"]?["tier"] == "bronze")
         shop.readsTopics = false
         try shop.restore(on: 15)
         shop.run(.wait, on: 12)
         let halfLives = [7 * CatchUpShop.day, 28 * CatchUpShop.day]
-        try shop.changeRules(
-            to: Ruleset(ladders: [], warnings: [], zone: .utc, currencyExponent: 2, halfLives: halfLives))
+        let without = try Ruleset(ladders: [], warnings: [], zone: .utc, currencyExponent: 2, halfLives: halfLives)
+        if wasRemoved { try shop.changeRules(to: without) }
         try shop.load(shop.snapshot())
         try shop.changeRules(to: CatchUpShop.rules())
         shop.run(.order("ann"), on: 14)

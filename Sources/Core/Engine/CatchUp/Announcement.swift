@@ -31,9 +31,6 @@ package struct Announcement {
     /// True if subscribers have never heard of the subject (see `absent`).
     var isAbsent: Bool { time == Limits.earliestTime }
 
-    /// True if no event since the backup is known on this subject.
-    var isFromBackup: Bool { order.genesis == .min }
-
     /// True if the announcement gives the result of a wait for a playbook.
     var endsWait: Bool { kind == .trialEntered || kind == .trialSkipped }
 

@@ -15,7 +15,6 @@ extension Engine {
     /// Begins to catch up. `isComplete` is false if `addAnnouncements` will not get all of the gap's events.
     package func beginCatchUp(restoredAt: Int64, isComplete: Bool) {
         catchUp = CatchUp(restoredAt: restoredAt, isComplete: isComplete)
-        catchUp?.forgetsRemovedLadders = true
         for playbook in rules.playbooks { catchUp?.playbookStarts[rules.triggerKey(of: playbook)] = .min }
     }
 
@@ -37,6 +36,31 @@ extension Engine {
             let start = item.decidedAt + (item.publishedCause == .version ? 1 : 0)
             if item.kind.subject != nil { catchUp.versionStarts.merge([version: start], uniquingKeysWith: min) }
             catchUp.publishedUpTo = max(catchUp.publishedUpTo, min(item.decidedAt, catchUp.restoredAt))
+        }
+    }
+
+    /// Forgets the rungs and pending downgrades whose topics were not read, because today's ladders do not write them.
+    /// Subscribers may have received later ones. If such a ladder returns, it begins without a former rung, as it does
+    /// outside a catch-up. Call this after the last `addAnnouncements`.
+    package func forgetLadders(otherThan read: [LadderSource]) {
+        var unread: [(subject: EffectKind, name: String)] = []
+        for ladder in (rules.ladders + (sweep?.oldRules.ladders ?? [])).map(\.source) {
+            let isRead = read.contains { $0.name == ladder.name }
+            if !isRead { unread.append((.rungChanged, ladder.name)) }
+            // All ladders share the topic of pending downgrades.
+            if !isRead || ladder.grace > 0 && !read.contains(where: { $0.grace > 0 }) {
+                unread.append((.downgradePending, ladder.name))
+            }
+        }
+        guard let catchUp, !unread.isEmpty else { return }
+        for ordinal in 0..<table.count {
+            let key = table.withID(ordinal) { catchUp.key($0) }
+            var known = catchUp[key]
+            for (subject, name) in unread {
+                if let index = known.index(of: subject, name) { known.remove(at: index) }
+                known.insert(.absent(subject, name), at: 0)
+            }
+            catchUp[key] = known
         }
     }
 
@@ -87,23 +111,6 @@ extension Engine {
         }
         catchUp[key] = known
         return true
-    }
-
-    /// Forgets the rungs and pending downgrades that a held customer had in the backup, if the rules no longer have them.
-    /// A restore reads only the topics of today's rules, so subscribers may have received later ones. If the ladder
-    /// returns, it begins without a former rung, as it does outside a catch-up.
-    func forgetRemovedLadders(of ordinal: Int) {
-        guard let catchUp, catchUp.forgetsRemovedLadders, let key = heldKey(ordinal), catchUp.records[key] != nil
-        else { return }
-        catchUp[key].removeAll { known in
-            guard known.isFromBackup else { return false }
-            let ladder = rules.ladders.first { $0.source.name == known.name }?.source
-            switch known.kind.subject {
-            case .rungChanged: return ladder == nil
-            case .downgradePending: return (ladder?.grace ?? 0) == 0
-            default: return false
-            }
-        }
     }
 
     /// Forgets what subscribers knew of an id that is merged or erased. Returns true if that event was published.

@@ -126,7 +126,6 @@ extension Engine {
         resolveRemovedWarnings(ordinal, row, sweep, mute)
         for tag in removedTags { emitTag(.tagLeft, name: sweep.oldNames.tags[tag], removal(ordinal, row, sweep, mute)) }
         dropObsoleteDowngrades(row)
-        forgetRemovedLadders(of: ordinal)
         isApplyingFirstFit = sweep.introducesFirstFit
         defer { isApplyingFirstFit = false }
         decide(ordinal, row, at: sweep.clock, cause: .version, mute: mute, event: nil)

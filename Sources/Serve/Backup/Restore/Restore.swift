@@ -315,6 +315,7 @@ package final class Restore {
             }
             // The producers of a direct input may use any partitioner. A shard ignores the entries of other shards' ids.
             for entry in recordedEntries { try entry.announce(to: engine) }
+            engine.forgetLadders(otherThan: options.ladders)
             engine.dateTriggers { try? lasting.version(named: $0)?.ruleset() }
         }
     }
