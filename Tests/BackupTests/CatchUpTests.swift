@@ -53,6 +53,18 @@ import Testing
         #expect(shop.news == ["ann actionWithdrawn win ordered action"] && shop.subscriber.problems == [])
     }
 
+    /// The action is decided on day 5 by a clock that is ahead, and withdrawn after a restore on day 3.6.
+    @Test func anActionFromAClockThatWasAheadIsWithdrawnOnce() throws {
+        let shop = try shop(failure: 6)
+        for isFirst in [true, false] {
+            try shop.restore(on: 3.6)
+            shop.run(.order("ann"), on: 3.5)
+            shop.endCatchUp(on: 3.6)
+            shop.run(.wait, on: isFirst ? 3.7 : 40)
+            #expect(shop.news.count { $0.hasPrefix("ann actionWithdrawn win") } == (isFirst ? 1 : 0))
+        }
+    }
+
     @Test(arguments: [true, false])
     func aWaitThatFellDueEntersOnlyIfTheOutputsAreReadable(isReadable: Bool) throws {
         let shop = try shop(failure: 4.5)

@@ -69,8 +69,21 @@ extension [Announcement] {
             remove(at: index)
         }
         insert(new, at: lastIndex { $0.order <= new.order }.map { $0 + 1 } ?? 0)
+        if new.kind == .trialEntered || new.kind == .actionWithdrawn { dateWithdrawals(from: new.name) }
         guard let departure = last(where: \.kind.isMergeOrErasure) else { return }
         removeAll { $0.kind.subject != nil && $0.order < departure.order }
+    }
+
+    /// A withdrawal ends the actions up to its time. That must include the one before it, even if a clock that was ahead
+    /// dated that action.
+    private mutating func dateWithdrawals(from playbook: String) {
+        var enteredAt = Int64.min
+        for index in indices where self[index].name == playbook {
+            if self[index].kind == .trialEntered { enteredAt = self[index].decidedAt }
+            if self[index].kind == .actionWithdrawn {
+                self[index].decidedAt = Swift.max(self[index].decidedAt, enteredAt)
+            }
+        }
     }
 
     package var encoded: [UInt8] {
