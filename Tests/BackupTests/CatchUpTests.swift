@@ -176,6 +176,17 @@ import Testing
         #expect(shop.news == ["ann rungChanged tier silver", "ann warningRaised silent low"])
     }
 
+    /// The first reading dropped the link, because Ann was erased and had not ordered again yet.
+    @Test func anIDThatIsNowMergedBeforeItsFirstOrderIsAnnouncedAsMerged() throws {
+        let shop = try CatchUpShop()
+        shop.backUp()
+        shop.run(.order("ann"), on: 1)
+        try shop.restore(on: 2)
+        for step in [.leave("ann", into: "bob"), .order("bob"), CatchUpShop.Step.join("bob")] { shop.run(step, on: 1) }
+        shop.endCatchUp(on: 2)
+        #expect(shop.subscriber.view.keys.sorted() == ["bob"] && shop.subscriber.problems == [])
+    }
+
     @Test func customersFromLostInputsAreCorrectedUnlessErased() throws {
         let shop = try CatchUpShop()
         shop.backUp()

@@ -13,6 +13,9 @@ final class CatchUp {
     let isComplete: Bool
     /// True after a recount, whose announcements describe the whole of the old state (see Engine+Recount).
     let isRecount: Bool
+    /// Whether a merge is announced if only subscribers know its id. The restores of 0.4.0 lack this, so that their
+    /// batches replay unchanged.
+    var announcesEarlyMerges = true
     /// The time of the latest published decision.
     var publishedUpTo = Int64.min
     /// The time since which each playbook is known to have had its trigger, by `Ruleset.triggerKey`.
@@ -84,7 +87,7 @@ final class CatchUp {
 
     func appendHeader(to buffer: ByteBuffer) {
         buffer.append(restoredAt)
-        buffer.append(UInt8(isComplete ? 1 : 0) | (isRecount ? 2 : 0))
+        buffer.append(UInt8(isComplete ? 1 : 0) | (isRecount ? 2 : 0) | (announcesEarlyMerges ? 4 : 0))
         for number in [publishedUpTo, Int64(cursor ?? -1), Int64(records.count)] { buffer.append(number) }
         buffer.append(UInt32(playbookStarts.count))
         for name in playbookStarts.keys.sorted() {
@@ -98,6 +101,7 @@ final class CatchUp {
     convenience init(header reader: inout ByteReader) throws(ByteReader.CorruptDataError) {
         let (restoredAt, flags) = try (reader.read(Int64.self), reader.read(UInt8.self))
         self.init(restoredAt: restoredAt, isComplete: flags & 1 != 0, isRecount: flags & 2 != 0)
+        announcesEarlyMerges = flags & 4 != 0
         publishedUpTo = try reader.read()
         let position: Int = try reader.read()
         (cursor, expectedRecords) = (position < 0 ? nil : position, try reader.read())
@@ -106,7 +110,7 @@ final class CatchUp {
             playbookStarts[name] = try reader.read(Int64.self)
         }
         for _ in 0..<(try reader.read(UInt32.self)) { newcomers.insert(try reader.readShortText()) }
-        guard flags <= 3, position >= -1, publishedUpTo <= Limits.latestTime else { throw .init(offset: reader.offset) }
+        guard flags <= 7, position >= -1, publishedUpTo <= Limits.latestTime else { throw .init(offset: reader.offset) }
     }
 
     /// Moves about `limit` bytes of `records` into an empty chunk.

@@ -35,7 +35,17 @@ extension Engine {
 
     /// Creates a customer without orders for an id that only subscribers know, so that they get corrections.
     func recreateIfLost(_ id: UnsafeRawBufferPointer) {
-        guard let catchUp, catchUp.newcomers.remove(Array(id)) != nil, table.find(id, hash: table.hash(id)) == nil,
+        if catchUp?.newcomers.remove(Array(id)) != nil { recreateIfAnnounced(id) }
+    }
+
+    /// The second reading may merge an id before its first order, although the first reading made it a customer.
+    func recreateBeforeMerge(_ id: UnsafeRawBufferPointer) {
+        recreateIfLost(id)
+        if catchUp?.announcesEarlyMerges == true { recreateIfAnnounced(id) }
+    }
+
+    private func recreateIfAnnounced(_ id: UnsafeRawBufferPointer) {
+        guard let catchUp, table.find(id, hash: table.hash(id)) == nil,
             case let known = catchUp[catchUp.key(id)], known.departure == nil, table.count < limits.customers,
             suspensions[Array(id)] == nil, let first = known.first(where: { $0.kind.subject != nil })
         else { return }

@@ -37,7 +37,7 @@ extension Engine {
     ) -> [UInt8] {
         let recounted = announcementOfMerge(of: id, at: time, mute: mute)
         let mute = recounted?.mute ?? mute
-        recreateIfLost(id)
+        recreateBeforeMerge(id)
         let ordinal = catchUp(id, to: time)
         let suspension = suspensions.removeValue(forKey: Array(id))
         if let visitor = takeVisitor(id) {
