@@ -49,6 +49,18 @@ import Testing
         return shop.news.sorted()
     }
 
+    /// In event time, the erasure is later than all that the old state had decided.
+    @Test func anErasureThatWasOwedDoesNotMakeAnOldMergeNew() throws {
+        shop.mutesPast = false
+        let history = orders("a", on: 0) + [(.leave("a", into: "b"), 1), (.join("b"), 1.1)]
+        play(history, until: 2)
+        try shop.recount(on: 2)
+        shop.run(.erase("c"), on: 3)
+        try replay(history)
+        shop.endCatchUp(on: 3)
+        #expect(shop.news.filter { $0.contains("customer") } == ["c customerErased"] && shop.subscriber.problems == [])
+    }
+
     @Test(arguments: [1.5, 5.5, 9.5, 11.5, 13, 20], [false, true])
     func theSameInputsChangeNothingThenOrLater(day: Double, mutesPast: Bool) throws {
         shop.mutesPast = mutesPast

@@ -14,7 +14,10 @@ extension Engine {
     /// while the state is being rebuilt, but not for backfill.
     package func erase(_ id: UnsafeRawBufferPointer, at time: Int64?, announcedAt: Int64?, mute: Mute) {
         recreateIfLost(id)
-        let ordinal = catchUp(id, to: time)
+        // A recount begins with the erasures that the old state had not announced. They must not move the clock past
+        // the records to come.
+        let isAhead = isRecounting && gapEnd != nil && !hasCustomer(id)
+        let ordinal = catchUp(id, to: isAhead ? nil : time)
         suspensions[Array(id)] = nil
         _ = takeVisitor(id)
         if let ordinal {
