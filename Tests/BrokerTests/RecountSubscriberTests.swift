@@ -199,6 +199,33 @@ extension BrokerTests {
             try daemon.stop()
         }
 
+        /// The restored state knows only a digest of the customer who came after the backup.
+        @Test func aRecountWaitsUntilARestoreHasCaughtUp() throws {
+            var daemon = try fixture.startDaemon(configure).awaitReady()
+            try expect(["early": "silver"], after: [event("purchase", "early", 50)], daemon)
+            let (path, file) = (
+                try fixture.folder.write(fixture.yaml(configure), to: "rfmd.yaml"), fixture.folder.url("b").path
+            )
+            func run(_ arguments: String...) throws {
+                let result = try Command.run(try Repository.binary(), arguments + ["--config", path])
+                try #require(result.status == 0, "\(result.errorText)")
+            }
+            try run("backup", file)
+            try expect(["late": "gold big"], after: [event("purchase", "late", 100)], daemon)
+            try daemon.stop()
+            try run("restore", "--yes", file)
+            #expect(try recount(status: 1).contains("has not caught up since its restore, so a recount would repeat"))
+
+            daemon = try fixture.startDaemon(configure).awaitReady()
+            try wait(for: "the catch-up", context: daemon.log) { daemon.log.ranges(of: "has caught up").count == 2 }
+            try daemon.stop()
+            try recount()
+            daemon = try fixture.startDaemon(configure).awaitReady()
+            try wait(for: "the catch-up", context: daemon.log) { daemon.log.ranges(of: "has caught up").count == 2 }
+            #expect(try expect(["early": "silver", "late": "gold big"], daemon) == [])
+            try daemon.stop()
+        }
+
         @Test func aDirectInputThatHasLostRecordsIsCorrectedToo() throws {
             var daemon = try fixture.startDaemon(configure).awaitReady()
             let ids = (0..<8).map { "c\($0)" }

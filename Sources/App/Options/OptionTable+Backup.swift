@@ -45,7 +45,7 @@ extension OptionTable {
         ], operands: "[FILE|-]", operandCount: 0...1)
 
     static let recount = CommandSpec(
-        "recount", "delete all state, so that the next start rebuilds it from the inputs", group: .operations,
+        "recount", "make the next start count all customers again from the inputs", group: .operations,
         details: """
             Use this after fixing a wrong mapping. Stop every rfmd instance in the group first. The command \
             replaces the journal and the intake's topics, and sets the snapshots aside. On its next start, rfmd reads all inputs \

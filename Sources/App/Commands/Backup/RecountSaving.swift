@@ -65,8 +65,10 @@ struct RecountSaving {
         defer { live.close() }
         let fit = try VersionsTopic(edited)?.read().fits.inForce(for: edited.compiled)?.fit
         let erased = try live.erased()
+        var options = ports.options
+        options.acceptsLoss = acceptsLoss
         var backup = RecountBackup(
-            of: source.manifest, version: edited.version.with(fit), erased: erased, ports.options, ports)
+            of: source.manifest, version: edited.version.with(fit), erased: erased, options, ports)
         let orders = keepsOrders ? try KeptOrders(edited, source.manifest, live, erased) : nil
         if let orders {
             try orders.prepare(source.path, completeSince: inputs.completeSince, acceptsLoss: acceptsLoss)

@@ -58,6 +58,11 @@ package struct RecountBackup {
     }
 
     private func write(_ shard: BackupShard, _ old: Engine, to writer: BackupWriter) throws {
+        // A restore keeps the events of its gap by digest, so the ids that are no customers yet cannot be carried over.
+        try require(
+            !old.isCatchingUp || old.isRecounting || options.acceptsLoss,
+            "rfmd has not caught up since its restore, so a recount would repeat events: start the daemon and wait "
+                + "until it has, or use --accept-loss")
         let (now, isWallClock) = (writer.manifest.time, version.clockMode == .wall)
         var record = shard.record
         record.version = version.digest
@@ -102,7 +107,7 @@ package struct RecountBackup {
 }
 
 extension BackupManifest {
-    /// What a recount cannot do without. It leaves the services' files alone, and continues a catch-up.
+    /// What a recount cannot do without. It leaves the services' files alone, and judges a catch-up itself.
     package var stateOmissions: [String] {
         if isFromSnapshotsAlone { return omissions }
         return omissions.filter { !$0.contains(BackupManifest.fileOmission) && $0 != BackupCut.catchUpOmission }

@@ -87,7 +87,8 @@ struct SimulatedCommand: RestoreCluster, RestorePorts {
         return file.array
     }
 
-    /// Returns the backup that a recount restores. Like the command, it stops if the state is damaged.
+    /// Returns the backup that a recount restores. Like the command, it stops if the state is damaged, or has
+    /// not caught up since a restore.
     func reduceState() throws -> [UInt8] {
         let open = Self.opener(try backUp(isLenient: true))
         let manifest = try open().verify()
@@ -97,6 +98,8 @@ struct SimulatedCommand: RestoreCluster, RestorePorts {
         for record in world.versionsRecords { published.add(record) }
         let version = world.versions[process.version]
         let edited = try options.editing?.inForce(published).compiled ?? (version: version, rules: version.ruleset())
+        var options = options
+        options.acceptsLoss = false
         let file = ByteBuffer()
         try RecountBackup(
             of: manifest, version: edited.version.with(published.fits.inForce(for: edited)?.fit),
