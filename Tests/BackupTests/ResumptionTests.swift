@@ -63,7 +63,57 @@ private final class InputCluster: RestoreCluster, LogReader {
     }
 }
 
+/// A cluster whose journal has one record, and whose empty `rfm.events` is trimmed to offset 8.
+private final class TrimmedCluster: RestoreCluster, LogReader {
+    let (id, clock) = ("same", TrustedClock())
+    var reader: any LogReader { self }
+    private let journalRecord: [UInt8]
+
+    init(journalRecord: [UInt8]) { self.journalRecord = journalRecord }
+
+    func topics() -> [String: Int32] { ["j": 1, "rfm.events": 1] }
+    func offset(in partition: TopicPartition, at time: Int64) -> Int64? { nil }
+    func range(of partition: TopicPartition) -> (first: Int64, end: Int64) { partition.topic == "j" ? (0, 1) : (8, 8) }
+    func read(
+        _ partition: TopicPartition, from: Int64, end: Int64, progress: () throws(TransportFailure) -> Void,
+        body: (RawRecord) throws(TransportFailure) -> Void
+    ) throws(TransportFailure) {
+        guard partition.topic == "j" else { return }
+        let value = ByteBuffer()
+        value.append(contentsOf: journalRecord)
+        try body(RawRecord(offset: 0, timestamp: 1, key: nil, value: value.bytes, message: nil))
+        withExtendedLifetime(value) {}
+    }
+    func headers(of record: RawRecord) -> [RecordHeader] { [] }
+    func openTransactions(in partitions: [TopicPartition]) -> [TopicPartition] { [] }
+    func close() {}
+}
+
 @Suite struct ResumptionTests {
+    /// An earlier restore may have recreated the topic, whose offsets then match the backup's only by chance.
+    @Test(arguments: [false, true]) func importsAreInDoubtAfterAnotherRestore(wasRestored: Bool) throws {
+        let names = OutputTopics(ladders: [:], warnings: "w", deadLetters: "d", journal: "j", versions: "v")
+        let version = Version(
+            engineNumber: Engine.revision, ladders: [], warnings: [], halfLives: [1, 2], zone: .utc, clockMode: .event,
+            maxFuture: 0, money: MoneyRules(currency: "EUR", exponent: 2), mappings: [.native(topic: names.events)])
+        func journalRecord(genesis id: UInt64) -> [UInt8] {
+            let genesis = Genesis(
+                id: Digest(high: 0, low: id), group: "g", createdAt: 1, emitFrom: 0, startOffsets: ["": 0])
+            var record = JournalRecord(
+                genesis: genesis, shard: 0, batch: 1, slices: [], offsets: [names.events: 8], version: version.digest,
+                clock: nil, effects: .zero)
+            return record.seal(after: .zero)
+        }
+        var backup = BackupManifest()
+        let shard = BackupShard(record: journalRecord(genesis: 1), version: version.encoded, previousVersion: nil)
+        (backup.clusterID, backup.shards) = ("same", [try #require(shard)])
+        (backup.topics["events"], backup.outputs[names.events]) = (names.events, [.init(offset: 8)])
+        let cluster = TrimmedCluster(journalRecord: journalRecord(genesis: wasRestored ? 2 : 1))
+        let options = RestoreOptions(group: "g", topics: names, version: version, sources: ["shop"])
+        let plan = try RestorePlan(backup, ShardSurvey(), placement: nil, options, cluster, origin: cluster)
+        #expect(plan.doubts.contains { $0.contains("import --send") } == wasRestored)
+    }
+
     @Test func aMirrorThatHasGrownResumesExactly() throws {
         let plan = try InputCluster([[100], [499, 500, 200], [300]]).plan()
         #expect(plan.offsets["shop"] == [0, 2, 0] && plan.renumbered.isEmpty)

@@ -16,6 +16,8 @@ package struct RestorePlan {
     /// The inputs whose records have other offsets than before.
     private(set) var renumbered: Set<String> = []
     package private(set) var replacesState = false
+    /// Whether that state began after the backup, with a restore, a recount or a rebuild.
+    private var replacesLaterGenesis = false
     /// Whether the backup was made with the cockpit and the sender stopped, and the daemon has not worked since. That
     /// is how a move looks, so the backup's files count as the latest.
     package private(set) var hasStayedStopped = false
@@ -84,7 +86,9 @@ package struct RestorePlan {
         for partition in try cluster.partitions(of: topics.journal).prefix(1) {
             let record = try cluster.first(in: partition)
             replacesState = record != nil
-            if let found = record?.value?.withUnsafeBytes({ JournalRecord($0) }) { owners.append(found.genesis.group) }
+            guard let genesis = record?.value?.withUnsafeBytes({ JournalRecord($0) })?.genesis else { continue }
+            owners.append(genesis.group)
+            replacesLaterGenesis = genesis.id != backup.shards.first?.record.genesis.id
         }
         for partition in try cluster.partitions(of: topics.intake) where !options.sources.isEmpty {
             let record = try cluster.first(in: partition) { $0.key == IntakeStateRecord.group("").key }
@@ -145,6 +149,8 @@ package struct RestorePlan {
 
     private func lacksImports(_ events: String, in origin: any RestoreCluster) throws -> Bool {
         guard let from = originOffsets[events] else { return true }
+        // The topic may have been recreated since, and trimmed to where it looks like the one that the backup saw.
+        if replacesLaterGenesis && origin.id == cluster.id { return true }
         // An interrupted restore has trimmed the topic, but only after it had appended the imports again.
         func isInterrupted(on cluster: any RestoreCluster) throws -> Bool {
             try !cluster.partitions(of: options.topics.versions).isEmpty
