@@ -136,6 +136,8 @@ final class IdentityModel {
         switch action.kind {
         case .merge: merge(action, timestamp)
         case .erase:
+            // A request from before the id's last erasure is not about the person whom the id has joined since.
+            if survivors[action.customer] != nil && timestamp <= erasures[action.customer]?.cutoff ?? .min { return }
             if survivors[action.customer] != nil && !action.isWholePerson {
                 count(.erasureOfAliasRejected)
                 rejections[timestamp] = "erases_alias"
