@@ -177,7 +177,14 @@ final class IdentityModel {
         guard admits(action.customer, action, timestamp) else { return count(.eventOfErasedID) }
         let person = survivor(action.customer)
         if person != action.customer { count(.eventOfAlias) }
+        let hasSeparateLinks =
+            action.also.count > 1 && kept.contains(Mention(id: action.customer, timestamp: timestamp))
         for id in action.also where survivor(id) != person {
+            // The first reading dropped both links. The second may keep only one, because the other id was erased since.
+            if hasSeparateLinks, case let link = Mention(id: id, timestamp: timestamp), !kept.contains(link) {
+                overtaking.append(link)
+                continue
+            }
             if survivors[id] != nil || aliases(of: id).contains(where: { explicitAliases.contains($0) }) {
                 count(.sharedDevice)
             } else if hasRoom(id, person) && admits(id, action, timestamp) {
