@@ -19,15 +19,19 @@ struct RestoreAttempt {
     /// The ids of the input events that were readable when it began.
     let settledEvents: Set<String>
     /// The customers of the records that it may lack.
-    let lostIDs: [String]
+    var lostIDs: [String]
 
-    /// A recount knows what subscribers were told, so deleted inputs do not make it lossy.
-    init(_ world: World, isBlind: Bool, isLossy: Bool, isRecount: Bool = false) {
+    init(_ world: World, isBlind: Bool, isLossy: Bool) {
         (beganAt, self.isBlind, self.isLossy) = (world.scheduler.now, isBlind, isLossy)
         let records = world.producedLogs.flatMap { $0.committed(below: $0.lastStableOffset) }
         settledEvents = Set(records.compactMap { world.customerActions[$1.timestamp]?.eventID })
-        let deleted = world.producedLogs.flatMap { $0.previousLogs.first ?? Array($0.entries.prefix(Int($0.start))) }
-        lostIDs = isLossy || isRecount ? deleted.map(world.customer) : []
+        lostIDs = isLossy ? world.customersOfDeletedRecords : []
+    }
+}
+
+extension World {
+    var customersOfDeletedRecords: [String] {
+        producedLogs.flatMap { $0.previousLogs.first ?? Array($0.entries.prefix(Int($0.start))) }.map(customer)
     }
 }
 

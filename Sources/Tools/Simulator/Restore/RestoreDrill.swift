@@ -116,10 +116,11 @@ final class RestoreDrill {
         (atBackup.isRebuilt, recountedAt) = (isRebuilt, world.scheduler.now)
         try repeatCommand("recount") { [self] command in
             faults.stopForRestore()
-            restores.append(RestoreAttempt(world, isBlind: false, isLossy: false, isRecount: true))
+            // A recount knows what subscribers were told, so deleted inputs do not make it lossy.
+            restores.append(RestoreAttempt(world, isBlind: false, isLossy: false))
             var ports = command
             if random.one(in: 2) { ports.onDeletion = { [self] in faults.startDaemons() } }
-            try ports.recount(from: file)
+            try ports.recount(from: file) { restores[restores.count - 1].lostIDs = world.customersOfDeletedRecords }
         }
         world.imports.forEach(world.sendImport)
         cockpit?.isStopped = false
@@ -241,6 +242,11 @@ final class RestoreDrill {
             var ports = command
             if random.one(in: 2) { ports.onDeletion = { [self] in faults.startDaemons() } }
             try restore.run(ports)
+            // Until now, retention went by what the former state had read.
+            let isOvertaken = world.producedLogs.contains { log in
+                plan.offsets[log.partition.topic]?.dropFirst(Int(log.partition.partition)).first ?? .max < log.start
+            }
+            if isOvertaken { faults.mayRefuseToStart = true }
         }
         if lacksImports { world.imports[atBackup.imports...].forEach(world.sendImport) }
         faults.startDaemons()

@@ -109,8 +109,8 @@ struct SimulatedCommand: RestoreCluster, RestorePorts {
     }
 
     /// Deletes the state, and restores the result of `reduceState`. The requests stay, in place of the merges that the
-    /// command sends again.
-    func recount(from file: [UInt8]) throws {
+    /// command sends again. `onPlan` is called once it is settled where the inputs begin.
+    func recount(from file: [UInt8], onPlan: () -> Void) throws {
         let topics = World.outputs
         try deleteConsumerGroups()
         let writer = RecordWriter(try sink("recount"))
@@ -120,7 +120,9 @@ struct SimulatedCommand: RestoreCluster, RestorePorts {
         try deleteTopics([topics.journal, topics.events, topics.intake, topics.relay])
         var options = options
         options.isRecount = true
-        try Restore(options, self, open: Self.opener(file)).run(self)
+        let restore = try Restore(options, self, open: Self.opener(file))
+        onPlan()
+        try restore.run(self)
     }
 
     func plan(_ file: [UInt8], former: SimulatedCluster?) throws -> Restore {
