@@ -8,7 +8,7 @@ struct Exemptions {
     /// The ids that may change without an event: through a limit, such an input, backfill or a change of `visitors`.
     let muted: Set<String>
 
-    init(_ world: World, lost: [String], readsAllInputs: Bool, recountedAt: Int64?) {
+    init(_ world: World, lost: [String], readsAllInputs: Bool, recounts: ArraySlice<RestoreAttempt>) {
         let (options, actions) = (world.options, world.customerActions)
         /// Adds everyone whom merges or moved orders may connect with these ids.
         func connected(_ ids: [String]) -> Set<String> {
@@ -30,14 +30,19 @@ struct Exemptions {
         let unread =
             refused.map(\.keyText) + actions.values.map(\.customer).filter { $0.hasPrefix("x") && !readsAllInputs }
         incomplete = connected(unread + lost)
-        let journal = options.emitFrom == nil ? world.cluster.everCommitted(in: World.outputs.journal) : []
-        // What a recount reads again in silence has been announced before.
-        let geneses = journal.filter { $0.timestamp < recountedAt ?? .max }.compactMap {
-            $0.value.flatMap { JournalRecord($0) }?.genesis
+        let journal = world.cluster.everCommitted(in: World.outputs.journal)
+        func emitFrom(before end: Int64) -> Int64 {
+            let records = journal.filter { $0.timestamp < end }.compactMap { $0.value.flatMap { JournalRecord($0) } }
+            return records.map(\.genesis.emitFrom).max() ?? .min
         }
-        let emitFrom = geneses.map(\.emitFrom).max() ?? .min
+        let (original, latest) = (emitFrom(before: recounts.first?.beganAt ?? .max), emitFrom(before: .max))
+        /// A recount announces the effects of all that the inputs held when it began. Only a record that arrives later,
+        /// with an older timestamp, is backfill on its account.
+        func isBeforeStart(_ timestamp: Int64, _ action: CustomerAction) -> Bool {
+            timestamp < (recounts.last?.settledEvents.contains(action.eventID) == false ? latest : original)
+        }
         let clears = options.hasVisitors && Set(options.rules).count > 1
-        let silent = actions.filter { $0 < emitFrom || $1.isBackfill || clears && $1.kind == .click }
+        let silent = actions.filter { isBeforeStart($0, $1) || $1.isBackfill || clears && $1.kind == .click }
         muted = connected(unread + silent.values.map(\.customer))
         world.waives(.lostRecords, if: !incomplete.isEmpty)
         world.waives(.mutedCustomers, if: !muted.isEmpty)

@@ -19,7 +19,8 @@ final class RestoreDrill {
     private var atBackup = (imports: 0, isRebuilt: false)
     private var former: SimulatedCluster?
     private var hasLostOutputs = false
-    private var recountedAt: Int64?
+    /// The index in `restores` at which the attempts of the recount begin.
+    private var firstRecount = Int.max
     /// Whether the snapshots survive a lost cluster, and whether the day ends with a recount.
     private let keepsSnapshots: Bool
     private let recounts: Bool
@@ -113,7 +114,7 @@ final class RestoreDrill {
             return
         }
         cockpit?.isStopped = true
-        (atBackup.isRebuilt, recountedAt) = (isRebuilt, world.scheduler.now)
+        (atBackup.isRebuilt, firstRecount) = (isRebuilt, restores.count)
         try repeatCommand("recount") { [self] command in
             faults.stopForRestore()
             // A recount knows what subscribers were told, so deleted inputs do not make it lossy.
@@ -135,7 +136,8 @@ final class RestoreDrill {
     func audit(isComplete: Bool) throws(Violation) {
         let readsAllInputs = world.options.rules == [0, 1] && faults.inputs == world.options.topics
         let exemptions = Exemptions(
-            world, lost: restores.flatMap(\.lostIDs), readsAllInputs: readsAllInputs, recountedAt: recountedAt)
+            world, lost: restores.flatMap(\.lostIDs), readsAllInputs: readsAllInputs,
+            recounts: restores.dropFirst(firstRecount))
         let audit = try RestoreAudit(world, restores, exemptions, isRebuilt: isRebuilt)
         guard isComplete else { return }
         let count = world.options.shards
