@@ -35,7 +35,7 @@ import Worker
     @discardableResult
     private func reload(_ text: String) throws -> Configuration {
         let file = try write(text)
-        try PortraitNames(file).save(to: file.portraitNamesPath)
+        try LoadedFile.save(file)
         return file
     }
 
@@ -93,12 +93,11 @@ import Worker
         #expect(shop.threshold == "orders_total >= 7")
     }
 
-    @Test(arguments: [false, true]) func aMovedPlaybookDoesNotReturnWhenItIsDeleted(isRecounted: Bool) throws {
+    @Test func aMovedPlaybookDoesNotReturnWhenItIsDeleted() throws {
         try shop.post(hello)
         let moved = try reload(movedHello)
-        #expect(!moved.mayBringBackEdits)
-        if isRecounted { try PortraitNames.forget(at: moved.portraitNamesPath) }
-        #expect(try write(EditedShop.text).mayBringBackEdits)
+        #expect(!LoadedFile(comparedTo: moved).mayBringBackEdits)
+        #expect(try LoadedFile(comparedTo: write(EditedShop.text)).mayBringBackEdits)
         #expect(try changes(under: EditedShop.text).refusal?.contains("the playbook 'hello'") == true)
         // The remedy works although the file on disk no longer overrides the edit.
         try shop.post(discard)
@@ -119,10 +118,10 @@ import Worker
         // The last line is about an earlier edit of that tag.
         let list = "\(nonces[0]) playbook hello\n\(nonces[1]) ladder tier\n\(Digest.zero) tag later\n"
         try list.write(toFile: path, atomically: true, encoding: .utf8)
-        try "playbook hello 1\n".write(toFile: file.portraitNamesPath, atomically: true, encoding: .utf8)
-        #expect(try file.mayBringBackEdits && changes(under: EditedShop.text).refusal != nil)
+        try FileManager.default.removeItem(atPath: file.loadedDigestsPath)
+        #expect(try LoadedFile(comparedTo: file).mayBringBackEdits && changes(under: EditedShop.text).refusal != nil)
         #expect(try overridden() == ["hello", "tier"])
-        try reload(movedHello).removeFormerListOfOverriddenEdits()
+        try reload(movedHello)
         #expect(try !FileManager.default.fileExists(atPath: path) && overridden() == ["hello"])
     }
 

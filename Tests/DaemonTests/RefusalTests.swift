@@ -97,7 +97,7 @@ import Testing
         let text = EditedShop.text + "snapshots: { folder: \(folder.url.path) }\n"
         try shop.rewriteFile(text)
         let loaded = try #require(shop.file as? LiveConfiguration).file
-        try PortraitNames(loaded).save(to: loaded.portraitNamesPath)
+        try LoadedFile.save(loaded)
         try shop.rewriteFile(text + "tags: [{ name: a, when: recency > 3 }]")
         expect("unloaded", "a", in: try tag("recency > 4", 409))
     }

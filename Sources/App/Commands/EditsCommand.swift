@@ -50,13 +50,14 @@ enum EditsCommand {
 
     /// An edit that only the file on disk overrides is kept, because the daemon runs it until it reloads.
     private static func discardOverridden(_ log: EditLog, _ file: Configuration, _ invocation: Invocation) throws {
-        guard file.knowsDaemonsFile else {
+        let loaded = LoadedFile(comparedTo: file)
+        guard loaded.isKnown else {
             throw invocation.failure(
                 "cannot tell from \(file.settings.snapshots.folder.value) which file the daemon has loaded: run this "
                     + "command on a daemon's machine, as the daemon's user or as root")
         }
-        let edits = file.editsOverriddenInDaemon(in: log)
-        for edit in OverrideChanges(log, under: file).overridden {
+        let edits = loaded.overriddenEdits(in: log)
+        for edit in file.overriddenEdits(in: log) where !edits.contains(edit) {
             printError("The edit of \(edit.object.title) stays, because the daemon needs it until 'rfmd reload'.\n")
         }
         if edits.isEmpty { return printOut("No edit is overridden by the file that the daemon last loaded.\n") }

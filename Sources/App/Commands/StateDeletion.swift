@@ -113,7 +113,7 @@ struct StateDeletion {
         let folders = SnapshotFolders(configuration.settings)
         let (description, folder) = (folders.describeCurrent(now: TrustedClock().now()), folders.nextFolder)
         try folders.setAside()
-        try PortraitNames.forget(at: configuration.portraitNamesPath)
+        unlink(configuration.portraitNamesPath)
         if let description { printOut("set aside: \(description). \(StateDeletion.use(of: folder))\n") }
     }
 

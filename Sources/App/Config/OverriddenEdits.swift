@@ -1,10 +1,8 @@
 // Finds the edits that a configuration file overrides, and those that a new file would bring back (decision 0070).
 // Nothing here decides the rules. It only tells people what a file will do, and refuses one that would send by surprise.
 import Codec
-import Glibc
 import Model
 import Settings
-import TextIO
 import Worker
 
 /// How a new configuration file changes which edits are overridden.
@@ -19,7 +17,7 @@ package struct OverrideChanges {
 
     /// Without `previous`, the file is compared with the one that a daemon last loaded.
     package init(_ log: EditLog, under file: Configuration, after previous: Configuration? = nil) {
-        let before = previous?.overriddenEdits(in: log) ?? file.editsOverriddenInDaemon(in: log)
+        let before = previous?.overriddenEdits(in: log) ?? LoadedFile(comparedTo: file).overriddenEdits(in: log)
         let after = file.overriddenEdits(in: log)
         overridden = after.filter { !before.contains($0) }
         returning = before.filter { !after.contains($0) }
@@ -52,54 +50,11 @@ extension Edit.Object {
 extension Edit {
     /// The file wins if it has changed the object since the edit was made. `digest` is that of the file's object, in
     /// the form in which a daemon saves it.
-    fileprivate func isOverridden(by digest: String?) -> Bool { object.kind != .pause && base?.description != digest }
+    func isOverridden(by digest: String?) -> Bool { object.kind != .pause && base?.description != digest }
 }
 
 extension Configuration {
     package func overrides(_ edit: Edit) -> Bool { edit.isOverridden(by: base(of: edit.object)?.description) }
 
     package func overriddenEdits(in log: EditLog) -> [Edit] { log.revisions.latestEdits.filter(overrides) }
-
-    /// Returns the edits that are overridden by the file that a daemon last loaded. Only these can be discarded without
-    /// changing the running rules. If the snapshot folder does not say which file that was, this one stands in for it.
-    package func editsOverriddenInDaemon(in log: EditLog) -> [Edit] {
-        let edits = log.revisions.latestEdits
-        if let loaded = loadedDigests { return edits.filter { $0.isOverridden(by: loaded[$0.object]) } }
-        // Before the first start after an upgrade, only the former list knows that a playbook was in the file.
-        guard let list = Files.contents(of: formerListPath) else { return overriddenEdits(in: log) }
-        return edits.filter { edit in
-            guard let revision = log.revisions.last(where: { $0.edits.contains(edit) }) else { return false }
-            return list.contains("\(revision.nonce) \(edit.object.kind) \(edit.object.name)\n")
-        }
-    }
-
-    /// Whether this process can read which file a daemon last loaded.
-    package var knowsDaemonsFile: Bool { loadedDigests != nil || access(formerListPath, R_OK) == 0 }
-
-    /// Returns false if the file that a daemon last loaded is known to define the object differently.
-    package func isLoadedByDaemon(_ object: Edit.Object) -> Bool {
-        guard let loaded = loadedDigests else { return true }
-        return loaded[object] == base(of: object)?.description
-    }
-
-    /// If this is false, no edit can return, so a starting daemon need not read the edits to find out.
-    package var mayBringBackEdits: Bool {
-        guard let digests = definitionDigests else { return false }
-        if let loaded = loadedDigests { return loaded != digests }
-        return Files.contents(of: formerListPath)?.isEmpty == false
-    }
-
-    /// The digest of each object that edits can replace, or nil if editing is off.
-    var definitionDigests: [Edit.Object: String]? {
-        guard settings.cockpit.allowsEditing else { return nil }
-        return definitions.reduce(into: [:]) { $0[$1.object] = base(of: $1.object)?.description }
-    }
-
-    private var loadedDigests: [Edit.Object: String]? { savedPortraitNames?.digests }
-
-    /// Where release 0.4.0 listed the edits that this instance's file overrode.
-    private var formerListPath: String { "\(portraitNamesPath).\(Digest(of: Array(instance.utf8)).short).edits" }
-
-    /// Call this once the `PortraitNames` are saved, because their digests take the list's place.
-    package func removeFormerListOfOverriddenEdits() { unlink(formerListPath) }
 }

@@ -3,8 +3,7 @@
 //
 // The daemon saves the names in a text file next to its snapshots. `rfmd validate` reads this file, as does the daemon
 // on its next start. Both can then warn that a configuration deletes stored values, and neither has to contact a
-// broker. With editing on, the file also has the digest of each rule, from which `OverrideChanges` learns what the
-// daemon last loaded. No decision about a customer depends on the file.
+// broker. No decision about a customer depends on the file.
 import Codec
 import Glibc
 import Model
@@ -33,12 +32,9 @@ package struct PortraitNames: Equatable {
 
     private var entries: [Entry]
     private var actionOnlyDestinations: [String] = []
-    /// The digest of each object that edits can replace, or nil if editing is off.
-    private(set) var digests: [Edit.Object: String]?
 
     package init(_ configuration: Configuration) {
         let (version, settings) = (configuration.version, configuration.settings)
-        digests = configuration.definitionDigests
         entries = version.schema.attributes.map { Entry(kind: .attribute, name: $0.name, type: $0.type.rawValue) }
         entries += version.schema.dimensions.map { Entry(kind: .dimension, name: $0) }
         entries += version.schema.actions.map { Entry(kind: .action, name: $0) }
@@ -98,25 +94,19 @@ package struct PortraitNames: Equatable {
 
     // MARK: The file
 
-    /// Returns nil if the file cannot be read. A name's line has a kind, the name and an optional type or phase. With
-    /// editing on, the line `editing` follows, and then a line `digest KIND NAME DIGEST` for each object.
+    /// Returns nil if the file cannot be read. Each line has a kind, a name and an optional type or phase.
     init?(file path: String) {
         guard let bytes = try? SettingsLoader.contents(of: path) else { return nil }
-        let text = String(decoding: bytes, as: UTF8.self)
-        let lines = text.split(separator: "\n").map { $0.split(separator: " ").map(String.init) }
-        entries = lines.compactMap { words in
+        entries = String(decoding: bytes, as: UTF8.self).split(separator: "\n").compactMap { line in
+            let words = line.split(separator: " ").map(String.init)
             guard words.count >= 2, let kind = Kind(rawValue: words[0]) else { return nil }
             return Entry(kind: kind, name: words[1], type: words.dropFirst(2).first)
         }
-        if lines.contains(["editing"]) { digests = [:] }
-        for words in lines where words.count == 4 && words[0] == "digest" {
-            if let kind = Edit.Kind(rawValue: words[1]) { digests?[Edit.Object(kind: kind, name: words[2])] = words[3] }
-        }
     }
 
-    /// Writes the file, or removes it if there is nothing to save.
+    /// Writes the file, or removes it if there are no names.
     package func save(to path: String) throws(TextFailure) {
-        if entries.isEmpty && digests == nil {
+        if entries.isEmpty {
             unlink(path)
             return
         }
@@ -124,17 +114,7 @@ package struct PortraitNames: Equatable {
             for entry in entries {
                 file.buffer.append(text: "\(entry.kind) \(entry.name)\(entry.type.map { " \($0)" } ?? "")\n")
             }
-            guard let digests else { return }
-            let lines = digests.map { "digest \($0.kind) \($0.name) \($1)\n" }
-            file.buffer.append(text: "editing\n" + lines.sorted().joined())
         }
-    }
-
-    /// Forgets the saved names after the state was deleted. The digests stay, because the edits outlive the state.
-    package static func forget(at path: String) throws(TextFailure) {
-        guard var saved = PortraitNames(file: path) else { return }
-        saved.entries = []
-        try saved.save(to: path)
     }
 }
 
@@ -145,7 +125,7 @@ extension Configuration {
     }
 
     /// The names that a daemon in this group last ran with. This is nil if there were none or the file cannot be read.
-    var savedPortraitNames: PortraitNames? {
+    private var savedPortraitNames: PortraitNames? {
         settings.kafka.bootstrap.isEmpty ? nil : PortraitNames(file: portraitNamesPath)
     }
 

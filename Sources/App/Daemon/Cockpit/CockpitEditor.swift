@@ -70,8 +70,10 @@ extension LiveConfiguration: RuleFile {
     func consent(for destination: String) -> String? { file.settings.consent(for: destination) }
     func definitions(ofPreset name: String) -> Definitions? { Configuration.definitions(ofPreset: name) }
     func base(of object: Edit.Object) -> Digest? { file.base(of: object) }
-    func isLoadedByDaemon(_ object: Edit.Object) -> Bool { file.isLoadedByDaemon(object) }
-    func editsOverriddenInDaemon(in log: EditLog) -> [Edit] { file.editsOverriddenInDaemon(in: log) }
+    func notLoadedByDaemon(_ objects: [Edit.Object]) -> [Edit.Object] {
+        objects.filter(LoadedFile(comparedTo: file).differs)
+    }
+    func editsOverriddenInDaemon(in log: EditLog) -> [Edit] { LoadedFile(comparedTo: file).overriddenEdits(in: log) }
     func definition(_ text: String, of object: Edit.Object, expandsVariables: Bool) -> String {
         file[object]?.node.json(ofEdit: text, expandsVariables: expandsVariables) ?? text
     }

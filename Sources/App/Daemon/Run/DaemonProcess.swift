@@ -183,7 +183,7 @@ package struct DaemonProcess {
         }
         preparation.checkIdentity = { [configuration] in IdentityCheck.problem(existing: $0, configuration, client) }
         preparation.checkEdits = { [configuration, logger] () throws(TransportFailure) in
-            guard configuration.mayBringBackEdits else { return nil }
+            guard LoadedFile(comparedTo: configuration).mayBringBackEdits else { return nil }
             var published = PublishedState(group: client.group)
             try published.read(configuration.outputs.versions, client.reader("edits"))
             let changes = OverrideChanges(published.edits, under: configuration)

@@ -173,7 +173,7 @@ final class Reload {
         hasSavedNames = true
         do throws(TextFailure) {
             try PortraitNames(running).save(to: running.portraitNamesPath)
-            running.removeFormerListOfOverriddenEdits()
+            try LoadedFile.save(running)
         } catch {
             logger.warning(
                 .snapshotFolderUnwritable, "'rfmd validate' will not be able to warn before values are deleted",

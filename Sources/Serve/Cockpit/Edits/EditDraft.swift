@@ -68,7 +68,7 @@ struct EditDraft {
             edits = file.editsOverriddenInDaemon(in: log).map {
                 Edit(object: $0.object, change: .revert, base: file.base(of: $0.object))
             }
-        } else if let object = edits.map(\.object).first(where: { !file.isLoadedByDaemon($0) }) {
+        } else if let object = file.notLoadedByDaemon(edits.map(\.object)).first {
             // The daemon would take the new edit for an overridden one, and return to the rule of its older file.
             throw Problem(
                 409, "the configuration file is not in force yet",

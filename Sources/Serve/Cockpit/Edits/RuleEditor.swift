@@ -23,8 +23,8 @@ package protocol RuleFile: Sendable {
     func consent(for destination: String) -> String?
     func definitions(ofPreset name: String) -> Definitions?
     func base(of object: Edit.Object) -> Digest?
-    /// Returns false if the daemon is known to run a file that defines the object differently.
-    func isLoadedByDaemon(_ object: Edit.Object) -> Bool
+    /// Returns those of the objects that the daemon's file is known to define differently.
+    func notLoadedByDaemon(_ objects: [Edit.Object]) -> [Edit.Object]
     /// Returns the edits that the daemon's file overrides. That file differs from this one until the daemon reloads.
     func editsOverriddenInDaemon(in log: EditLog) -> [Edit]
     /// The log names the file's environment variables in an edit's unchanged values. The page shows their values.
