@@ -59,8 +59,7 @@ struct QueueReview {
 
     func run(_ subcommand: String) throws {
         guard let name = invocation.operands.dropFirst().first else {
-            let removed = QueueFolder.names(in: folder.path).filter { !command.names.contains($0) }
-            return try list(command.names + removed.sorted())
+            return try list(command.names + QueueFolder.orphanNames(in: folder.path, configured: command.names))
         }
         // The queue of a removed destination can still be reviewed.
         guard command.names.contains(name) || (!name.contains("/") && (try? folder.existingQueue(name)) != nil) else {

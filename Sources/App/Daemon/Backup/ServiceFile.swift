@@ -60,8 +60,8 @@ package struct ServiceFile {
         let queues = settings.destinations.filter { $0.kind != .postgres }.map {
             queue(of: $0.name.value, kind: $0.kind, in: sender)
         }
-        let orphans = Set(QueueFolder.names(in: sender)).subtracting(settings.destinations.map(\.name.value))
-        return stores + queues + orphans.sorted().map { queue(of: $0, kind: nil, in: sender) }
+        let orphans = QueueFolder.orphanNames(in: sender, configured: settings.destinations.map(\.name.value))
+        return stores + queues + orphans.map { queue(of: $0, kind: nil, in: sender) }
     }
 
     /// A destination of an unknown kind counts as one that cannot deduplicate.

@@ -126,7 +126,7 @@ package final class DeliveryService: Sendable {
             (slot.configured, slot.isRemoved) = (configured, false)
             new.append(slot)
         }
-        for name in QueueFolder.names(in: folder) where !new.map(\.name).contains(name) {
+        for name in QueueFolder.orphanNames(in: folder, configured: new.map(\.name)) {
             let remedy = "if it was renamed, restore the name, or pass its messages on with 'rfmd deliver move'"
             logger.log(
                 .notice, .destinationRemoved, "a destination was removed, but its queue is kept",
@@ -169,7 +169,7 @@ package final class DeliveryService: Sendable {
         guard hasStartingOffsets && !next.contains(where: \.isStopping) else { return }
         var running: [String: DeliveryQueue] = [:]
         for slot in next { running[slot.name] = (slot.running as? RunningDestination)?.queue }
-        orphanWatch.poll(owned: Set(next.map(\.name)), running: running)
+        orphanWatch.poll(owned: next.map(\.name), running: running)
     }
 
     private func start(_ slot: inout Slot) {

@@ -31,9 +31,9 @@ final class OrphanWatch: Sendable {
 
     /// Starts the feeds that are missing. `owned` has the names whose queues a destination uses, and `running` has the
     /// queues that are open.
-    func poll(owned: Set<String>, running: [String: DeliveryQueue]) {
+    func poll(owned: [String], running: [String: DeliveryQueue]) {
         self.running.withLock { $0 = running }
-        for name in QueueFolder.names(in: folder) where !owned.contains(name) {
+        for name in QueueFolder.orphanNames(in: folder, configured: owned) {
             let thread = FeedThread()
             let isNew = threads.withLock { threads in
                 if threads[name]?.isRunning == true { return false }

@@ -31,18 +31,23 @@ package struct QueueFolder {
     }
 
     /// A queue is recognised by its lock file, because the folder may also hold other databases.
-    package static func names(in folder: String) -> [String] {
+    static func names(in folder: String) -> [String] {
         let files = Set(Files.names(inFolder: folder) ?? [])
         return files.filter { $0.hasSuffix(".db") && files.contains("\($0).lock") }.map {
             String($0.dropLast(".db".count))
         }
     }
 
+    /// Returns the sorted names of the queues that have no configured destination.
+    package static func orphanNames(in folder: String, configured: [String]) -> [String] {
+        names(in: folder).filter { !configured.contains($0) }.sorted()
+    }
+
     /// Sums up each queue that has messages but no configured destination. It leaves out a file that cannot be read,
     /// which the sender's log and `rfmd deliver list` report.
     package static func orphans(in folder: String, configured: [String]) -> [OrphanedMessages] {
         let now = TrustedClock.systemClocks().real
-        return names(in: folder).filter { !configured.contains($0) }.sorted()
+        return orphanNames(in: folder, configured: configured)
             .compactMap { try? OrphanedMessages(of: $0, at: DeliveryQueue.path(of: $0, in: folder), now: now) }
             .filter { $0.count > 0 }
     }
