@@ -8,7 +8,6 @@ import Glibc
 import KafkaTransport
 import Model
 import Settings
-import Synchronization
 import Telemetry
 import Worker
 
@@ -20,8 +19,7 @@ final class SnapshotKeeper: Sendable {
     private let environment: Service.Environment
     private let logger: Logger
     private let wakeup = Wakeup()
-    private let isStopping = Atomic(false)
-    private let isRunning = Atomic(false)
+    private let thread = FeedThread()
 
     private static let intervalMilliseconds: Int32 = 1_000
     /// How long a stop waits for the last read, which does not end if the brokers are gone.
@@ -35,17 +33,14 @@ final class SnapshotKeeper: Sendable {
         topics = [(.versions, outputs.versions)] + (configuration.erasure == nil ? [] : [(.erased, outputs.erased)])
     }
 
-    func start() {
-        isRunning.store(true, ordering: .releasing)
-        SystemThread.detached("snapshot-keeper") { [self] in run() }
-    }
+    func start() { thread.start("snapshot-keeper") { [self] in run() } }
 
     /// Call this after the final snapshots, so that the copy has their rules and erasures.
     func stop() {
-        isStopping.store(true, ordering: .releasing)
+        thread.requestStop()
         wakeup.signal()
         let deadline = TrustedClock.monotonic() + Self.stopMilliseconds
-        while isRunning.load(ordering: .acquiring) && TrustedClock.monotonic() < deadline { usleep(2_000) }
+        while thread.isRunning && TrustedClock.monotonic() < deadline { usleep(2_000) }
     }
 
     /// Takes the snapshots of a shard's earlier states out of the way of pruning. They may hold what its genesis lacks.
@@ -65,7 +60,7 @@ final class SnapshotKeeper: Sendable {
         var found = folders.topicCopies(in: [folders.path]).first
         var (isSaved, reported) = (true, Set<String>())
         while true {
-            let isLast = isStopping.load(ordering: .acquiring)
+            let isLast = !thread.shouldRun
             var problems = folders.deleteExpired(now: clock.now())
             do {
                 for (topic, name) in topics
@@ -87,7 +82,7 @@ final class SnapshotKeeper: Sendable {
                     .snapshotFolderFailed, "the snapshot folder cannot be kept in order", [("reason", problem)])
             }
             reported = Set(problems)
-            if isLast { return isRunning.store(false, ordering: .releasing) }
+            if isLast { return }
             wakeup.wait(timeout: Self.intervalMilliseconds)
         }
     }
