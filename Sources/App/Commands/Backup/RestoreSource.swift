@@ -62,8 +62,10 @@ final class RestoreSource {
         return TextFailure(text: (choices + [reason]).joined(separator: "\n"))
     }
 
-    /// Returns the restore of `file`, or of the newest state if that is nil. Returns nil if there is no state. `plan`
-    /// may be called twice, and its last result counts.
+    /// Returns the restore of `file`, or of the newest state if that is nil. Returns nil if there is no state.
+    ///
+    /// Only the plan of the backup alone shows whether Kafka can supply what followed it. If the disk has to help,
+    /// `plan` is called a second time, for the composed backup, and that result counts.
     func restore(_ file: Opener?, plan: Planner) throws -> Restore? {
         let chosen =
             switch choice {
