@@ -159,6 +159,27 @@ extension BrokerTests {
             #expect(try rfmd("restore", backup, "--dry-run").contains("stay OFF"))
         }
 
+        /// The daemon commits nothing after the backup, so this accident leaves the same evidence as a move.
+        @Test func aTokenRevokedWhileTheDaemonIsIdleStaysOff() throws {
+            let daemon = try DaemonProcess(yaml).awaitReady()
+            try send("purchase", "ann", day: 0, to: daemon)
+            var cockpit = try startCockpit()
+            let token = try rfmd("cockpit", "token", "create", "leaked")
+            for process in [cockpit, daemon] { try process.stop() }
+            try rfmd("backup", backup)
+            cockpit = try startCockpit()
+            try rfmd("cockpit", "token", "revoke", "leaked")
+            try cockpit.stop()
+
+            try loseFolder()
+            let plan = try rfmd("restore", backup, "--yes")
+            #expect(plan.contains(#"token "leaked""#), "\(plan)")
+            cockpit = try startCockpit()
+            let response = try status(of: token, at: cockpit)
+            withKnownIssue("only the lost folder knew of the revocation") { #expect(response == "401") }
+            try cockpit.stop()
+        }
+
         private func pause(_ playbook: String) throws {
             let edit = Edit(object: .init(kind: .pause, name: playbook), change: .set(""))
             let revision = Revision(number: 1, nonce: .random(), author: "li", time: 1, edits: [edit])
