@@ -76,21 +76,7 @@ final class IntakeAssignment {
                 try IntakeAssignment.abortHangingTransactions(options, ports, member, reader, committer)
             } catch { throw .transport(error) }
             let pause = { () throws(TransportFailure) in try member.pauseWhileBusy() }
-            var erased = ErasedTopic(options.topics.erased)
-            func readErased() throws(WorkerFailure) {
-                do throws(TransportFailure) {
-                    _ = try retrying(pause) { () throws(TransportFailure) in
-                        try erased.refresh(reader, progress: member.pollWhileBusy)
-                    }
-                } catch { throw .transport(error) }
-            }
-            if options.erasure != nil { try readErased() }
-            var state = try IntakeState.read(
-                TopicPartition(topic: options.topics.intake, partition: 0), reader, now: ports.clock.now(),
-                erased: erased.list, progress: member.pollWhileBusy, pause: pause)
-            // If this process was frozen, its successor may have made the first erasure between the two reads.
-            if state.hasErased && erased.list.isEmpty && options.erasure != nil { try readErased() }
-            if state.group == nil { try RestoreMarker.check(options, reader, member) }
+            var (state, erased) = try IntakeAssignment.load(options, reader, member, now: ports.clock.now())
             try IntakeAssignment.check(state, options, reader, pause)
             var partitionedInputs = options.directInputs
             if state.partitioner == nil && (options.identity != nil || options.erasure != nil) {
@@ -99,7 +85,7 @@ final class IntakeAssignment {
             let detected = try PartitionerDetector(reader, progress: member.pollWhileBusy, pause: pause).partitioner(
                 in: partitionedInputs, partitions: options.partitions, stored: state.partitioner)
             identity = try IntakeIdentity(
-                options, state, erased.list, isRebuild: options.allowsRebuild && !control.hasRecovered)
+                options, state, erased, isRebuild: options.allowsRebuild && !control.hasRecovered)
             (state.aliases, state.book) = ([:], [:])
             (self.state, partitioner) = (state, detected)
         } catch {
