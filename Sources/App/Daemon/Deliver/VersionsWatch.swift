@@ -124,7 +124,7 @@ final class VersionsWatch: Sendable {
         var markers = earlier
         var state = published.withLock { earlier.end == 0 ? nil : $0 } ?? PublishedState(group: group)
         let end = try reader.use { reader throws(TransportFailure) in
-            try reader.readVersions(topic, group: group, from: earlier.end, isPoll: true) { record in
+            try reader.readVersions(topic, group: group, from: earlier.end) { record in
                 markers.add(record)
                 if withLedger { known.load(record) }
                 if followsEdits { state.add(record) }

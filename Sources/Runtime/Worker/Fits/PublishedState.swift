@@ -35,7 +35,7 @@ package struct PublishedState: Sendable, Equatable {
         _ topic: String, _ reader: any LogReader, progress: () throws(TransportFailure) -> Void = {}
     ) throws(TransportFailure) {
         var state = self
-        let newEnd = try reader.readVersions(topic, group: group, from: end, isPoll: true, progress: progress) {
+        let newEnd = try reader.readVersions(topic, group: group, from: end, progress: progress) {
             state.add($0)
         }
         self = state
@@ -57,16 +57,15 @@ package struct PublishedState: Sendable, Equatable {
 
 extension LogReader {
     /// Passes the group's records in `rfm.versions`, from `offset` on, to `body`. Returns the high watermark, which is
-    /// below `offset` if the topic was replaced. A poll that finds nothing new makes only one request.
+    /// below `offset` if the topic was replaced. A call that finds nothing new makes only one request.
     @discardableResult
     package func readVersions(
-        _ topic: String, group: String, from offset: Int64 = 0, isPoll: Bool = false,
-        progress: () throws(TransportFailure) -> Void = {},
+        _ topic: String, group: String, from offset: Int64 = 0, progress: () throws(TransportFailure) -> Void = {},
         body: (VersionsRecord) -> Void
     ) throws(TransportFailure) -> Int64 {
         let partition = TopicPartition(topic: topic, partition: 0)
         let (first, end) = try range(of: partition)
-        if isPoll && end <= offset { return end }
+        if end <= offset { return end }
         try read(partition, from: max(first, offset), end: end, progress: progress) {
             if let record = VersionsRecord(key: $0.key, value: $0.value, group: group) { body(record) }
         }
