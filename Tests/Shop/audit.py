@@ -20,13 +20,17 @@ class Audit:
     def __call__(self, *once: Check) -> None:
         """Reports whatever still disagrees when the patience ends, and lets the story continue."""
         self.site.settle()
+        self.only(*self.checks, *once)
+        length = len(self.site.received("klaviyo"))
+        self.barred_since = {each: self.barred_since.get(each, length) for each in self.ledger.barred_addresses()}
+
+    def only(self, *checks: Check) -> None:
+        """Runs just these checks, for a step within a scene."""
         end = time.monotonic() + self.patience
-        for check in [*self.checks, *once]:
+        for check in checks:
             while (lines := self.disagreements(check)) and time.monotonic() < end:
                 time.sleep(1)
             self.site.report.add(check.__name__, lines)
-        length = len(self.site.received("klaviyo"))
-        self.barred_since = {each: self.barred_since.get(each, length) for each in self.ledger.barred_addresses()}
 
     def disagreements(self, check: Check) -> list[str]:
         try:

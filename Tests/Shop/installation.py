@@ -65,9 +65,9 @@ class Installation:
 
     def start_receivers_and_broker(self, overrides: str = "") -> None:
         self.start("receivers", f"python3 {shlex.quote(str(ROOT))}/Tests/Receivers/receivers.py . "
-                   "erp=webhook klaviyo=klaviyo")
+                   "erp=webhook crm=webhook klaviyo=klaviyo")
         self.start_broker("broker", "controller", overrides)
-        self.set_erp()
+        self.set_webhook("erp")
         self.ports |= json.loads((self.folder / "ports").read_text())
         self.wait("the broker", self.kafka.is_up)
 
@@ -205,10 +205,10 @@ class Installation:
             raise LookupError(result.stderr)
         return result.stdout
 
-    def set_erp(self, **mode: object) -> None:
-        """Sets the webhook receiver's Mode (Tests/Receivers/receivers.py)."""
-        (self.folder / "erp.new").write_text(json.dumps({"secrets": [ERP_SECRET]} | mode))
-        file = (self.folder / "erp.new").rename(self.folder / "erp.mode")
+    def set_webhook(self, name: str, **mode: object) -> None:
+        """Sets a webhook receiver's Mode (Tests/Receivers/receivers.py)."""
+        (self.folder / f"{name}.new").write_text(json.dumps({"secrets": [ERP_SECRET]} | mode))
+        file = (self.folder / f"{name}.new").rename(self.folder / f"{name}.mode")
         self.wait("the receivers", lambda: not file.exists())
 
     def received(self, name: str) -> list[dict]:

@@ -71,6 +71,8 @@ class Ledger:
         self.possible_mails: set[tuple[str, str]] = set()
         # The addresses of a scene that missed its time. Their mails are not judged.
         self.unjudged: set[str] = set()
+        # The type, the customer id and the address of each message that the CRM must get, once.
+        self.crm_messages: set[tuple[str, str, str]] = set()
         self.lost_after_days = 90
         # The orders whose refund rfmd reads before the history is imported.
         self.early_refunds: set[int] = set()

@@ -64,9 +64,9 @@ class Shop:
 
     # Orders
 
-    def buy(self, person: Person, status: str = "paid", at: float | None = None) -> Order:
+    def buy(self, person: Person, status: str = "paid", at: float | None = None, pence: int | None = None) -> Order:
         now = int(time.time())
-        order = Order(next(self.order_numbers), int(at or now), now, self.chance.randint(5_00, 600_00), status)
+        order = Order(next(self.order_numbers), int(at or now), now, pence or self.chance.randint(5_00, 600_00), status)
         person.orders.append(order)
         person.story.append(f"ordered: {status}")
         self.webhooks.shopify("orders/updated" if at else "orders/create", shopify.order(person, order))

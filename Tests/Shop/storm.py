@@ -63,7 +63,7 @@ def storm(site: Installation, shop: Shop) -> None:
     (site.folder / "second.yaml").write_text(yaml.safe_dump(second, sort_keys=False))
     site.start("second", "rfmd run --config second.yaml")
     site.settle()
-    site.set_erp(faults=["fail", "stall", "drop_before", "drop_after"], every=100)
+    site.set_webhook("erp", faults=["fail", "stall", "drop_before", "drop_after"], every=100)
     chance = random.Random(shop.chance.random())
     trade.opt_outs(shop)
     trade.merges_and_erasures(shop)
@@ -71,6 +71,6 @@ def storm(site: Installation, shop: Shop) -> None:
         for fault in chance.sample(FAULTS, len(FAULTS)):
             strike(site, *fault)
             time.sleep(chance.uniform(2, 8))
-    site.set_erp()
+    site.set_webhook("erp")
     site.settle()
     site.stop("second")

@@ -12,6 +12,7 @@ import tempfile
 import time
 import traceback
 
+import crm
 import delivery_checks
 import disasters
 import edit_checks
@@ -126,6 +127,9 @@ def tell(site: Installation, options: argparse.Namespace) -> None:
     go_live(site, shop, audit, size)
     edit_checks.edit(site)
     audit.checks.append(edit_checks.edits)
+    crm.withdraw(site, shop, audit)
+    crm.rename(site, shop, audit)
+    audit.checks.append(crm.crm_messages)
     edit_checks.send_campaigns(site, shop, audit)
     if options.long:
         storm(site, shop)
