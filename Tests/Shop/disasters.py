@@ -3,6 +3,7 @@
 At last the cluster is lost, and only the snapshots have what followed the newest backup.
 """
 
+import collections
 import concurrent.futures
 import json
 import re
@@ -21,6 +22,7 @@ from ledger import Ledger
 from shop import Shop
 
 SERVICES = {"daemon": "run", "cockpit": "cockpit", "sender": "deliver"}
+ERASED = "rfm.customer.erased.v1"
 
 
 def keep_merging(shop: Shop, done: threading.Event) -> None:
@@ -52,18 +54,16 @@ class Subscriber:
     def __init__(self, site: Installation, ledger: Ledger) -> None:
         self.tiers = {person.id: ledger.tier(person) for person in ledger.buyers()}
         self.known_ids = {event["id"] for event in taken(site, "erp", "events")}
-        # The ids whose erasure a restore announces again, because it cannot see whether that has been done.
-        self.may_repeat: set[str] = set()
+        # The ids that were erased between the last backup and the loss of the cluster.
+        self.erased_since_backup: set[str] = set()
 
     def told_once(self, site: Installation, ledger: Ledger) -> Iterator[str]:
         told = {(name, "rfm.tier.changed.v1"): tier for name, tier in self.tiers.items()}
         events = {each["id"]: json.loads(each["body"]) for each in taken(site, "erp", "events")}
         for name, event in events.items():
-            if name in self.known_ids:
+            if name in self.known_ids or event["type"] == ERASED:
                 continue
             data = event["data"]
-            if event["type"] == "rfm.customer.erased.v1" and data["customer_id"] in self.may_repeat:
-                continue
             subject = data["customer_id"], data.get("warning") or data.get("tag") or event["type"]
             news = data.get("to", event["type"])
             if subject in told and (told[subject] == news or data.get("from", told[subject]) != told[subject]):
@@ -72,6 +72,20 @@ class Subscriber:
         for person in ledger.buyers():
             if (tier := told.get((person.id, "rfm.tier.changed.v1"))) != ledger.tier(person):
                 yield f"{person} was last announced as {tier}, not {ledger.tier(person)}"
+
+    def erasures(self, site: Installation, _: Ledger) -> Iterator[str]:
+        """No erasure is announced twice, except that a lost cluster's successor repeats each one since the backup.
+
+        It must, because it cannot see whether subscribers have them (docs/tasks/back-up.md)."""
+        events = {each["id"]: json.loads(each["body"]) for each in taken(site, "erp", "events")}
+        clusters = collections.defaultdict(list)
+        for event in events.values():
+            if event["type"] == ERASED:
+                clusters[event["data"]["customer_id"]].append(event["source"])
+        for name in clusters.keys() | self.erased_since_backup:
+            wanted = 2 if name in self.erased_since_backup else 1
+            if not len(clusters[name]) == len(set(clusters[name])) == wanted:
+                yield f"the erasure of {name} came from {clusters[name]}, not once each from {wanted} of the clusters"
 
 
 def outage(site: Installation, shop: Shop, size: int) -> None:
@@ -98,7 +112,7 @@ def lose_cluster(site: Installation, shop: Shop, audit: Audit, subscriber: Subsc
     trade.merges_and_erasures(shop)
     audit()
     lost = [each for each in site.kafka.read(site.inputs) if (each.topic(), each.offset()) not in saved]
-    subscriber.may_repeat = {name for person in shop.ledger.erased[erased:] for name in (person.id, person.email)}
+    subscriber.erased_since_backup = {name for each in shop.ledger.erased[erased:] for name in (each.id, each.email)}
     for name in SERVICES:
         site.stop(name)
     site.change_cluster("last", mirrors=False)
@@ -115,7 +129,7 @@ def lose_cluster(site: Installation, shop: Shop, audit: Audit, subscriber: Subsc
 
 def survive(site: Installation, shop: Shop, audit: Audit, size: int) -> None:
     subscriber = Subscriber(site, shop.ledger)
-    audit.checks.append(subscriber.told_once)
+    audit.checks += [subscriber.told_once, subscriber.erasures]
     back_up(site, shop)
     trade.opt_outs(shop)
     trade.merges_and_erasures(shop)
