@@ -146,6 +146,21 @@ extension BrokerTests {
             try daemon.stop()
         }
 
+        /// The new input is intact, but has none of the twenty orders. A recount that keeps them does not change that.
+        @Test func aLaterRecountDoesNotLoseTheRestoredOrders() throws {
+            let shop = try Shop("outlived")
+            try tradeAndLoseCluster(shop)
+            try shop.rfmd("restore", shop.night, "--yes")
+            for isFirst in [true, false] {
+                let daemon = try shop.start()
+                try shop.awaitCustomers(everyone)
+                try daemon.stop()
+                let refusal = try shop.rfmd("recount", status: 1)
+                #expect(refusal.contains("were replaced before a restore") && refusal.contains("--keep-orders"))
+                if isFirst { #expect(try shop.rfmd("recount", "--keep-orders").contains("kept: 20 orders")) }
+            }
+        }
+
         @Test func whatARecountHasSetAsideCanBeRestored() throws {
             let shop = try Shop("aside")
             try tradeAndLoseCluster(shop)

@@ -19,6 +19,9 @@ struct RecountInputs {
     private(set) var completeSince: Int64? = .min
     /// True if the inputs hold every record that the state has read.
     var holdEverything: Bool { completeSince != nil && truncated.isEmpty }
+    /// True if the state has read other topics than today's inputs, whether or not a restore lies in between.
+    var wereReplaced: Bool { outlivesInputs || !replaced.isEmpty }
+    private let outlivesInputs: Bool
     /// A sentence for each input that has deleted its oldest records, and for each that has not.
     private var truncated: [String] = []
     private var intact: [String] = []
@@ -33,6 +36,7 @@ struct RecountInputs {
         defer { live.close() }
         let found = SnapshotFolders(configuration.settings).current
         snapshotTime = found?.newest.time
+        outlivesInputs = found?.newest.genesis.outlivesInputs == true
         let client = ClientOptions(configuration, instance: "recount")
         hasState = try client.ask(client.hasJournal(configuration.outputs)) || found != nil
         var read = try Self.progress(found, live)
@@ -42,7 +46,12 @@ struct RecountInputs {
         }
         if !read.keys.allSatisfy(configuration.inputTopics.contains) { completeSince = nil }
         for topic in configuration.inputTopics { try add(topic, read[topic] ?? ([], .max), live) }
-        if !replaced.isEmpty { (intact, completeSince) = ([], nil) }
+        if outlivesInputs {
+            truncated.append("the inputs were replaced before a restore, and may lack earlier records")
+        }
+        if wereReplaced { intact = [] }
+        // A restore copies records of the former inputs into `rfm.events`. Only a record of the new ones can date them.
+        if !replaced.isEmpty || outlivesInputs && completeSince == .min { completeSince = nil }
     }
 
     private mutating func add(_ topic: String, _ read: Progress, _ live: LiveTopics) throws(TextFailure) {

@@ -73,6 +73,7 @@ struct RecountSaving {
         if let orders {
             try orders.prepare(source.path, completeSince: inputs.completeSince, acceptsLoss: acceptsLoss)
             (backup.keepOrders, backup.keepIntakeRecord) = (orders.keep, orders.kept)
+            backup.outlivesInputs = inputs.wereReplaced
         }
         try StreamFile.write(path) { (sink) throws(TextFailure) in
             let writer = try BackupWriter(time: TrustedClock().now(), group: source.manifest.group, sink)

@@ -112,7 +112,7 @@ final class RestoreSource {
 
     /// `--from` leaves a gap on purpose, which counts only if rfmd's own topics are lost too.
     private func lacksInputs(_ plan: RestorePlan) -> Bool {
-        !(plan.losses + plan.doubts).isEmpty && (options.from == nil || !plan.unreadable.isEmpty)
+        plan.mayLackInputs && (options.from == nil || !plan.unreadable.isEmpty)
     }
 
     /// Adds the snapshots and the copy of the topics to the base. Returns `plain`, the restore of the base alone, if

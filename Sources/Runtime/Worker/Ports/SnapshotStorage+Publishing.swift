@@ -13,7 +13,8 @@ extension SnapshotStorage {
         version: (digest: Digest, previous: Digest?, topics: [String]), pause: () throws -> Void
     ) throws -> (record: JournalRecord, snapshot: SnapshotIdentity) {
         var genesis = genesis
-        genesis.startOffsets[""] = 0
+        // Even for false, this writes the entry with the empty name, which makes `beginsWithState` true.
+        genesis.outlivesInputs = genesis.outlivesInputs || earlier.outlivesInputs
         genesis.hasFixedHashKey = earlier.hasFixedHashKey
         if !earlier.hasFixedHashKey { genesis.id.low = earlier.id.low }
         var record = JournalRecord(

@@ -116,4 +116,10 @@ extension Shard {
 extension Genesis {
     /// True if the state holds more than the inputs gave it since `startOffsets`. No topic has the empty name.
     package var beginsWithState: Bool { startOffsets[""] != nil }
+
+    /// True if that state was counted from inputs that have since been replaced, so that a recount would lose it.
+    package var outlivesInputs: Bool {
+        get { startOffsets[""] == 1 }
+        set { startOffsets[""] = newValue ? 1 : 0 }
+    }
 }

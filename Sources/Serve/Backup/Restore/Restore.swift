@@ -255,6 +255,7 @@ package final class Restore {
                     Dictionary(inputs.map { ($0, offsets[$0]?.dropFirst(Int(shard)).first ?? 0) }) { $1 }
                 )
             })
+        builder.outlivesInputs = !options.isRecount && !plan.renumbered.isEmpty && backup.customers > 0
         let ledger = lasting.ledger
         if !erased.isEmpty { builder.isErased = isErased }
         if !ledger.isEmpty { builder.contacts = ledger }
@@ -300,7 +301,7 @@ package final class Restore {
             }
             try events.read(cluster.reader, headers: cluster.headers, progress: {}, body: add)
         }
-        let lacksInputs = !(plan.losses + plan.doubts).isEmpty
+        let lacksInputs = plan.mayLackInputs
         return { [self] shard, engine in
             engine.beginCatchUp(restoredAt: now, isComplete: isComplete)
             for chunk in chunks[Int(shard)] + [{ buffers[Int(shard)] }] {

@@ -27,6 +27,7 @@ package struct RestorePlan {
     package private(set) var losses: [String] = []
     /// Records that may be missing.
     package private(set) var doubts: [String] = []
+    package var mayLackInputs: Bool { !(losses + doubts).isEmpty }
     /// What is left behind without affecting the state.
     package private(set) var notes: [String] = []
     /// rfmd's own topics whose gap cannot be read.

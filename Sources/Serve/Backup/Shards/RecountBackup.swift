@@ -12,6 +12,8 @@ package struct RecountBackup {
     package var keepOrders: (_ old: Engine, _ new: Engine) -> Void = { _, _ in }
     /// Returns what is to be kept of a record of the intake's state. It is called after the last `keepOrders`.
     package var keepIntakeRecord: (CopiedRecord) -> CopiedRecord? = { _ in nil }
+    /// Whether the kept orders include some from inputs that were replaced.
+    package var outlivesInputs = false
     private let backup: BackupManifest
     private let version: Version
     private let erased: ErasedList
@@ -68,6 +70,7 @@ package struct RecountBackup {
         record.version = version.digest
         record.offsets = Dictionary(uniqueKeysWithValues: version.mappings.map { ($0.topic, 0) })
         (record.genesis.hasFixedHashKey, record.genesis.rebuiltUpTo) = (true, .min)
+        record.genesis.outlivesInputs = outlivesInputs
         // An event clock may end the catch-up long before now, and the timers in between must emit their events.
         if isWallClock { record.genesis.emitFrom = now }
 

@@ -23,6 +23,8 @@ package final class ShardBuilder {
     package var isErased: ((UnsafeRawBufferPointer) -> Bool)?
     /// The contact ledger, whose refusals may be newer than the backup.
     package var contacts: (any ContactMemory)?
+    /// Whether an input is no longer the topic that the old shards have read.
+    package var outlivesInputs = false
     /// Begins the catch-up of each new engine.
     package var prepare: (_ shard: Int32, Engine) throws -> Void = { _, _ in }
 
@@ -122,7 +124,8 @@ package final class ShardBuilder {
         let (id, offsets) = try start(index, old.version)
         let topics = old.version.mappings.map(\.topic)
         for topic in topics where offsets[topic] == nil { throw TextFailure(text: "'\(topic)' has no start offset") }
-        let genesis = Genesis(id: id, group: group, createdAt: time, emitFrom: engine.emitFrom, startOffsets: [:])
+        var genesis = Genesis(id: id, group: group, createdAt: time, emitFrom: engine.emitFrom, startOffsets: [:])
+        genesis.outlivesInputs = outlivesInputs
         let (record, identity) = try storage.publishFirstBatch(
             engine, of: genesis, after: old.record.genesis, shard: index, offsets: offsets,
             version: (old.record.version, previous, topics), pause: pause)
