@@ -269,6 +269,7 @@ extension BrokerTests {
             }
             if hasBackup { try shop.rfmd("backup", "--scheduled") } else { try shop.start().stop() }
             #expect(try !shop.rfmd("erase", "--verify", "last", status: 1).contains(folder))
+            #expect(try shop.rfmd("recount", "--accept-loss").contains("kept: 1 merge\n  \"old\" into \"kept\""))
         }
     }
 }

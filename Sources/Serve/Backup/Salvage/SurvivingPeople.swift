@@ -75,9 +75,11 @@ struct SurvivingPeople {
             // An erased id that is still here has returned, and announcing its erasure would remove the new customer.
             for id in [survivor] + ids { _ = erased.takeUnannounced(id) }
             for id in ids {
-                // A snapshot does not say who asked for a merge. An explicit one would keep a guest from registering.
-                let link = AliasTable.Alias(id: id, into: survivor, isExplicit: false, openMerge: nil)
-                var alias = aliases[Digest(of: id)] ?? link
+                // A snapshot does not say who asked for a merge. A recount keeps only explicit ones, but those keep
+                // their survivor from being linked, as a guest with a browser must be when they register.
+                let isGuest = survivor.plainAddress != nil && id.plainAddress == nil
+                let recovered = AliasTable.Alias(id: id, into: survivor, isExplicit: !isGuest, openMerge: nil)
+                var alias = aliases[Digest(of: id)] ?? recovered
                 (alias.into, alias.openMerge) = (survivor, nil)
                 aliases[Digest(of: id)] = alias
                 joined.insert(id)
