@@ -187,6 +187,17 @@ import Testing
         #expect(shop.subscriber.view.keys.sorted() == ["bob"] && shop.subscriber.problems == [])
     }
 
+    /// The first restore lacks the merge, so that subscribers get Ann back. The second has it.
+    @Test func aMergeThatWasUndoneIsAnnouncedAgain() throws {
+        let shop = try shop(backup: 7, failure: 7)
+        shop.run(.leave("ann", into: "bob"), on: 7)
+        try shop.restore(on: 7)
+        shop.endCatchUp(on: 7)
+        try shop.restore(on: 7.5)
+        shop.run(.leave("ann", into: "bob"), on: 7)
+        #expect(shop.news.contains("ann customerMerged bob") && shop.subscriber.view["ann"] == nil)
+    }
+
     @Test func customersFromLostInputsAreCorrectedUnlessErased() throws {
         let shop = try CatchUpShop()
         shop.backUp()

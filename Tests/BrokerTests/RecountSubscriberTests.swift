@@ -58,6 +58,7 @@ extension BrokerTests {
         /// The mapping of an input that goes through the intake, or nil if the input is read directly.
         private var mapping: String?
         private var orders = 0
+        private var backup: String { fixture.folder.url("saved").path }
         private let time = ISO8601DateFormatter().string(from: Date().addingTimeInterval(-60))
 
         init() throws {
@@ -125,8 +126,12 @@ extension BrokerTests {
         }
 
         @discardableResult private func recount(_ arguments: String..., status: Int32 = 0) throws -> String {
+            try run(["recount"] + arguments, status: status)
+        }
+
+        @discardableResult private func run(_ arguments: [String], status: Int32 = 0) throws -> String {
             let path = try fixture.folder.write(fixture.yaml(configure), to: "rfmd.yaml")
-            let result = try Command.run(try Repository.binary(), ["recount", "--config", path] + arguments)
+            let result = try Command.run(try Repository.binary(), arguments + ["--config", path])
             try #require(result.status == status, "\(result.errorText)")
             return result.outputText + result.errorText
         }
@@ -203,17 +208,10 @@ extension BrokerTests {
         @Test func aRecountWaitsUntilARestoreHasCaughtUp() throws {
             var daemon = try fixture.startDaemon(configure).awaitReady()
             try expect(["early": "silver"], after: [event("purchase", "early", 50)], daemon)
-            let (path, file) = (
-                try fixture.folder.write(fixture.yaml(configure), to: "rfmd.yaml"), fixture.folder.url("b").path
-            )
-            func run(_ arguments: String...) throws {
-                let result = try Command.run(try Repository.binary(), arguments + ["--config", path])
-                try #require(result.status == 0, "\(result.errorText)")
-            }
-            try run("backup", file)
+            try run(["backup", backup])
             try expect(["late": "gold big"], after: [event("purchase", "late", 100)], daemon)
             try daemon.stop()
-            try run("restore", "--yes", file)
+            try run(["restore", "--yes", backup])
             #expect(try recount(status: 1).contains("has not caught up since its restore, so a recount would repeat"))
 
             daemon = try fixture.startDaemon(configure).awaitReady()
@@ -223,6 +221,26 @@ extension BrokerTests {
             daemon = try fixture.startDaemon(configure).awaitReady()
             try wait(for: "the catch-up", context: daemon.log) { daemon.log.ranges(of: "has caught up").count == 2 }
             #expect(try expect(["early": "silver", "late": "gold big"], daemon) == [])
+            try daemon.stop()
+        }
+
+        @Test func aRestoreAnnouncesTheMergeThatARecountHadUndone() throws {
+            fixture.hasIdentity = true
+            var daemon = try fixture.startDaemon(configure).awaitReady()
+            try expect(
+                ["old": "bronze", "new": "bronze"], after: ["old", "new"].map { event("purchase", $0, 20) }, daemon)
+            try run(["merge", "old", "new", "--yes"])
+            try expect(["old": "unknown", "new": "silver"], daemon)
+            try daemon.stop()
+            try run(["backup", backup])
+            try recount("--undo-merges")
+            daemon = try fixture.startDaemon(configure).awaitReady()
+            try expect(["old": "bronze", "new": "silver pending"], daemon)
+            try daemon.stop()
+
+            try run(["restore", "--yes", "--exact", backup])
+            daemon = try fixture.startDaemon(configure).awaitReady()
+            try expect(["old": "unknown", "new": "silver"], daemon)
             try daemon.stop()
         }
 

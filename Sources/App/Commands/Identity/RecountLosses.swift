@@ -89,7 +89,11 @@ struct RecountLosses {
         var held: Set<[UInt8]> = []
         try topics.forEachRecord(of: topics.outputs.events) { record, _ in
             guard let id = record.key, record.timestamp ?? .min >= since else { return }
-            if ControlRecord(record.value)?.kind == .leave { held.insert(Array(id)) }
+            // A restore writes such records too, but only the router sets `announcesUnknown`.
+            guard let control = ControlRecord(record.value), control.kind == .leave, control.announcesUnknown else {
+                return
+            }
+            held.insert(Array(id))
         }
         return held.intersection(fromInputs)
     }

@@ -41,7 +41,14 @@ extension Engine {
     /// The second reading may merge an id before its first order, although the first reading made it a customer.
     func recreateBeforeMerge(_ id: UnsafeRawBufferPointer) {
         recreateIfLost(id)
-        if catchUp?.announcesEarlyMerges == true { recreateIfAnnounced(id) }
+        guard let catchUp, catchUp.announcesEarlyMerges, case let key = catchUp.key(id) else { return }
+        // If subscribers have heard of the id since its published merge, a later state has undone that merge.
+        if let last = catchUp[key].last(where: \.kind.isMergeOrErasure), last.kind == .customerMerged,
+            catchUp[key].contains(where: { $0.kind.subject != nil && $0.order > last.order })
+        {
+            catchUp[key].removeAll { $0.kind == .customerMerged }
+        }
+        recreateIfAnnounced(id)
     }
 
     private func recreateIfAnnounced(_ id: UnsafeRawBufferPointer) {

@@ -11,13 +11,15 @@ package struct PublishedEvents {
     package private(set) var incomplete: [TopicPartition] = []
     private var ranges: [(partition: TopicPartition, from: Int64, end: Int64)] = []
     private let backedUp: [JournalRecord]
+    /// The rank of the backup's geneses in `Announcement.order`.
+    let createdAt: Int64
 
     /// Finds the gap. `starts` has an offset at or before the backup for every partition of the event topics, which is
     /// 0 for those that were added since. `backedUp` has the journal record of each shard in the backup.
     package init(starts: [TopicPartition: Int64], backedUp: [JournalRecord], reader: any LogReader)
         throws(TransportFailure)
     {
-        self.backedUp = backedUp
+        (self.backedUp, createdAt) = (backedUp, backedUp.map(\.genesis.createdAt).min() ?? .min)
         for (partition, start) in starts.sorted(by: { ($0.0.topic, $0.0.partition) < ($1.0.topic, $1.0.partition) }) {
             do {
                 let (first, end) = try reader.range(of: partition)
@@ -37,7 +39,6 @@ package struct PublishedEvents {
         body: (_ id: UnsafeRawBufferPointer, Announcement) throws(TransportFailure) -> Void
     ) throws(TransportFailure) {
         let document = Document()
-        let createdAt = backedUp.map(\.genesis.createdAt).min() ?? .min
         // A restore or a recount in the gap began another genesis, whose events may be in other partitions. Geneses
         // follow each other, so the timestamp of any one event ranks its genesis.
         var geneses: [Substring: (rank: Int64, firstBatch: UInt64)] = [:]

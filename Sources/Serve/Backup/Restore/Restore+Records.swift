@@ -6,7 +6,7 @@ import Model
 import Worker
 
 extension Restore {
-    private func forEachSaved(_ topic: BackupTopic, _ body: (CopiedRecord, Int32) throws -> Void) throws {
+    func forEachSaved(_ topic: BackupTopic, _ body: (CopiedRecord, Int32) throws -> Void) throws {
         if backup.records[topic.rawValue] == nil { return }
         let reader = try open()
         while let section = try reader.next() {

@@ -30,6 +30,8 @@ package final class Restore {
     let erasedInBackup: ErasedList
     /// The ids that were erased in the gap, as far as the restore meets them. The router announces the others.
     var newlyErased: Set<[UInt8]> = []
+    /// The ids with events from a later state than the backup's, such as that of a recount which this restore undoes.
+    private var announcedByLaterState: Set<[UInt8]> = []
     private var lasting: LastingRecords
     var backup: BackupManifest { plan.backup }
     var topics: OutputTopics { options.topics }
@@ -184,6 +186,7 @@ package final class Restore {
         }
         let shards = try buildShards(offsets, published: options.isRecount ? nil : gatherOutputs(writer), ports)
         try announceErasures(writer)
+        try announceMerges(writer)
         try writer.commit()
         try beforeFinish()
 
@@ -228,16 +231,36 @@ package final class Restore {
     /// The router will skip the requests of the gap, whose erasures a shard may never have announced.
     private func announceErasures(_ writer: RecordWriter) throws {
         for id in newlyErased.sorted(by: { $0.lexicographicallyPrecedes($1) }) {
-            var record = CopiedRecord(key: id, value: ControlRecord.announcedErasure.encoded)
-            // A later time would fire the timers of the gap early.
-            record.timestamp = backup.shards.compactMap(\.record.clock).min().map { max($0, 1) }
             let (count, notes) = lasting.erased.takeUnannounced(id)
             // Another spelling of an erased address has no count of its own.
-            for _ in 0..<max(1, count) {
-                try writer.add(record, to: topics.events, id.withUnsafeBytes(plan.partitioning.shard))
-            }
+            for _ in 0..<max(1, count) { try send(.announcedErasure, to: id, writer) }
             for (key, value) in notes { try writer.add((key, value), to: topics.erased) }
         }
+    }
+
+    /// Subscribers may know an alias of the backup as a customer again. Its shard announces the merge only if they do,
+    /// and the intake ignores the shard's reply, because the merge is closed.
+    private func announceMerges(_ writer: RecordWriter) throws {
+        if announcedByLaterState.isEmpty || backup.aliases == 0 { return }
+        var saved: [Digest: AliasTable.Alias] = [:]
+        try forEachSaved(.intake) { record, _ in
+            if case .alias(let key, let alias)? = record.intakeState { saved[key] = alias }
+        }
+        let aliases = AliasTable(saved.values)
+        for id in announcedByLaterState.sorted(by: { $0.lexicographicallyPrecedes($1) }) {
+            guard let alias = aliases[id], alias.openMerge == nil, !id.withUnsafeBytes(isErased) else { continue }
+            var leave = ControlRecord(.leave)
+            leave.survivor = aliases.survivor(of: id)
+            // An earlier merge would be backfill, and have no event.
+            try send(leave, to: id, notBefore: backup.shards.map(\.record.genesis.emitFrom).max() ?? 1, writer)
+        }
+    }
+
+    private func send(_ control: ControlRecord, to id: [UInt8], notBefore: Int64 = 1, _ writer: RecordWriter) throws {
+        var record = CopiedRecord(key: id, value: control.encoded)
+        // A later time would fire the timers of the gap early.
+        record.timestamp = backup.shards.compactMap(\.record.clock).min().map { max($0, notBefore, 1) }
+        try writer.add(record, to: topics.events, id.withUnsafeBytes(plan.partitioning.shard))
     }
 
     private func buildShards(
@@ -295,6 +318,7 @@ package final class Restore {
                 // Another spelling of an erased address may have become a customer only after the erasure.
                 let isNewcomer = id.respelledAddress != nil && erased[id]?.covers(event.decidedAt) == false
                 if !isNewcomer || event.kind == .customerErased { noteIfNewlyErased(id) }
+                if event.order.genesis > events.createdAt { announcedByLaterState.insert(Array(id)) }
                 buffers[shard].appendLengthPrefixed(id)
                 [event].encoded.withUnsafeBytes(buffers[shard].appendLengthPrefixed)
                 if buffers[shard].count > 1 << 18 { try store(shard) }
