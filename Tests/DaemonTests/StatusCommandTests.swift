@@ -95,6 +95,16 @@ import Worker
         return run.outputText
     }
 
+    /// The first text is what a daemon reported after its broker had come back empty.
+    @Test(arguments: [
+        "Subscribed topic not available: events: Broker: Unknown topic or partition",
+        "Subscribed topic not available: events: Broker: Topic authorization failed", "Connection refused",
+    ])
+    func aMissingTopicIsToldFromAnOutage(problem: String) {
+        let status = DaemonStatus(scrapedAt: 0, metrics: "", readiness: "[+]loops ok\n[-]brokers failed: \(problem)\n")
+        #expect(status.lacksTopic == problem.contains("Unknown topic"))
+    }
+
     /// Covers rates, ages and the list of the shards with the highest lag.
     @Test func metricsAreFormattedForHumans() {
         let readiness = "[+]loops ok\n[+]brokers ok\ncheck passed\n"

@@ -29,6 +29,9 @@ struct DaemonStatus {
         ["dead_letters_total", "intake_records_rejected_total"].contains { (scraped.sum($0) ?? 0) > 0 }
     }
 
+    /// Whether the brokers respond, but do not know a topic that the daemon reads. The words are librdkafka's.
+    var lacksTopic: Bool { failedChecks.contains { $0.contains("Unknown topic or partition") } }
+
     // MARK: Terminal output
 
     /// Renders the status as text that lists at most `rows` shards. Rates per second are computed against `previous`,

@@ -47,11 +47,19 @@ struct StatusCommand {
         let isJSON = invocation.flags.contains("json")
         printOut(isJSON ? status.json : status.text(at: command.url, rows: .max))
         configuration.printOrphanWarnings()
-        let step =
-            status.hasDeadLetters
+        nextStep(status, invocation).show(afterMachineOutput: isJSON)
+    }
+
+    private static func nextStep(_ status: DaemonStatus, _ invocation: Invocation) -> NextStep {
+        if status.lacksTopic {
+            // Only a start checks the topics, and looks for what has survived.
+            return NextStep(
+                "a topic is missing: stop the daemon and start it again, and it names the repair",
+                invocation.isForService ? "systemctl restart rfmd" : invocation.startCommand)
+        }
+        return status.hasDeadLetters
             ? NextStep("see why records were rejected", invocation.suggestedCommand(["dlq", "list"]))
             : NextStep("watch the daemon", invocation.suggestedCommand(["top"]))
-        step.show(afterMachineOutput: isJSON)
     }
 
     private static let maxResponseBytes = 16 << 20
