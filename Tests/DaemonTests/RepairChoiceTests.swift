@@ -80,7 +80,7 @@ import Worker
         #expect(
             command(.topic, whole) == "systemctl reset-failed rfmd; systemctl stop rfmd rfmd-cockpit rfmd-deliver && "
                 + "rfmd restore; systemctl start rfmd rfmd-deliver")
-        #expect(command(.unreadRecords).hasPrefix("echo RFMD_OPTS=--rebuild >> /etc/default/rfmd; "))
+        #expect(command(.unreadRecords).hasPrefix(#"printf '\nRFMD_OPTS=--rebuild\n' >> /etc/default/rfmd; "#))
         #expect(command(.unreadRecords).hasSuffix("; sed -i '/^RFMD_OPTS=--rebuild$/d' /etc/default/rfmd"))
     }
 }

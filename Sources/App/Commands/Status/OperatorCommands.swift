@@ -31,8 +31,9 @@ struct OperatorCommands: Sendable {
     /// Starts the daemon once with `--rebuild`. The option must not stay, or it would accept later losses too.
     var rebuild: String {
         if units == nil { return rfmd(["run", "--rebuild"]) }
-        return "echo RFMD_OPTS=--rebuild >> /etc/default/rfmd; systemctl reset-failed rfmd; systemctl restart rfmd; "
-            + "sed -i '/^RFMD_OPTS=--rebuild$/d' /etc/default/rfmd"
+        // The file's last line may lack its newline.
+        return "printf '\\nRFMD_OPTS=--rebuild\\n' >> /etc/default/rfmd; systemctl reset-failed rfmd; "
+            + "systemctl restart rfmd; sed -i '/^RFMD_OPTS=--rebuild$/d' /etc/default/rfmd"
     }
 }
 
