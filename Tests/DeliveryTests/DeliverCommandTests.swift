@@ -162,7 +162,8 @@ import Worker
         try configure([Self.erp, "{ name: mail, kind: klaviyo, key: { file: /nowhere } }"])
         #expect(try deliver("move", "crm", "mail").errorText.contains("did not record the kind of crm"))
         #expect(try queue.owner().successor == nil)
-        #expect(try deliver("move", "crm", "erp").status == 0)
+        let moved = try deliver("move", "crm", "erp")
+        #expect(moved.status == 0 && (moved.outputText + moved.errorText).contains(/deliver .*sync erp/))
     }
 
     @Test func noSubcommandCreatesAQueueByAccident() throws {

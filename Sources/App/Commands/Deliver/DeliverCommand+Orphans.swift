@@ -60,11 +60,10 @@ extension DeliverCommand {
         printOut(
             "The sender will move \(messages.count.counted("message")) from \(name) to \(successor), and any that follow.\n"
         )
-        if target.kind.isMarketing && messages.count > messages.actions {
-            step("afterwards, bring the profiles up to date", "sync", successor).show()
-        } else {
-            senderStep.show()
-        }
+        if target.kind.isChat || configuration.topics(of: target).events.isEmpty { return senderStep.show() }
+        printOut(
+            "Moved events can arrive after newer ones, and \(successor) may lack those that \(name) had not read.\n")
+        step("afterwards, bring its customers up to date", "sync", successor).show()
     }
 
     func discardOrphaned() throws {
