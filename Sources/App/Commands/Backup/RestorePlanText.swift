@@ -30,12 +30,18 @@ struct RestorePlanText {
             section("These may be sent AGAIN:", repeats),
         ].joined()
         return [
-            "The backup is intact. It is from \(backup.timeText), and holds \(backup.customers.counted("customer")) of ",
+            "\(origin) \(backup.customers.counted("customer")) of ",
             "the group '\(backup.group)' in \(backup.partitions.counted("partition")).\n\n",
             section("The restore will:", steps), section("Reading resumes:", plan.resumptions),
             section("Files:", files.plan), harm.isEmpty ? reassurance : harm,
             section("Before you run 'rfmd resume':", beforeResuming), access,
         ].joined()
+    }
+
+    private var origin: String {
+        if backup.isFromSnapshotsAlone { return "The snapshots are from \(backup.timeText), and hold" }
+        let holder = source.usesSnapshots ? "together with the newer snapshots it " : ""
+        return "The backup is intact. It is from \(backup.timeText), and \(holder)holds"
     }
 
     private func section(_ title: String, _ lines: [String]) -> String {
@@ -117,7 +123,8 @@ struct RestorePlanText {
         let outlook = PlaybookOutlook(configuration, restore.published)
         let editAdvice = plan.cannotRead("versions") ? outlook.adviceOnLostEdits : []
         let entryAdvice = plan.lacksPlaybookEntries ? outlook.adviceOnLostEntries : []
-        return ["Repeat the opt-outs and erasures since the backup."] + outlook.playbooks + editAdvice + entryAdvice
+        let lost = source.hasNewerTopics ? "opt-outs" : "opt-outs and erasures"
+        return ["Repeat the \(lost) since the backup."] + outlook.playbooks + editAdvice + entryAdvice
     }
 
     private var reassurance: String {

@@ -38,7 +38,7 @@ final class RestoreSource {
     private var choices: [String] = []
     /// Whether the copy beside the snapshots has supplied the edits, fits and erasures since the backup.
     private(set) var hasNewerTopics = false
-    private var usesSnapshots = false
+    private(set) var usesSnapshots = false
 
     /// A backup of what Kafka still had when a restore without any backup began.
     private static let remains = "remains\(BackupFormat.suffix)"
