@@ -215,11 +215,11 @@ extension BrokerTests {
             #expect(try recount(status: 1).contains("has not caught up since its restore, so a recount would repeat"))
 
             daemon = try fixture.startDaemon(configure).awaitReady()
-            try wait(for: "the catch-up", context: daemon.log) { daemon.log.ranges(of: "has caught up").count == 2 }
+            try wait(for: "the catch-up", context: daemon.log) { daemon.log.ranges(of: "restore_caught_up").count == 2 }
             try daemon.stop()
             try recount()
             daemon = try fixture.startDaemon(configure).awaitReady()
-            try wait(for: "the catch-up", context: daemon.log) { daemon.log.ranges(of: "has caught up").count == 2 }
+            try wait(for: "the catch-up", context: daemon.log) { daemon.log.ranges(of: "restore_caught_up").count == 2 }
             #expect(try expect(["early": "silver", "late": "gold big"], daemon) == [])
             try daemon.stop()
         }
