@@ -164,6 +164,8 @@ import Testing
         .halfRestoredStarted: "half-restored",
         .timersAheadOfGap: "ahead of the inputs",
         .holdoutByShardCount: "the holdout has changed",
+        .announcementsForgotten: "a broken chain",
+        .recountSkipsRecord: "ends with the orders",
     ]
 
     @Test(arguments: Mutation.allCases.filter { $0.needsIdentity || $0.needsRestore })

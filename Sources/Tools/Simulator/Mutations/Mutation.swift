@@ -138,6 +138,10 @@ public enum Mutation: String, CaseIterable, Sendable {
     case profileLost
     /// After a restore, a shard overlooks the keys in the profiles topic.
     case staleKeysUnread
+    /// A recount forgets what subscribers were told, or skips the first record of an input.
+    case announcementsForgotten, recountSkipsRecord
+
+    var needsRecount: Bool { self == .announcementsForgotten || self == .recountSkipsRecord }
 
     /// Whether runs with this mutation restore a backup.
     var needsRestore: Bool {
@@ -145,7 +149,7 @@ public enum Mutation: String, CaseIterable, Sendable {
         case .tornCut, .gapEventsUnread, .gapActionsUnread, .newerErasuresUnread, .newerRefusalsUnread, .pauseIgnored,
             .halfRestoredStarted, .timersAheadOfGap, .holdoutByShardCount, .staleKeysUnread:
             true
-        default: false
+        default: needsRecount
         }
     }
 
@@ -200,7 +204,7 @@ public enum Mutation: String, CaseIterable, Sendable {
         case .tornCut, .gapEventsUnread, .gapActionsUnread, .newerErasuresUnread, .newerRefusalsUnread, .pauseIgnored,
             .halfRestoredStarted, .timersAheadOfGap, .holdoutByShardCount:
             100
-        case .digestNotCompared, .staleKeysUnread: 100
+        case .digestNotCompared, .staleKeysUnread, .announcementsForgotten, .recountSkipsRecord: 100
         case .unstableOffsets, .trimmedByFormerOwner: 200
         }
     }
@@ -267,7 +271,8 @@ public enum Mutation: String, CaseIterable, Sendable {
             (options.customers, options.faultMilliseconds) = (30, 600)
         case _ where needsRestore:
             faults = self == .tornCut ? [.slowMarkers] : self == .newerRefusalsUnread ? [.retention] : []
-            (options.hasPortraits, options.isEventClock, options.rules) = (true, self != .timersAheadOfGap, [0])
+            let isEventClock = self != .timersAheadOfGap && !needsRecount
+            (options.hasPortraits, options.isEventClock, options.rules) = (true, isEventClock, [0])
             options.disasters = [self == .pauseIgnored ? .cluster : .disks]
             (options.topics, options.hasIdentity) = ([World.outputs.events], self == .newerErasuresUnread)
             (options.faultMilliseconds, options.records) = (200, 120)

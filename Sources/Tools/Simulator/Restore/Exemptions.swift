@@ -36,10 +36,12 @@ struct Exemptions {
             return records.map(\.genesis.emitFrom).max() ?? .min
         }
         let (original, latest) = (emitFrom(before: recounts.first?.beganAt ?? .max), emitFrom(before: .max))
+        let committed = Set(world.producedLogs.flatMap { $0.everCommitted().map(\.entry.timestamp) })
         /// A recount announces the effects of all that the inputs held when it began. Only a record that arrives later,
         /// with an older timestamp, is backfill on its account.
         func isBeforeStart(_ timestamp: Int64, _ action: CustomerAction) -> Bool {
-            timestamp < (recounts.last?.settledEvents.contains(action.eventID) == false ? latest : original)
+            let isLate = committed.contains(timestamp) && recounts.last?.settledEvents.contains(action.eventID) == false
+            return timestamp < (isLate ? latest : original)
         }
         let clears = options.hasVisitors && Set(options.rules).count > 1
         let silent = actions.filter { isBeforeStart($0, $1) || $1.isBackfill || clears && $1.kind == .click }

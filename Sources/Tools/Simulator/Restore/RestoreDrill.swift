@@ -56,7 +56,7 @@ final class RestoreDrill {
         (self.world, self.faults, self.run) = (world, faults, run)
         random = SeededRandom(world.options.seed, 72)
         keepsSnapshots = world.mutation == nil && SeededRandom(world.options.seed, 73).one(in: 2)
-        recounts = world.mutation == nil && SeededRandom(world.options.seed, 74).one(in: 3)
+        recounts = world.mutation?.needsRecount ?? SeededRandom(world.options.seed, 74).one(in: 3)
     }
 
     private func wait(_ range: ClosedRange<Int64>) { _ = run(random.int64(range)) { false } }
@@ -226,6 +226,7 @@ final class RestoreDrill {
         var lacksImports = false
         try repeatCommand("restore") { [self] command in
             faults.stopForRestore()
+            let starts = world.producedLogs.map { ($0, $0.start) }
             let restore = try command.plan(file, former: former)
             let plan = restore.plan
             trace("the plan: \(plan.resumptions + plan.losses + plan.doubts), unreadable: \(plan.unreadable)")
@@ -245,8 +246,9 @@ final class RestoreDrill {
             if random.one(in: 2) { ports.onDeletion = { [self] in faults.startDaemons() } }
             try restore.run(ports)
             // Until now, retention went by what the former state had read.
-            let isOvertaken = world.producedLogs.contains { log in
-                plan.offsets[log.partition.topic]?.dropFirst(Int(log.partition.partition)).first ?? .max < log.start
+            let isOvertaken = starts.contains { log, startBefore in
+                let offset = plan.offsets[log.partition.topic]?.dropFirst(Int(log.partition.partition)).first ?? .max
+                return startBefore <= offset && offset < log.start
             }
             if isOvertaken { faults.mayRefuseToStart = true }
         }

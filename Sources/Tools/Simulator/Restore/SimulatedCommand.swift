@@ -1,6 +1,7 @@
 // Connects `rfmd backup`, `restore` and `recount` to the simulated cluster and disk. Backup files are kept in memory.
 import Backup
 import Codec
+import Engine
 import Model
 import SnapshotStore
 import Worker
@@ -101,10 +102,15 @@ struct SimulatedCommand: RestoreCluster, RestorePorts {
         var options = options
         options.acceptsLoss = false
         let file = ByteBuffer()
-        try RecountBackup(
+        var backup = RecountBackup(
             of: manifest, version: edited.version.with(published.fits.inForce(for: edited)?.fit),
             erased: world.erasedList, options, self
-        ).write(from: open, to: BackupWriter(time: clock.now(), group: World.group) { file.append(contentsOf: $0) })
+        )
+        if world.mutation == .announcementsForgotten {
+            backup.keepOrders = { $1.beginRecount(at: manifest.time, announcedUpTo: manifest.time, isComplete: true) }
+        }
+        try backup.write(
+            from: open, to: BackupWriter(time: clock.now(), group: World.group) { file.append(contentsOf: $0) })
         return file.array
     }
 

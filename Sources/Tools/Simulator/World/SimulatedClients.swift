@@ -278,8 +278,14 @@ final class SimulatedReader: BackupLogReader, @unchecked Sendable {
     func range(of partition: TopicPartition) throws(TransportFailure) -> (first: Int64, end: Int64) {
         let log = cluster.log(partition)
         let isStable = process.instance == "restore"
+        let skipsRecord =
+            process.world.mutation == .recountSkipsRecord && process.instance == "recount"
+            && process.world.sourcePartitions.contains(partition)
         return try process.request("offsets of \(partition)") {
-            (log.start, isStable ? max(log.start, log.lastStableOffset) : log.end)
+            (
+                skipsRecord ? min(log.start + 1, log.end) : log.start,
+                isStable ? max(log.start, log.lastStableOffset) : log.end
+            )
         }
     }
 
