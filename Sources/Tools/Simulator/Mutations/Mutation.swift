@@ -218,6 +218,7 @@ public enum Mutation: String, CaseIterable, Sendable {
             faults = [.unreadDeleted, .kill, .restart, .restart]
             // Pruning would remove the snapshots that a rebuild has replaced.
             (options.rebuilds, options.snapshotEvery, options.snapshotsKept) = (true, 100, 100)
+            (options.chaosMilliseconds, options.faultMilliseconds) = (14_000, 600)
         case .trimmedByFormerOwner:
             faults = [.pause, .scale, .slowDisk, .scale]
             (options.snapshotEvery, options.snapshotsKept) = (400, 3)
