@@ -129,13 +129,14 @@ private struct Input {
         #expect(try read(inputs) == ["a 4"])
     }
 
-    @Test func onlyAMoveBeforeTheFirstErasureTakesTheOrder() throws {
+    @Test(arguments: [[], ["shop"]]) func onlyAMoveBeforeTheFirstErasureTakesTheOrder(kept: [String]) throws {
         let inputs = [
             Input("order", "b", at: 1), Input("order", "c", at: 2), Input("order", "a", at: 12, placed: 1),
             Input("erase", "a", at: 5), Input("order", "a", at: 4, placed: 2), Input("purchase", "a", at: 7),
             Input("erase", "a", at: 8),
         ]
         #expect(try read(inputs) == ["b 1", "c 2", "b gone", "a 12", "a erase", "a 7", "a erase"])
+        erased.keepOffsets(in: kept)
         #expect(try read(inputs) == ["b 1", "c 2", "b gone"])
         #expect(erased[Array("a".utf8)]?.count == 2)
     }

@@ -328,6 +328,14 @@ package final class CustomerRouter {
             && timestamp <= max(erasure.latestRead ?? .min, max(erasure.cutoff, erasure.erasedAt) + 60_000)
     }
 
+    /// Like `precedes`, but once the offsets are lost, it also accepts any timestamp that had been read by the erasure.
+    /// The caller must have noted its decision if the record was first read later.
+    func mayPrecede(_ erasure: ErasedList.Erasure) -> Bool {
+        guard let position, erasure.offsets[position.topic] == nil else { return precedes(erasure) }
+        return precedes(erasure)
+            || position.timestamp > CivilTime.millisecondsPerDay && position.timestamp <= erasure.latestRead ?? .min
+    }
+
     /// Returns true if an erasure covers an event of the current record.
     func drops(_ erasure: ErasedList.Erasure?, at time: Int64, isOrder: Bool = false) -> Bool {
         guard let erasure else { return false }

@@ -78,7 +78,7 @@ extension RecordMapper {
         _ time: Int64?
     ) -> Bool {
         guard let order, let router else { return false }
-        let isEarlier = router.precedes(erasure)
+        let isEarlier = router.mayPrecede(erasure)
         let moves =
             former != nil && !router.declinesMove(of: fields.bytes(order), to: fields.bytes(id), now: !isEarlier)
         if moves || !mayHaveCounted(order)
