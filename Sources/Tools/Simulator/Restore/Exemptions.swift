@@ -5,6 +5,8 @@ import Worker
 struct Exemptions {
     /// The ids with a record that was lost, that a limit refused, or that is in an input which some rules do not read.
     let incomplete: Set<String>
+    /// Those of them that a recount has counted again without their deleted records.
+    let recounted: Set<String>
     /// The ids that may change without an event: through a limit, such an input, backfill or a change of `visitors`.
     let muted: Set<String>
 
@@ -30,6 +32,7 @@ struct Exemptions {
         let unread =
             refused.map(\.keyText) + actions.values.map(\.customer).filter { $0.hasPrefix("x") && !readsAllInputs }
         incomplete = connected(unread + lost)
+        recounted = connected(recounts.flatMap(\.lostIDs))
         let journal = world.cluster.everCommitted(in: World.outputs.journal)
         func emitFrom(before end: Int64) -> Int64 {
             let records = journal.filter { $0.timestamp < end }.compactMap { $0.value.flatMap { JournalRecord($0) } }

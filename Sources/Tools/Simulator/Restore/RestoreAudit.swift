@@ -14,6 +14,8 @@ struct RestoreAttempt {
     var isBlind: Bool
     /// True if it said that input records are lost.
     var isLossy: Bool
+    /// If the ledger and the trials are both lost, the true time at which its backup began.
+    var losesEntriesSince: Int64?
     /// The end of the period in which nobody may enter a playbook.
     var pausedUntil = Int64.min
     /// The ids of the input events that were readable when it began.
@@ -53,7 +55,7 @@ struct RestoreAudit {
             throw Violation("a daemon began with an empty state in a half-restored group")
         }
         world.waives(.rebuild, if: !world.rebuildTimes.isEmpty)
-        subscriber = try Subscriber(world, restores, muted: exemptions.muted)
+        subscriber = try Subscriber(world, restores, exemptions)
         records = (world.producedLogs.flatMap { $0.everCommitted().map(\.entry) } + world.imports).filter {
             !exemptions.incomplete.contains(world.customer(of: $0))
         }

@@ -15,8 +15,8 @@ final class RestoreDrill {
     /// Runs the scheduler for at most the given time in ms, and returns whether the condition became true.
     private let run: (Int64, () -> Bool) -> Bool
     private var backup: [UInt8]?
-    /// The number of imports before the backup began, and whether a rebuild has affected its state.
-    private var atBackup = (imports: 0, isRebuilt: false)
+    /// When the backup began, the number of imports before it, and whether a rebuild has affected its state.
+    private var atBackup = (time: Int64.max, imports: 0, isRebuilt: false)
     private var former: SimulatedCluster?
     private var hasLostOutputs = false
     /// The index in `restores` at which the attempts of the recount begin.
@@ -135,8 +135,15 @@ final class RestoreDrill {
 
     func audit(isComplete: Bool) throws(Violation) {
         let readsAllInputs = world.options.rules == [0, 1] && faults.inputs == world.options.topics
+        // Before its first commit, the intake begins at the oldest record, and no restore has reported that loss.
+        let neverRead = world.producedLogs.flatMap { log in
+            world.lostSourceRecords[log.partition, default: []].flatMap {
+                log.committed(from: $0.lowerBound, below: $0.upperBound)
+            }
+        }
+        let lost = restores.isEmpty ? neverRead.map { world.customer(of: $0.entry) } : restores.flatMap(\.lostIDs)
         let exemptions = Exemptions(
-            world, lost: restores.flatMap(\.lostIDs), readsAllInputs: readsAllInputs,
+            world, lost: lost, readsAllInputs: readsAllInputs,
             recounts: restores.dropFirst(firstRecount))
         let audit = try RestoreAudit(world, restores, exemptions, isRebuilt: isRebuilt)
         guard isComplete else { return }
@@ -185,13 +192,13 @@ final class RestoreDrill {
     }
 
     private func backUp() throws(Violation) {
-        let imports = world.imports.count
+        let (time, imports) = (world.scheduler.now, world.imports.count)
         world.editPublisher.noteBackup()
         guard
             let file = try repeatCommand(
                 "backup", mayFail: faults.mayRefuseToStart || faults.mustRefuseToStart, { try $0.backUp() })
         else { return }
-        atBackup = (imports, isRebuilt)
+        atBackup = (time, imports, isRebuilt)
         (backup, former, hasLostOutputs) = (file, nil, false)
     }
 
@@ -235,12 +242,13 @@ final class RestoreDrill {
             // Nothing shows that a partition was recreated if the backup had read none of it.
             let isUnnoticeable = recreated.contains { plan.backup.sources[$0.topic]?[Int($0.partition)].offset == 0 }
             let mayLose = world.producedLogs.contains { $0.start > 0 } || !recreated.isEmpty
-            let attempt = RestoreAttempt(
+            var attempt = RestoreAttempt(
                 world, isBlind: !plan.unreadable.isEmpty,
                 isLossy: isUnnoticeable || mayLose && !(plan.losses + plan.doubts).isEmpty)
             if attempt.isBlind && !hasLostOutputs || !plan.losses.isEmpty && !mayLose && !world.options.variesInputs {
                 world.report("the restore reports a loss that did not happen: \(plan.losses + plan.unreadable)")
             }
+            if plan.lacksPlaybookEntries && plan.cannotRead("versions") { attempt.losesEntriesSince = atBackup.time }
             restores.append(attempt)
             var ports = command
             if random.one(in: 2) { ports.onDeletion = { [self] in faults.startDaemons() } }

@@ -12,7 +12,7 @@ struct Subscriber {
         "id time type subject warning tag playbook ladder from to into kind event_id triggered_at"
         .split(separator: " ")
     private let world: World
-    private let muted: Set<String>
+    private let exemptions: Exemptions
     /// Each customer's rungs, episodes and tags, by subjects such as "ladder tier". An empty value means none.
     private(set) var views: [String: [String: String]] = [:]
     /// The true time of the first event about each id.
@@ -23,10 +23,10 @@ struct Subscriber {
     private(set) var isComplete = true
     /// What must be published only once for each customer.
     private var facts: [String: Set<[String?]>] = [:]
-    private var lastEntries: [String: [String: Int64]] = [:]
+    private var lastEntries: [String: [String: (time: Int64, publishedAt: Int64)]] = [:]
 
-    init(_ world: World, _ restores: [RestoreAttempt], muted: Set<String>) throws(Violation) {
-        (self.world, self.muted) = (world, muted)
+    init(_ world: World, _ restores: [RestoreAttempt], _ exemptions: Exemptions) throws(Violation) {
+        (self.world, self.exemptions) = (world, exemptions)
         // The decision after a merge may name any of the records that waited for it.
         let backfill = world.customerActions.values.filter {
             $0.isBackfill && (!world.options.hasIdentity || $0.isImport)
@@ -56,12 +56,16 @@ struct Subscriber {
             if let restore, world.waives(.reportedLoss, if: restore.isBlind || restore.isLossy) {
                 (views, facts, isComplete) = ([:], [:], false)
             }
+            if let since = restore?.losesEntriesSince {
+                lastEntries = lastEntries.mapValues { $0.filter { $0.value.publishedAt < since } }
+            }
             world.statistics.events += events.count
             world.statistics.actionEvents += events.count { $0.event["type"] == "rfm.action.due.v1" }
             for (_, time, event) in events.sorted(by: { $0.order.lexicographicallyPrecedes($1.order) }) {
                 let text = Subscriber.tracedFields.compactMap { event[String($0)] }.joined(separator: " ")
                 world.trace.record(world.scheduler.now, "subscriber: \(text)")
-                if let problem = fold(event, after: restore), time < world.rebuildTimes.first ?? .max {
+                if let problem = fold(event, publishedAt: time, after: restore), time < world.rebuildTimes.first ?? .max
+                {
                     throw Violation("\(problem): \(text)")
                 }
                 // A rebuilt shard announces a merge, but cannot first end the episodes that it has forgotten.
@@ -81,13 +85,14 @@ struct Subscriber {
     }
 
     /// Returns what is wrong with the event, if anything. The views change regardless, as a rebuild waives the problem.
-    private mutating func fold(_ event: Event, after restore: RestoreAttempt?) -> String? {
+    private mutating func fold(_ event: Event, publishedAt: Int64, after restore: RestoreAttempt?) -> String? {
         let id = event["subject", default: ""]
         func change(_ kind: String, _ field: String, from old: String?, to new: String?) -> String? {
             let subject = "\(kind) \(event[field, default: ""])"
             let known = views[id, default: [:]].updateValue(new ?? "", forKey: subject) ?? (isComplete ? "" : nil)
             // Rules that remove a ladder do not announce it.
-            let mayBeForgotten = muted.contains(id) || field == "ladder" && old == nil && world.options.rules.count > 1
+            let mayBeForgotten =
+                exemptions.muted.contains(id) || field == "ladder" && old == nil && world.options.rules.count > 1
             return known == nil || known == old ?? "" || mayBeForgotten
                 ? nil : "a broken chain, as \(subject) was '\(known ?? "")' and not '\(old ?? "")'"
         }
@@ -102,11 +107,12 @@ struct Subscriber {
         case "tag.entered": return change("tag", "tag", from: nil, to: "set")
         case "tag.left": return change("tag", "tag", from: "set", to: nil)
         case "action.due", "action.withdrawn": return once("trial")
-        case "trial.entered": return enter(id, event)
+        case "trial.entered": return enter(id, event, publishedAt)
         case "trial.skipped": return nil
         case "customer.merged":
             views[id] = views[id]?.filter { !$0.key.hasPrefix("ladder") }
-            return once("into")
+            // The simulated recount does not request a merge again whose record was deleted.
+            return once("into").flatMap { exemptions.recounted.contains(id) ? nil : $0 }
         case "customer.erased":
             (views[id], facts[id], lastEntries[id]) = (nil, nil, nil)
             erasures[id, default: 0] += 1
@@ -125,14 +131,14 @@ struct Subscriber {
         }
     }
 
-    private mutating func enter(_ id: String, _ event: Event) -> String? {
+    private mutating func enter(_ id: String, _ event: Event, _ publishedAt: Int64) -> String? {
         let playbooks = world.versions[0].playbooks + [SimulatedPlaybooks.oneOff]
         guard let playbook = playbooks.first(where: { $0.name == event["playbook"] }),
             let time = event["time"].flatMap({ CivilTime.parse($0) })
         else { return "an unknown playbook" }
         let isHeldOut = Array(id.utf8).withUnsafeBytes { playbook.arm(of: $0) == nil }
         if isHeldOut != (event["arm"] == "holdout") { return "the holdout has changed" }
-        let last = lastEntries[id, default: [:]].updateValue(time, forKey: playbook.name)
+        let last = lastEntries[id, default: [:]].updateValue((time, publishedAt), forKey: playbook.name)?.time
         if playbook.onceTime != nil && last != nil { return "a one-off campaign was sent twice" }
         let isNew = facts[id, default: []].insert([playbook.name, event["triggered_at"]]).inserted
         return !isNew || last.map { time - $0 < playbook.again } == true ? "a second entry into \(playbook.name)" : nil
