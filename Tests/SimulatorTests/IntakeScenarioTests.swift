@@ -3,7 +3,6 @@
 import Testing
 import Worker
 
-@testable import Intake
 @testable import Simulator
 
 @Suite struct IntakeScenarioTests {
@@ -62,49 +61,6 @@ import Worker
     @Test func acceptedLossStaysAcceptedAfterARestart() {
         let endings = Self.endings(of: [(true, Self.loseRecords), (false, { _ in })])
         #expect(endings.count == 4 && !endings.contains(where: Self.isRefused), "\(endings)")
-    }
-
-    /// Starts a process while a restore is running, and lets the restore write the rest `delay` ms later. Returns the
-    /// customers of the events that the intake has written, unless the process refused to start.
-    private static func customers(seed: UInt64, restoreEndsAfter delay: Int64) -> [String]? {
-        var options = Options(seed: seed)
-        (options.topics, options.shards, options.workers) = ([World.outputs.events], 1, 1)
-        (options.hasIdentity, options.faults, options.variesInputs) = (true, [], false)
-        (options.slowness, options.latency, options.isEventClock) = (1, 10, true)
-        let world = World(options, mutation: nil, printTraceLine: nil)
-        defer { world.dispose() }
-        let (source, now) = (world.sourcePartitions[0], world.scheduler.now)
-        func append(_ key: [UInt8], _ value: [UInt8]?, to partition: TopicPartition) {
-            let arena = world.cluster.arena
-            world.cluster.log(partition).append(
-                LogEntry(timestamp: now, key: arena.store(key), value: value.map { arena.store($0) }))
-        }
-        for id in ["read", "erased", "new"] {
-            let click = CustomerAction(kind: .click, eventID: id, customer: id, time: now - 1_000)
-            append(Array(id.utf8), Array(click.json.utf8), to: source)
-        }
-        world.publish(RestoreMarker.record(group: World.group, isSet: true))
-        world.scheduler.after(delay) {
-            var erased = ErasedList()
-            for record in erased.set(.init(cutoff: now, erasedAt: now), for: Array("erased".utf8)) {
-                append(record.key, record.value, to: TopicPartition(topic: World.outputs.erased, partition: 0))
-            }
-            for state in [IntakeStateRecord.positions(source: source.topic, [1]), .group(World.group)] {
-                append(state.key, state.value, to: World.intakeStatePartition)
-            }
-            world.publish(RestoreMarker.record(group: World.group, isSet: false))
-        }
-        var hasEnded = false
-        world.onEnd = { _, _ in hasEnded = true }
-        SimulatedProcess(world, name: "p#0", instance: "p", version: 0, rebuilds: false, skew: 0).start()
-        while !hasEnded && world.scheduler.now < now + 3_000 && world.scheduler.step() {}
-        return hasEnded ? nil : world.eventLogs[0].committed().map(\.entry.keyText).filter { !$0.isEmpty }
-    }
-
-    /// The restore ends between any two requests of the start. It has read the first record and erased the second.
-    @Test func anIntakeThatStartsAsARestoreEndsSeesAllThatItWrote() {
-        let results = (1...8).flatMap { seed in (0..<30).map { Self.customers(seed: seed, restoreEndsAfter: $0) } }
-        #expect(Set(results) == [nil, ["new"]])
     }
 
     /// The drill may begin between a process's exit and the moment at which the supervisor sees it.

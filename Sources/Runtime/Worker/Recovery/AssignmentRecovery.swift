@@ -87,6 +87,8 @@ struct AssignmentRecovery {
                 if case .refused = error { try checkUnchanged(index, journal, committed) }
                 throw error
             }
+            // A restore may have committed this journal after it was read, and before its marker was.
+            if result.point == .newGenesis { try checkUnchanged(index, journal, committed) }
             try attach(ledger, to: result)
             if let lost = result.rebuildReason { session.observe(.rebuilt(shard: index, lost: lost)) }
             session.observe(.recovered(shard: index, from: result.point, batches: result.shard.replayQueue.count))
