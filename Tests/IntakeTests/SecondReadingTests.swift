@@ -91,6 +91,17 @@ private struct Input {
         #expect(again.filter { $0.hasPrefix("a ") } == ["a \(second + 1)"])
     }
 
+    /// The last order was never read. Its producer was slow, so it is stamped like a record from before the erasure.
+    @Test func anUnreadOrderFromASlowProducerSurvivesAMove() throws {
+        let inputs = [Input("purchase", "b", at: 9), Input("erase", "a", at: 5)]
+        _ = try read(inputs)
+        erased.keepOffsets(in: [])
+        let again = try read(inputs + [Input("purchase", "a", at: 7)])
+        withKnownIssue("without offsets, only its timestamp can say whether a record preceded an erasure") {
+            #expect(again == ["b 9", "a 7"])
+        }
+    }
+
     /// The restore has found neither id, because the events that named them are lost.
     @Test func anErasureAfterTheBackupIsAnnouncedOnceForEveryID() throws {
         var link = Input("purchase", "a", at: 2)
