@@ -82,7 +82,7 @@ struct RestoreAudit {
                 choices.append(kept.union([mention]))
             }
         }
-        throw violations[0]
+        throw Violation(violations.map(\.text).joined(separator: "; or, if an overtaking record is kept, "))
     }
 
     /// `model` is the result of an uninterrupted run, or nil if `--rebuild` has given that up.

@@ -115,13 +115,18 @@ final class RestoreDrill {
         }
         cockpit?.isStopped = true
         (atBackup.isRebuilt, firstRecount) = (isRebuilt, restores.count)
+        var hasPlanned = false
         try repeatCommand("recount") { [self] command in
+            // A run whose last commit got no response has finished. The command never uses its file after that.
+            if hasPlanned && !world.published.isRestoring { return }
             faults.stopForRestore()
             // A recount knows what subscribers were told, so deleted inputs do not make it lossy.
             restores.append(RestoreAttempt(world, isBlind: false, isLossy: false))
             var ports = command
             if random.one(in: 2) { ports.onDeletion = { [self] in faults.startDaemons() } }
-            try ports.recount(from: file) { restores[restores.count - 1].lostIDs = world.customersOfDeletedRecords }
+            try ports.recount(from: file) {
+                (hasPlanned, restores[restores.count - 1].lostIDs) = (true, world.customersOfDeletedRecords)
+            }
         }
         world.imports.forEach(world.sendImport)
         cockpit?.isStopped = false

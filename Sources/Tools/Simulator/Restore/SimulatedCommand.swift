@@ -95,9 +95,7 @@ struct SimulatedCommand: RestoreCluster, RestorePorts {
         let manifest = try open().verify()
         if let omission = manifest.stateOmissions.first { throw TextFailure(text: omission) }
         if manifest.partitions == 0 { throw TextFailure(text: "there is no state") }
-        var published = PublishedState(group: World.group)
-        for record in world.versionsRecords { published.add(record) }
-        let version = world.versions[process.version]
+        let (version, published) = (world.versions[process.version], world.published)
         let edited = try options.editing?.inForce(published).compiled ?? (version: version, rules: version.ruleset())
         var options = options
         options.acceptsLoss = false
@@ -123,7 +121,11 @@ struct SimulatedCommand: RestoreCluster, RestorePorts {
         let marker = RestoreMarker.record(group: World.group, isSet: true)
         try writer.add(CopiedRecord(key: marker.key, value: marker.value), to: topics.versions)
         try writer.commit()
-        try deleteTopics([topics.journal, topics.events, topics.intake, topics.relay])
+        // No daemon is started yet. Unlike a real one, it would join the group before it sees the marker, and a
+        // succession of them could keep the restore waiting for ever.
+        var quiet = self
+        quiet.onDeletion = {}
+        try quiet.deleteTopics([topics.journal, topics.events, topics.intake, topics.relay])
         var options = options
         options.isRecount = true
         let restore = try Restore(options, self, open: Self.opener(file))

@@ -16,6 +16,12 @@ extension World {
         cluster.committed(in: World.outputs.versions).compactMap(\.entry.versionsRecord)
     }
 
+    var published: PublishedState {
+        var published = PublishedState(group: World.group)
+        for record in versionsRecords { published.add(record) }
+        return published
+    }
+
     /// Appends a record without a transaction.
     func publish(_ record: VersionsRecord.Encoded) {
         let (key, value) = (cluster.arena.store(record.key), cluster.arena.store(record.value))
