@@ -61,6 +61,15 @@ import Testing
         #expect(outcome.passed, "make simulate SEED=\(seed): \(outcome.violations)")
     }
 
+    /// A restore keeps a link that the first reading dropped. That fills `identity.max_ids`, so a later link is refused,
+    /// while the erasures of the first reading stay. If a change reshuffles this run, find such a seed again.
+    @Test func aKeptLinkChangesNoOtherLink() {
+        let outcome = Simulation.run(850_009_214)
+        withKnownIssue("the erased list does not note the links that it has dropped") {
+            #expect(outcome.passed, "\(outcome.violations)")
+        }
+    }
+
     /// A fault or code path that never occurs in a run is not tested, so check that each one occurs.
     @Test func everyKindOfFaultOccurs() {
         var all = Statistics()
