@@ -30,7 +30,7 @@ import Testing
     }
 
     /// Seeds with rebuilds from a state that has a removed input, and after a start that found no trace of the shard.
-    @Test(arguments: [5_439, 5_524, 5_453] as [UInt64]) func rebuildRegressionSeedsStillPass(seed: UInt64) {
+    @Test(arguments: [5_439, 5_524, 5_628] as [UInt64]) func rebuildRegressionSeedsStillPass(seed: UInt64) {
         let outcome = Simulation.run(seed)
         #expect(outcome.passed && outcome.statistics.rebuilds > 0, "make simulate SEED=\(seed): \(outcome.violations)")
     }
