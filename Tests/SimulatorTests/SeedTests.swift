@@ -61,10 +61,11 @@ import Testing
         #expect(outcome.passed, "make simulate SEED=\(seed): \(outcome.violations)")
     }
 
-    /// A restore keeps a link that the first reading dropped. That fills `identity.max_ids`, so a later link is refused,
-    /// while the erasures of the first reading stay. If a change reshuffles this run, find such a seed again.
-    @Test func aKeptLinkChangesNoOtherLink() {
-        let outcome = Simulation.run(850_009_214)
+    /// A restore keeps a link that the first reading dropped, while the erasures of the first reading stay. In the first
+    /// seed, that link fills `identity.max_ids`, so a later one is refused. In the second, it outlasts a repeated
+    /// erasure. If a change reshuffles these runs, find such seeds again.
+    @Test(arguments: [850_009_214, 860_000_365] as [UInt64]) func aKeptLinkChangesNothingElse(seed: UInt64) {
+        let outcome = Simulation.run(seed)
         withKnownIssue("the erased list does not note the links that it has dropped") {
             #expect(outcome.passed, "\(outcome.violations)")
         }
