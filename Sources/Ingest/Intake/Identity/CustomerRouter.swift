@@ -332,8 +332,7 @@ package final class CustomerRouter {
     /// The caller must have noted its decision if the record was first read later.
     func mayPrecede(_ erasure: ErasedList.Erasure) -> Bool {
         guard let position, erasure.offsets[position.topic] == nil else { return precedes(erasure) }
-        return precedes(erasure)
-            || position.timestamp > CivilTime.millisecondsPerDay && position.timestamp <= erasure.latestRead ?? .min
+        return precedes(erasure) || erasure.hadRead(position.timestamp)
     }
 
     /// Returns true if an erasure covers an event of the current record.
@@ -342,7 +341,7 @@ package final class CustomerRouter {
         if erasure.drops(at: time, isOrder: isOrder) { return true }
         guard let position else { return false }
         let hasOffsets = erasure.offsets[position.topic] != nil
-        guard position.timestamp > CivilTime.millisecondsPerDay, position.timestamp <= erasure.latestRead ?? .min else {
+        guard erasure.hadRead(position.timestamp) else {
             return precedes(erasure) && (hasOffsets || time < erasure.returnedAt ?? .max)
         }
         // Only its offset shows that such a record followed the erasure, so that is noted before a move changes it.

@@ -27,6 +27,12 @@ package struct ErasedList: Sendable {
             time <= cutoff || !isOrder && time < returnedAt ?? .max
         }
 
+        /// Returns true if a record with this Kafka timestamp or a later one had been read by the erasure. A timestamp
+        /// on the first day of 1970 is no real time, and says nothing.
+        func hadRead(_ timestamp: Int64) -> Bool {
+            timestamp > CivilTime.millisecondsPerDay && timestamp <= latestRead ?? .min
+        }
+
         /// All stored data and output events for the id must be deleted up to this time. There is no limit unless the
         /// customer has returned. This time can be later than `cutoff`, because the erasure may have been carried out
         /// long after the cutoff.
