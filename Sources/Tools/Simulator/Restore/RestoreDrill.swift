@@ -272,8 +272,7 @@ final class RestoreDrill {
 
     /// Acts as `rfmd resume`.
     private func resume(mustBePaused: Bool) throws(Violation) {
-        var pause = ActionPause(group: World.group)
-        for record in world.versionsRecords { pause.add(record) }
+        let pause = world.published.pause
         if mustBePaused { restores[restores.count - 1].pausedUntil = world.scheduler.now }
         guard pause.isPaused else { return }
         world.publish(pause.confirmation)
