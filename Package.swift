@@ -122,7 +122,7 @@ let package = Package(
         library(
             "App/Offline",
             [
-                "Model", "Rules", "Engine", "Codec", "Intake", "Worker", "KafkaTransport", "SnapshotStore", "Registry",
+                "Model", "Rules", "Engine", "Codec", "Intake", "Worker", "SnapshotStore", "Registry",
                 "History", "Cockpit", "Settings", "Analysis", "TextIO", "Config",
             ]),
         library(

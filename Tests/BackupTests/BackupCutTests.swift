@@ -10,7 +10,7 @@ import Worker
 @testable import Intake
 
 /// Topics of one partition each, for a group without shards.
-private final class CutTopics: BackupLogReader {
+private final class CutTopics: WatermarkReader {
     let names = OutputTopics(ladders: [:], warnings: "w", deadLetters: "d", journal: "j", versions: "v")
     var records: [String: [(key: [UInt8], value: [UInt8]?)]] = [:]
     var firstOffsets: [String: Int64] = [:]

@@ -5,7 +5,6 @@ import Codec
 import Config
 import Daemon
 import Glibc
-import KafkaTransport
 import Model
 import Offline
 import Options
@@ -38,7 +37,7 @@ struct RecountCommand {
 
     private init(_ configuration: Configuration, _ invocation: Invocation) {
         (self.configuration, self.invocation) = (configuration, invocation)
-        client = ClientOptions(configuration, instance: "recount")
+        client = configuration.brokers(instance: "recount")
         outputs = configuration.outputs
     }
 

@@ -2,7 +2,6 @@
 import Config
 import Daemon
 import Glibc
-import KafkaTransport
 import Model
 import Offline
 import Settings

@@ -2,7 +2,6 @@
 import Codec
 import Config
 import Intake
-import KafkaTransport
 import Model
 import Offline
 import Rules
@@ -15,7 +14,7 @@ struct VersionsTopic {
 
     /// Returns nil if the topic does not exist. Only the daemon creates it, because it must be compacted.
     init?(_ configuration: Configuration) throws(TextFailure) {
-        let (client, name) = (ClientOptions(configuration, instance: "fit"), configuration.outputs.versions)
+        let (client, name) = (configuration.brokers(instance: "fit"), configuration.outputs.versions)
         if try client.ask(client.topics())[name] == nil { return nil }
         (self.client, self.name) = (client, name)
     }

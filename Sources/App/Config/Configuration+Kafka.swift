@@ -1,31 +1,38 @@
-// Derives client options, consumer groups and topic names from the configuration.
+// Derives the clients, consumer groups and topic names from the configuration.
 import KafkaTransport
 import Settings
 import TextIO
 import Worker
 
-extension ClientOptions {
-    /// Creates the client options for a command that runs alongside the daemon. `instance` distinguishes its clients
-    /// from the daemon's.
-    package init(_ configuration: Configuration, instance: String) {
-        let kafka = configuration.settings.kafka
-        self.init(
+extension Configuration {
+    /// Receives librdkafka's log lines, each with its syslog level and facility.
+    package typealias ClientLog = @Sendable (Int32, String, String) -> Void
+
+    /// Returns the way to the topics. `instance` tells a command's clients from the daemon's. Without `onLog`, the
+    /// clients print their errors.
+    package func brokers(instance: String, onLog: ClientLog? = nil) -> any Brokers {
+        let kafka = settings.kafka
+        var options = ClientOptions(
             bootstrap: kafka.bootstrap, group: kafka.group, instance: instance,
             properties: kafka.properties.map { ($0.name, $0.value.value) },
-            onLog: { level, _, text in if level <= 3 { printError("librdkafka: \(text)\n") } })
-        // Use the highest client limit, so that the topic's own limit decides whether a record is too large.
-        maxRecordBytes = ClientOptions.maxMessageBytes
+            onLog: onLog ?? { level, _, text in if level <= 3 { printError("librdkafka: \(text)\n") } })
+        options.maxRecordBytes = OutputMessage.maxBytes
+        return options
     }
 }
 
-extension Brokers {
-    /// Returns the intake's consumer group. It is separate, so that its rebalances do not disturb the workers.
-    package static func intakeGroup(_ group: String) -> String { "\(group)-intake" }
+extension KafkaSettings {
+    /// The intake's consumer group. It is separate, so that its rebalances do not disturb the workers.
+    package var intakeGroup: String { group + intakeGroupSuffix }
+}
 
+private let intakeGroupSuffix = "-intake"
+
+extension Brokers {
     /// The same brokers, as the intake's consumer group sees them.
     package var ofIntake: Self {
         var brokers = self
-        brokers.group = Self.intakeGroup(group)
+        brokers.group += intakeGroupSuffix
         return brokers
     }
 }

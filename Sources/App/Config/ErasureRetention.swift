@@ -2,7 +2,6 @@
 // `erasure.within` deadline.
 import Codec
 import Intake
-import KafkaTransport
 import Model
 import Settings
 import TextIO

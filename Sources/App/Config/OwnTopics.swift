@@ -2,7 +2,6 @@
 // journal, the rules versions topic, the intake's two topics, and the topics that `identity` and `erasure` need. The
 // journal records each committed batch. The intake is the mapping and repartition stage.
 import Codec
-import KafkaTransport
 import Model
 import Rules
 import Settings

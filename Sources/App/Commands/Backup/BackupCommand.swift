@@ -6,7 +6,6 @@ import Daemon
 import Disk
 import Glibc
 import Intake
-import KafkaTransport
 import Model
 import Offline
 import Options
@@ -14,8 +13,6 @@ import Settings
 import SnapshotStore
 import TextIO
 import Worker
-
-extension PartitionReader: BackupLogReader {}
 
 enum BackupCommand {
     /// A lenient backup has found nothing to save.
@@ -131,7 +128,7 @@ enum BackupCommand {
     /// Whether the daemon has left snapshots, but Kafka has no journal.
     private static func hasLostJournal(_ configuration: Configuration) throws -> Bool {
         guard SnapshotFolders(configuration.settings).current?.newest.isDaemonsWork == true else { return false }
-        let client = ClientOptions(configuration, instance: "backup")
+        let client = configuration.brokers(instance: "backup")
         return try !client.ask(client.hasJournal(configuration.outputs))
     }
 
@@ -150,7 +147,7 @@ enum BackupCommand {
 
     static func writeFromKafka(_ path: String, _ configuration: Configuration, isLenient: Bool) throws -> BackupManifest
     {
-        let client = ClientOptions(configuration, instance: "backup")
+        let client = configuration.brokers(instance: "backup")
         // What has gone into a pipe cannot be taken back.
         var attempts = StreamFile.isStream(path) ? 1 : 5
         while true {
@@ -182,7 +179,7 @@ enum BackupCommand {
     }
 
     private static func cut(
-        _ configuration: Configuration, _ client: ClientOptions, to writer: BackupWriter, isLenient: Bool
+        _ configuration: Configuration, _ client: any Brokers, to writer: BackupWriter, isLenient: Bool
     ) throws(TransportFailure) {
         let (topics, snapshots, admin) = (configuration.outputs, configuration.settings.snapshots, try client.admin())
         let partitions = try admin.topics()

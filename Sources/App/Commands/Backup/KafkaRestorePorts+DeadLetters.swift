@@ -3,7 +3,6 @@
 import Backup
 import Codec
 import Config
-import KafkaTransport
 import Model
 import TextIO
 import Worker

@@ -5,7 +5,6 @@ import Daemon
 import Delivery
 import Glibc
 import Intake
-import KafkaTransport
 import Model
 import Settings
 import SnapshotStore
@@ -16,14 +15,14 @@ final class KafkaRestorePorts: RestoreCluster, RestorePorts {
     let id: String
     let clock = TrustedClock()
     let deletion: StateDeletion
-    private let admin: KafkaAdmin
-    private var partitionReader: PartitionReader
+    private let admin: any TopicAdmin
+    private var partitionReader: any TopicReader
     var configuration: Configuration { deletion.configuration }
     var folder: String { configuration.settings.snapshots.folder.value }
     private var keptPath: String { deletion.keptPath(of: "restore") }
 
     init(_ configuration: Configuration) throws(TransportFailure) {
-        let client = ClientOptions(configuration, instance: "restore")
+        let client = configuration.brokers(instance: "restore")
         deletion = StateDeletion(configuration: configuration, client: client)
         admin = try client.admin()
         id = try admin.clusterID()

@@ -5,7 +5,6 @@ import Codec
 import Config
 import Engine
 import Intake
-import KafkaTransport
 import Model
 import Offline
 import Rules

@@ -3,7 +3,6 @@ import Backup
 import Codec
 import Config
 import Daemon
-import KafkaTransport
 import Model
 import Offline
 import Settings
@@ -37,7 +36,7 @@ struct RecountInputs {
         let found = SnapshotFolders(configuration.settings).current
         snapshotTime = found?.newest.time
         outlivesInputs = found?.newest.genesis.outlivesInputs == true
-        let client = ClientOptions(configuration, instance: "recount")
+        let client = configuration.brokers(instance: "recount")
         hasState = try client.ask(client.hasJournal(configuration.outputs)) || found != nil
         var read = try Self.progress(found, live)
         let events = live.outputs.events

@@ -4,7 +4,6 @@ import Codec
 import Config
 import Daemon
 import Glibc
-import KafkaTransport
 import Model
 import Offline
 import Options
@@ -21,7 +20,7 @@ enum RestoreCommand {
             throw invocation.usageError("--from must be earliest, latest, or a time such as 2026-03-01T08:00:00Z")
         }
         func connect(_ configuration: Configuration) throws -> KafkaRestorePorts {
-            try ClientOptions(configuration, instance: "restore").ask(KafkaRestorePorts(configuration))
+            try configuration.brokers(instance: "restore").ask(KafkaRestorePorts(configuration))
         }
         let snapshots = try RestoreSource.Snapshots(invocation)
         let configuration = try invocation.configuration()

@@ -3,7 +3,6 @@
 import Backup
 import Config
 import Daemon
-import KafkaTransport
 import Model
 import Settings
 import TextIO
@@ -51,7 +50,7 @@ struct RestorePlanText {
     private var steps: [String] {
         let client = ports.deletion.client
         var steps = [
-            "\(plan.replacesState ? "REPLACE the" : "Create the") state of the group '\(client.group)' at \(client.bootstrap)"
+            "\(plan.replacesState ? "REPLACE the" : "Create the") state of the group '\(client.group)' at \(client.address)"
                 + (isElsewhere ? ", which is another cluster." : "."),
             "Put the customers into \(plan.partitions.counted("partition")), with snapshots in \(ports.folder).",
         ]

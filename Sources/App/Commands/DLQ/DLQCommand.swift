@@ -3,7 +3,6 @@ import Codec
 import Config
 import Daemon
 import Intake
-import KafkaTransport
 import Model
 import Offline
 import Options
@@ -63,7 +62,7 @@ struct DLQCommand {
                 "--reason: '\(reason)' is not one of \(RejectionReason.allCases.map(\.name).joined(separator: ", "))")
         }
         let configuration = try invocation.configuration()
-        let client = ClientOptions(configuration, instance: "dlq")
+        let client = configuration.brokers(instance: "dlq")
         let command = DLQCommand(configuration: configuration, invocation: invocation, ids: ids, client: client)
         if action == "replay", let input = invocation.value("input"), !command.isInput(input) {
             throw invocation.misuse("--input: '\(input)' is not a configured input")
@@ -212,7 +211,7 @@ struct DLQCommand {
         let isDryRun = invocation.flags.contains("dry-run")
         let known = configuration.topicsRead
         let erased = try erasedDeadLetters()
-        let producer: TransactionalProducer?
+        let producer: (any TransactionSink)?
         do throws(TransportFailure) { producer = isDryRun ? nil : try DeadLetterReplay.makeProducer(client) } catch {
             throw failure(error)
         }

@@ -1,7 +1,6 @@
 // Reads the dead-letter topic, which holds dead letters and the markers that replays and recounts write. A replay
 // resends a dead letter to its input. A recount (`rfmd recount`) deletes all state, so that the inputs are read again.
 import Codec
-import KafkaTransport
 import Offline
 import Worker
 
@@ -89,9 +88,9 @@ final class DeadLetterQueue {
     static let replayedHeader = DeadLetter.headerPrefix + "replayed"
 
     let topic: String
-    private let reader: PartitionReader
+    private let reader: any TopicReader
     /// A second reader, for looking up individual records while `reader` is scanning dead letters.
-    private let lookupReader: PartitionReader
+    private let lookupReader: any TopicReader
     /// The end offset of each partition.
     private var endOffsets: [Int64] = []
     private(set) var replayed: Set<DeadLetterID> = []
@@ -186,7 +185,7 @@ final class DeadLetterQueue {
     }
 
     private func read(
-        _ reader: PartitionReader, _ partition: TopicPartition, from: Int64, end: Int64,
+        _ reader: any TopicReader, _ partition: TopicPartition, from: Int64, end: Int64,
         _ body: (CopiedRecord) throws(TransportFailure) -> Void
     ) throws(TransportFailure) {
         try reader.scan(

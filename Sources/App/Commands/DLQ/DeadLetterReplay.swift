@@ -5,7 +5,6 @@
 // killed or two replays run concurrently (docs/development/decisions/0014).
 import Codec
 import Intake
-import KafkaTransport
 import Model
 import Worker
 
@@ -27,7 +26,7 @@ final class DeadLetterReplay {
     private static let maxDeadLetters = 1_000
     private static let maxBytes = 8 << 20
 
-    private let producer: TransactionalProducer?
+    private let producer: (any TransactionSink)?
     private let queue: DeadLetterQueue
     /// The partition count of each input topic.
     private let inputs: [String: Int32]
@@ -49,7 +48,7 @@ final class DeadLetterReplay {
     /// `queue` must be opened after `producer` is initialised, so that it sees every marker that an earlier replay
     /// committed. Without a producer this is a dry run, which counts dead letters as if they were sent.
     init(
-        _ producer: TransactionalProducer?, _ queue: DeadLetterQueue, inputs: [String: Int32], sources: [String],
+        _ producer: (any TransactionSink)?, _ queue: DeadLetterQueue, inputs: [String: Int32], sources: [String],
         events: (topic: String, replacement: String), erased: ErasedDeadLetters, isForced: Bool,
         onSkip: @escaping (StoredDeadLetter, Skipped) -> Void
     ) {
@@ -65,7 +64,7 @@ final class DeadLetterReplay {
 
     /// Creates this group's replay producer. Doing so fences any earlier replay so that it can no longer commit.
     static func makeProducer(_ client: any Brokers, name: String = "dlq") throws(TransportFailure)
-        -> TransactionalProducer
+        -> any TransactionSink
     {
         let producer = try client.transactionalProducer(name: name, messageBytes: DeadLetterReplay.messageBytes)
         var until = TrustedClock.monotonic() + DeadLetterReplay.timeoutMilliseconds
@@ -79,7 +78,7 @@ final class DeadLetterReplay {
     }
 
     /// Use the highest client limit, so that the topic's own limit decides whether a record is too large.
-    private static let messageBytes = ClientOptions.maxMessageBytes
+    private static let messageBytes = OutputMessage.maxBytes
     /// How long to wait for the brokers, in milliseconds.
     private static let timeoutMilliseconds: Int64 = 30_000
 
@@ -179,7 +178,7 @@ final class DeadLetterReplay {
     /// Commits the dead letters in one transaction, retrying if needed. Returns false if a broker rejects one as too
     /// large.
     private func commitWithRetries(
-        _ deadLetters: [(deadLetter: StoredDeadLetter, record: CopiedRecord)], _ producer: TransactionalProducer
+        _ deadLetters: [(deadLetter: StoredDeadLetter, record: CopiedRecord)], _ producer: any TransactionSink
     ) throws(TransportFailure) -> Bool {
         var records: [(TopicPartition, CopiedRecord)] = []
         for (deadLetter, record) in deadLetters {

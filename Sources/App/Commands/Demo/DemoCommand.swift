@@ -247,7 +247,7 @@ final class DemoCommand {
             })
         if let fitFailure { throw fitFailure }
         if shop.sent.events == 0 { return 0 }
-        let reader: PartitionReader
+        let reader: any TopicReader
         do throws(TransportFailure) { reader = try client.reader("lag") } catch {
             throw TextFailure(text: error.text)
         }
@@ -264,7 +264,7 @@ final class DemoCommand {
 
     /// Returns the number of input records that have not been applied in a committed batch. For each partition, this is
     /// the input's end offset minus the offset in the last journal record.
-    private static func lag(_ reader: PartitionReader, _ shop: DemoShop, _ outputs: OutputTopics)
+    private static func lag(_ reader: any TopicReader, _ shop: DemoShop, _ outputs: OutputTopics)
         throws(TransportFailure) -> Int64
     {
         var lag: Int64 = 0

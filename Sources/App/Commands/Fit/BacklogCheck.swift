@@ -3,7 +3,6 @@
 import Codec
 import Config
 import Intake
-import KafkaTransport
 import Model
 import Offline
 import Worker
@@ -14,7 +13,7 @@ enum BacklogCheck {
 
     /// Returns a partition that still has unprocessed records after the timeout, or nil if the daemon has caught up.
     static func partition(_ configuration: Configuration) throws(TextFailure) -> TopicPartition? {
-        let client = ClientOptions(configuration, instance: "fit")
+        let client = configuration.brokers(instance: "fit")
         // Check the intake (the mapping and repartition stage) first, because its output is one of the topics checked
         // next.
         if let source = try partition(of: configuration.sources.map(\.topic), client.ofIntake) { return source }
@@ -37,7 +36,7 @@ enum BacklogCheck {
     /// Returns true if the offset range contains a record. Lag alone does not prove that it does: an idle group does
     /// not commit past transaction markers, and offsets may also belong to aborted or deleted records.
     private static func hasRecord(
-        _ partition: TopicPartition, _ offsets: Range<Int64>, _ reader: PartitionReader
+        _ partition: TopicPartition, _ offsets: Range<Int64>, _ reader: any TopicReader
     ) throws(TransportFailure) -> Bool {
         var isFound = false
         let noProgress: () throws(TransportFailure) -> Void = {}

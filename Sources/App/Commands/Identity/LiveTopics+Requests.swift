@@ -1,7 +1,6 @@
 // Sends merge and erase requests to the daemon's intake, and finds those that it rejected.
 import Codec
 import Delivery
-import KafkaTransport
 import Model
 import Offline
 import TextIO
@@ -40,7 +39,8 @@ extension LiveTopics {
         let event = "{\"type\":\"\(type)\",\"event_id\":\"\(token)\",\"customer_id\":\(id.quotedJSON),\(members)}"
         let deadLetterEnds = try ranges(of: outputs.deadLetters).map(\.end)
         let record = (Array(id.utf8), Array(event.utf8))
-        try brokers.ask(brokers.write([record], to: outputs.requests, header: (LiveTopics.tokenHeader, token)))
+        try brokers.ask(
+            brokers.write([record], to: outputs.requests, headers: [RecordHeader(LiveTopics.tokenHeader, token)]))
         try awaitIntake(until: try ranges(of: outputs.requests).first?.end ?? 0)
         var rejected: StoredDeadLetter?
         try forEachRecord(of: outputs.deadLetters, from: deadLetterEnds) { raw, partition in

@@ -4,7 +4,6 @@ import Codec
 import Config
 import Delivery
 import Intake
-import KafkaTransport
 import Model
 import Offline
 import Options
@@ -135,7 +134,7 @@ struct RecountLosses {
             let members = "\"customer_id\":\(merge.id.quotedJSON),\"into\":\(merge.into.quotedJSON)"
             return (Array(merge.id.utf8), Array("{\"type\":\"merge\",\"event_id\":\"rfmd-recount\",\(members)}".utf8))
         }
-        try client.write(requests, to: topic, header: ("rfm-backfill", "true"))
+        try client.write(requests, to: topic, headers: [RecordHeader("rfm-backfill", "true")])
         try client.admin().deleteRecords(before: [(partition, end)])
         printOut("kept: \(keptMerges.count.counted("merge"))\n")
         for merge in keptMerges { printOut("  \(merge.id.quotedJSON) into \(merge.into.quotedJSON)\n") }

@@ -11,7 +11,6 @@
 import Codec
 import Config
 import Glibc
-import KafkaTransport
 import Model
 import Offline
 import TextIO
@@ -26,7 +25,7 @@ struct FitAdoption {
     private static let noticeMilliseconds: Int64 = 5_000
 
     init(_ configuration: Configuration) {
-        (client, topics) = (ClientOptions(configuration, instance: "import"), configuration.outputs)
+        (client, topics) = (configuration.brokers(instance: "import"), configuration.outputs)
     }
 
     /// Returns once the fit has been adopted, and throws on timeout. Call it after the fit has been published.
@@ -70,7 +69,7 @@ struct FitAdoption {
         }
     }
 
-    private func allShardsHaveAFit(_ reader: PartitionReader, until deadline: Int64) throws(TransportFailure) -> Bool {
+    private func allShardsHaveAFit(_ reader: any TopicReader, until deadline: Int64) throws(TransportFailure) -> Bool {
         // A read waits for open transactions, so it needs a time limit of its own.
         let progress: () throws(TransportFailure) -> Void = { () throws(TransportFailure) in
             if TrustedClock.monotonic() > deadline + FitAdoption.noticeMilliseconds {

@@ -4,7 +4,6 @@
 import Config
 import Import
 import Intake
-import KafkaTransport
 import Model
 import Worker
 
@@ -52,7 +51,7 @@ struct ImportOwnerRegistration {
                 count += 1
                 value.removeAll()
                 value.append(contentsOf: ownerRecord.value)
-                try producer.send(to: partition, key: ownerRecord.key, value: value.bytes, header: nil, timestamp: nil)
+                try producer.send(to: partition, key: ownerRecord.key, value: value.bytes, headers: [], timestamp: nil)
             }
             if count == 0 { return true }
             try producer.flush()

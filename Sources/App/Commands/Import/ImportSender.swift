@@ -6,7 +6,6 @@ import Codec
 import Config
 import Import
 import Intake
-import KafkaTransport
 import Model
 import Offline
 import Options
@@ -24,7 +23,7 @@ struct ImportSender {
 
     init(_ configuration: Configuration, _ invocation: Invocation) {
         (self.configuration, self.invocation) = (configuration, invocation)
-        client = ClientOptions(configuration, instance: "import")
+        client = configuration.brokers(instance: "import")
     }
 
     /// Sends all events. Status messages are passed to `report`.
@@ -155,7 +154,7 @@ struct ImportSender {
         // All inputs must have the same number of partitions.
         let partitions = configuration.version.mappings.compactMap { live.counts[$0.topic] }.first
         return
-            "Create it, and run the same command again:\n  kafka-topics.sh --bootstrap-server \(client.bootstrap.commandLineWord) "
+            "Create it, and run the same command again:\n  kafka-topics.sh --bootstrap-server \(client.address.commandLineWord) "
             + "--create --topic \(topic.commandLineWord)\(partitions.map { " --partitions \($0)" } ?? "")"
     }
 
@@ -176,7 +175,10 @@ struct ImportSender {
             let timestamp = topic == configuration.outputs.events ? event.time : nil
             try producer.send(
                 to: TopicPartition(topic: topic, partition: index), key: key, value: event.json,
-                header: ("rfm-backfill", event.isAlreadyKnown ? "told" : "true"), flag: SourceRecord.importHeader,
+                headers: [
+                    RecordHeader("rfm-backfill", event.isAlreadyKnown ? "told" : "true"),
+                    RecordHeader(SourceRecord.importHeader, "true"),
+                ],
                 timestamp: timestamp)
             count += 1
         }

@@ -2,7 +2,6 @@
 // order ids as the imported files, and detects which partitioner their producers use.
 import Codec
 import Import
-import KafkaTransport
 import Model
 import Offline
 import Worker

@@ -2,7 +2,6 @@
 import Config
 import Daemon
 import Glibc
-import KafkaTransport
 import Model
 import Offline
 import Settings
@@ -45,7 +44,7 @@ struct TopicSample {
                 text: "cannot connect to \(brokers): \(reason). Check the address, or omit --brokers to write the "
                     + "file without contacting a broker.")
         }
-        let client = ClientOptions(configuration, instance: "init")
+        let client = configuration.brokers(instance: "init")
         let hint: String
         do throws(TransportFailure) {
             let admin = try client.admin()
@@ -75,7 +74,7 @@ struct TopicSample {
     }
 
     /// Creates a topic with unlimited retention, so that the state can always be recomputed from it.
-    private static func create(_ topic: String, _ admin: KafkaAdmin) throws(TransportFailure) {
+    private static func create(_ topic: String, _ admin: any TopicAdmin) throws(TransportFailure) {
         let specification = TopicSpecification(
             name: topic, partitions: TopicPreparation.defaultPartitions,
             configuration: [("cleanup.policy", "delete"), ("retention.ms", "-1")])

@@ -4,7 +4,6 @@ import Codec
 import Config
 import Daemon
 import Delivery
-import KafkaTransport
 import Offline
 import Settings
 import TextIO
@@ -77,7 +76,7 @@ struct KafkaRequirements {
         add(["Create", "Write", "DescribeConfigs"], "topic", ownTopics)
         add(["Read"], "topic", [outputs.journal, outputs.versions] + intakeTopics + erased + profiles)
         add(["Delete"], "topic", [outputs.journal] + (configuration.erasure == nil ? [] : [outputs.events]))
-        add(["Read"], "group", [kafka.group] + (topics.hasIntake ? [ClientOptions.intakeGroup(kafka.group)] : []))
+        add(["Read"], "group", [kafka.group] + (topics.hasIntake ? [kafka.intakeGroup] : []))
         add(["Write"], "transactional-id", ["\(kafka.group)/"], "--resource-pattern-type prefixed")
         commands += KafkaRequirements.wrapped(["acls", "--operation DescribeConfigs", "--cluster", "  # optional"])
         var recorded = HistorySetup.eventTopics(configuration) + [outputs.deadLetters]

@@ -3,7 +3,6 @@
 import Config
 import Daemon
 import Glibc
-import KafkaTransport
 import Model
 import Offline
 import Settings
@@ -31,8 +30,8 @@ enum StartCheck {
         let kafka = configuration.settings.kafka
         if !kafka.unreadCredentials.isEmpty { return .unavailable("only the service can read the credentials") }
         if let reason = BrokerProbe.failure(kafka.bootstrap) { return .unavailable("\(kafka.bootstrap): \(reason)") }
-        let client = ClientOptions(configuration, instance: "validate")
-        let admin: KafkaAdmin
+        let client = configuration.brokers(instance: "validate")
+        let admin: any TopicAdmin
         do throws(TransportFailure) { admin = try client.admin() } catch {
             return .unavailable(client.failure(error).text)
         }

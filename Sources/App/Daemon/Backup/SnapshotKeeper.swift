@@ -5,7 +5,6 @@ import Config
 import Disk
 import Feed
 import Glibc
-import KafkaTransport
 import Model
 import Settings
 import Telemetry

@@ -7,14 +7,13 @@ import Config
 import Feed
 import Glibc
 import History
-import KafkaTransport
 import Settings
 import Telemetry
 import Worker
 
 final class AlertPublisher: Sendable {
     private let cockpit: Cockpit
-    private let client: ClientOptions
+    private let client: any Brokers
     private let topic: String
     private let path: String
     private let hasLoadedFits: @Sendable () -> Bool
@@ -41,7 +40,7 @@ final class AlertPublisher: Sendable {
         hasLoadedFits: @escaping @Sendable () -> Bool
     ) {
         (self.cockpit, self.logger, self.hasLoadedFits) = (cockpit, logger, hasLoadedFits)
-        client = ClientOptions(configuration, instance: "\(configuration.instance)-alerts")
+        client = configuration.brokers(instance: "\(configuration.instance)-alerts")
         topic = configuration.outputs.alerts
         path = "\(configuration.settings.cockpit.folder.value)/alerts.db"
         thread.start("alerts") { [self] in run() }
@@ -124,8 +123,8 @@ final class AlertPublisher: Sendable {
     /// Publishes one record at a time, so that a crash can duplicate only the last record.
     private func publish(_ store: AlertStore) throws {
         while thread.shouldRun, let record = try store.oldestUnconfirmed() {
-            let header = ("content-type", "application/cloudevents+json; charset=UTF-8")
-            try client.write([(Array(record.key.utf8), record.value)], to: topic, header: header)
+            let header = RecordHeader("content-type", "application/cloudevents+json; charset=UTF-8")
+            try client.write([(Array(record.key.utf8), record.value)], to: topic, headers: [header])
             try store.confirmOldest()
         }
     }

@@ -3,7 +3,6 @@ import Cockpit
 import Codec
 import Config
 import Delivery
-import KafkaTransport
 import Model
 import Settings
 import Synchronization

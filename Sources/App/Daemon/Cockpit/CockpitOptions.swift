@@ -2,7 +2,6 @@
 import Cockpit
 import Codec
 import Config
-import KafkaTransport
 import Model
 import Settings
 import Worker
@@ -11,7 +10,7 @@ extension Cockpit.Options {
     package init(_ configuration: Configuration) {
         let settings = configuration.settings.cockpit
         self.init(customerLink: settings.customerLink?.value, followUp: settings.followUp?.value) { ladders in
-            let client = ClientOptions(configuration, instance: "\(configuration.instance)-cockpit")
+            let client = configuration.brokers(instance: "\(configuration.instance)-cockpit")
             do throws(TransportFailure) {
                 return .success(try client.endOffsets(of: configuration.outputs, ladders))
             } catch { return .failure(.init(text: error.text)) }

@@ -7,7 +7,6 @@ import Config
 import Glibc
 import HTTPServer
 import History
-import KafkaTransport
 import Model
 import Rules
 import Settings
@@ -54,7 +53,7 @@ package final class CockpitService {
         options.daemonReport = { monitor.report }
         options.senderStatus = senderStatus
         let fits = FitCatalog()
-        let client = ClientOptions(configuration, instance: "\(configuration.instance)-cockpit")
+        let client = configuration.brokers(instance: "\(configuration.instance)-cockpit")
         let live = LiveConfiguration(configuration)
         editor = settings.allowsEditing ? CockpitEditor(live, fits, client, logger) : nil
         options.editor = editor

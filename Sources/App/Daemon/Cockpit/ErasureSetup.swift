@@ -6,7 +6,6 @@ import Config
 import Glibc
 import History
 import Intake
-import KafkaTransport
 import Settings
 import Telemetry
 import Worker
@@ -20,8 +19,8 @@ extension StoreEraser {
                 .warning, .cockpitErasureStalled, "erased customers are not being removed from the cockpit's files",
                 [("reason", reason)], id: "erasure \(reason)")
         }
-        var client = ClientOptions(configuration, instance: "\(configuration.instance)-erased")
-        client.onLog = FollowerLog(logger: logger).librdkafkaHandler
+        let client = configuration.brokers(
+            instance: "\(configuration.instance)-erased", onLog: FollowerLog(logger: logger).librdkafkaHandler)
         let erased = ErasedIDs(
             topic: configuration.outputs.erased, zone: configuration.version.zone,
             reader: { [client] () throws(TransportFailure) in try client.reader() })

@@ -3,14 +3,13 @@
 // committed batch.
 import Config
 import Glibc
-import KafkaTransport
 import Settings
 import SnapshotStore
 import Worker
 
 struct FollowerSetup {
     let configuration: Configuration
-    let client: ClientOptions
+    let client: any Brokers
     /// The folder for replay mismatch reports.
     let reportFolder: String
     let observe: @Sendable (FollowerEvent) -> Void
@@ -23,8 +22,7 @@ struct FollowerSetup {
         let storage = try FileSnapshotStorage(
             following: configuration.settings.snapshots.folder.value, diagnosticsFolder: reportFolder)
         // The daemon may later get an intake, the stage that maps source records and repartitions them by customer.
-        let progress = IntakeProgressReader(client, topic: topics.intake, isDormant: configuration.sources.isEmpty)
-        let intake = IntakeInput(topic: topics.events, progressReader: progress)
+        let intake = client.watchIntake(topics, isDormant: configuration.sources.isEmpty)
         let threads = min(Int32(max(1, sysconf(Int32(_SC_NPROCESSORS_ONLN)))), count)
         return (0..<threads).map { [client, observe] number in
             var options = FollowerOptions(

@@ -2,7 +2,6 @@
 // daemon has created the journal, the topic of committed batches that they replay.
 import Cockpit
 import Config
-import KafkaTransport
 import Worker
 
 package final class FollowerStarter {
@@ -16,8 +15,7 @@ package final class FollowerStarter {
     private static let retryIntervalMilliseconds: Int64 = 1_000
 
     package init(_ configuration: Configuration, reportFolder: String, _ log: FollowerLog) {
-        var client = ClientOptions(configuration, instance: "\(configuration.instance)-cockpit")
-        client.onLog = log.librdkafkaHandler
+        let client = configuration.brokers(instance: "\(configuration.instance)-cockpit", onLog: log.librdkafkaHandler)
         setup = FollowerSetup(
             configuration: configuration, client: client, reportFolder: reportFolder, observe: { log.observe($0) })
         partitionCounter = TopicPartitionCounter(client)

@@ -1,7 +1,6 @@
 // Fetches the end offsets of the output topics. A downstream system can load a full customer export, and then use these
 // offsets to consume the events that follow it.
 import Cockpit
-import KafkaTransport
 import Rules
 import Worker
 

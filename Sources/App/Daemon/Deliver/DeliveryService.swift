@@ -5,7 +5,6 @@ import Delivery
 import Feed
 import History
 import Intake
-import KafkaTransport
 import Model
 import Settings
 import Synchronization
@@ -36,7 +35,7 @@ package final class DeliveryService: Sendable {
     }
 
     private let folder: String
-    private let client: ClientOptions
+    private let client: any Brokers
     private let logger: Logger
     private let lock: SenderLock
     /// The values of the keys that are read only at start-up.
@@ -68,8 +67,8 @@ package final class DeliveryService: Sendable {
         let folder = configuration.settings.deliver.folder.value
         self.folder = folder
         lock = try SenderLock(folder)
-        var client = ClientOptions(configuration, instance: "\(configuration.instance)-deliver")
-        client.onLog = FollowerLog(logger: logger).librdkafkaHandler
+        let client = configuration.brokers(
+            instance: "\(configuration.instance)-deliver", onLog: FollowerLog(logger: logger).librdkafkaHandler)
         (self.client, self.logger) = (client, logger)
         startupKeys = DeliveryService.startupKeys(configuration)
         watch = configuration.erasure.map { ErasureWatch($0, folder: folder, logger) }

@@ -4,7 +4,6 @@ import Delivery
 import Feed
 import History
 import Intake
-import KafkaTransport
 import Synchronization
 import Telemetry
 import Worker
@@ -30,7 +29,7 @@ final class ErasureWatch: Sendable {
     var known: KnownErasures { state.withLock { $0 } }
 
     /// Starts two threads, so that a large sweep does not delay updates to the list of erased ids.
-    func start(_ client: ClientOptions, topic: String) {
+    func start(_ client: any Brokers, topic: String) {
         follower.start("erased") { [self] in follow(client, topic: topic) }
         sweeper.start("sweeper") { [self] in
             var (revision, sweptAt) = (0, Int64(0))
@@ -50,7 +49,7 @@ final class ErasureWatch: Sendable {
     /// in progress, this method does nothing and returns false.
     func setActiveDestinations(_ names: Set<String>) -> Bool { running.withLockIfAvailable { $0 = names } != nil }
 
-    private func follow(_ client: ClientOptions, topic: String) {
+    private func follow(_ client: any Brokers, topic: String) {
         var erased = ErasedTopic(topic)
         let reader = ReconnectingReader { () throws(TransportFailure) in try client.reader("erased") }
         follower.repeatUntilStopped(pause: ErasureWatch.pollInterval) {

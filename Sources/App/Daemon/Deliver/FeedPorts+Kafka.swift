@@ -2,13 +2,12 @@
 // stores.
 import Config
 import Feed
-import KafkaTransport
 import Telemetry
 import Worker
 
 extension FeedPorts {
     /// A destination checks its ranges regularly, so it keeps their connections. They end at the last stable offset.
-    init(_ client: ClientOptions, destination: String) {
+    init(_ client: any Brokers, destination: String) {
         let (clock, counter) = (TrustedClock(), TopicPartitionCounter(client))
         let reader = ReconnectingReader { () throws(TransportFailure) in
             try client.reader("\(destination)-ranges", endsAtLastStableOffset: true)
@@ -25,8 +24,8 @@ extension FeedPorts {
     /// A feed of the cockpit checks its ranges only when it starts. They end at the high watermark. `counts` has the
     /// partition count of each topic. Without it, the feed asks the brokers.
     init(_ configuration: Configuration, cockpitFeed: String, _ logger: Logger, counts: [String: Int32]? = nil) {
-        var options = ClientOptions(configuration, instance: "\(configuration.instance)-\(cockpitFeed)")
-        options.onLog = FollowerLog(logger: logger).librdkafkaHandler
+        let options = configuration.brokers(
+            instance: "\(configuration.instance)-\(cockpitFeed)", onLog: FollowerLog(logger: logger).librdkafkaHandler)
         let (client, name, clock, counter) = (options, options.instance, TrustedClock(), TopicPartitionCounter(options))
         self.init(
             source: { try client.consumer(name: name, prefetch: .init(followedPartitions: $0), clock: clock) },

@@ -4,7 +4,6 @@ import Delivery
 import Feed
 import Glibc
 import History
-import KafkaTransport
 import Settings
 import Synchronization
 import Telemetry
@@ -15,7 +14,7 @@ final class OrphanWatch: Sendable {
     private let actionsTopic: String
     private let allowsEditing: Bool
     private let hasErasure: Bool
-    private let client: ClientOptions
+    private let client: any Brokers
     private let logger: Logger
     private let threads = Mutex<[String: FeedThread]>([:])
     private let running = Mutex<[String: DeliveryQueue]>([:])
@@ -23,7 +22,7 @@ final class OrphanWatch: Sendable {
     /// The wait after a failure, in ms.
     private static let retryDelay: Int64 = 10_000
 
-    init(_ configuration: Configuration, _ client: ClientOptions, _ logger: Logger) {
+    init(_ configuration: Configuration, _ client: any Brokers, _ logger: Logger) {
         (folder, actionsTopic) = (configuration.settings.deliver.folder.value, configuration.outputs.actions)
         (allowsEditing, hasErasure) = (configuration.settings.cockpit.allowsEditing, configuration.erasure != nil)
         (self.client, self.logger) = (client, logger)

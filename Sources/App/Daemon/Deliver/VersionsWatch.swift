@@ -4,7 +4,6 @@ import Codec
 import Config
 import Delivery
 import Feed
-import KafkaTransport
 import Settings
 import Synchronization
 import Telemetry
@@ -31,7 +30,7 @@ final class VersionsWatch: Sendable {
     private let clock = TrustedClock()
     private let thread = FeedThread()
 
-    convenience init(_ file: Configuration, _ client: ClientOptions, _ logger: Logger) {
+    convenience init(_ file: Configuration, _ client: any Brokers, _ logger: Logger) {
         self.init(file, logger) { [topic = file.outputs.versions] () throws(TransportFailure) in
             guard try client.topics()[topic] != nil else {
                 throw .denied("start the daemon, or grant this user the Read ACL")

@@ -4,7 +4,6 @@ import Config
 import Delivery
 import Glibc
 import HTTPServer
-import KafkaTransport
 import Model
 import Settings
 import Synchronization
@@ -18,8 +17,10 @@ package final class ReceiverProcess {
     private let status = ReceiverStatus()
     private var routes: [ReceiveRoute] = [] { didSet { status.use(routes) } }
     private var startupKeys: [String: [String]] = [:]
-    private var producer: ConfirmingProducer?
+    private var producer: (any ConfirmingSink)?
     private var isStopping = false
+    private let keyPrefix = "webhook-\(UInt64.random(in: 0...UInt64.max))-"
+    private var recordCount = 0
 
     package init(configPath: String) { self.configPath = configPath }
 
@@ -69,8 +70,8 @@ package final class ReceiverProcess {
         let server = try listen(settings.listen) { try PolledHTTPServer(at: $0, onLimit: record, handler: handle) }
         let fields = [("at", server.address), ("monitor", monitor.address), ("version", programVersion)]
         logger.notice(.httpListening, "the receiver is listening", fields)
-        var client = ClientOptions(configuration, instance: "\(configuration.instance)-receive")
-        client.onLog = FollowerLog(logger: logger).librdkafkaHandler
+        let client = configuration.brokers(
+            instance: "\(configuration.instance)-receive", onLog: FollowerLog(logger: logger).librdkafkaHandler)
         watchTopics(TopicPartitionCounter(client), readyFields: fields)
         // Start-up does not wait for Kafka, because a 503 is the right response without it.
         notifier.ready()
@@ -135,7 +136,13 @@ package final class ReceiverProcess {
             guard let producer, !isStopping else { return respond(503, "unavailable") }
             var unconfirmed = records.count
             for record in records {
-                producer.send(record.value, headers: record.headers, to: route.topic) { [self] in
+                // One partition keeps a refund behind its order and an erasure behind the customer's records, although
+                // they share no id. Each record has a unique key, so that compaction deletes none.
+                recordCount += 1
+                let copy = CopiedRecord(
+                    key: Array("\(keyPrefix)\(recordCount)".utf8), value: record.value,
+                    headers: record.headers.map { RecordHeader($0.name, $0.value) })
+                producer.send(copy, to: TopicPartition(topic: route.topic, partition: 0)) { [self] in
                     if let failure = $0 {
                         logUnconfirmed(failure.text)
                         return respond(503, "unavailable")

@@ -4,7 +4,6 @@ import Config
 import Engine
 import Glibc
 import HTTPServer
-import KafkaTransport
 import Model
 import Settings
 import SnapshotStore
@@ -49,9 +48,7 @@ package struct DaemonProcess {
 
     package func run() -> Int32 {
         let settings = configuration.settings
-        var client = ClientOptions(
-            bootstrap: settings.kafka.bootstrap, group: settings.kafka.group, instance: configuration.instance,
-            properties: settings.kafka.properties.map { ($0.name, $0.value.value) }, onLog: librdkafkaHandler)
+        var client = configuration.brokers(instance: configuration.instance, onLog: librdkafkaHandler)
         logger.notice(
             .starting, "rfmd is starting",
             [
@@ -69,8 +66,7 @@ package struct DaemonProcess {
             let storage = try makeSnapshotStorage(client.instance)
             let (topics, cluster) = try prepareTopics(client, storage)
             for warning in topics.warnings { logger.warning(warning.code, warning.message) }
-            client.maxRecordBytes = topics.maxInputMessageBytes
-            client.maxBatchBytes = topics.maxBatchBytes
+            client.expect(maxRecordBytes: topics.maxInputMessageBytes, maxBatchBytes: topics.maxBatchBytes)
             MemoryLimit.logBudget(configuration.version, partitions: Int(topics.partitions), logger)
             let environment = Service.Environment(
                 client: client, outputs: configuration.outputs, cluster: cluster, partitions: topics.partitions,
@@ -166,11 +162,11 @@ package struct DaemonProcess {
 
     /// Creates or checks the topics, waiting indefinitely for the brokers. Before creating any topic, it checks that an
     /// upgrade is safe. The work runs on a separate thread, so that signals are still handled.
-    private func prepareTopics(_ client: ClientOptions, _ storage: FileSnapshotStorage) throws(Stop) -> (
+    private func prepareTopics(_ client: any Brokers, _ storage: FileSnapshotStorage) throws(Stop) -> (
         TopicPreparation.Result, String
     ) {
-        let waitReporter = BrokerWaitReporter(client.bootstrap, logger, notifier)
-        let admin: KafkaAdmin
+        let waitReporter = BrokerWaitReporter(client.address, logger, notifier)
+        let admin: any TopicAdmin
         do throws(TransportFailure) {
             admin = try client.admin { waitReporter.report($0) }
         } catch { throw .failed(error.text) }
@@ -191,7 +187,7 @@ package struct DaemonProcess {
             return changes.refusal
         }
         let lookup = TopicLookup(preparation)
-        notifier.status("waiting for the brokers at \(client.bootstrap)")
+        notifier.status("waiting for the brokers at \(client.address)")
         var nextNotifyAt: Int64 = 0
         while true {
             // On a stop signal, do not wait for the thread that prepares the topics. That thread and its Kafka client

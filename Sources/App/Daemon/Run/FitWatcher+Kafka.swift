@@ -1,6 +1,5 @@
 // Starts a `FitWatcher`, which polls a Kafka topic for newly published fits. A fit is the churn model and population
 // statistics that `rfmd fit` computes.
-import KafkaTransport
 import Worker
 
 extension FitWatcher {

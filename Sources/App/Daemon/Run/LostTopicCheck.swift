@@ -2,7 +2,6 @@
 // written, so that a wrong `kafka.bootstrap` leaves no trace, and a repair finds everything as the accident left it.
 import Config
 import Intake
-import KafkaTransport
 import Settings
 import Worker
 
@@ -13,7 +12,7 @@ struct LostTopicCheck: Sendable {
 
     /// `existing` holds the partition count of each topic.
     func problem(_ existing: [String: Int32]) throws(TransportFailure) -> TopicPreparation.Problem? {
-        let (outputs, client) = (configuration.outputs, ClientOptions(configuration, instance: configuration.instance))
+        let (outputs, client) = (configuration.outputs, configuration.brokers(instance: configuration.instance))
         let loss = try loss(existing, client)
         // During a restore, topics are missing for a moment.
         if existing[outputs.versions] != nil && (loss != nil || existing[outputs.journal] == nil) {
@@ -30,7 +29,7 @@ struct LostTopicCheck: Sendable {
     }
 
     /// Describes what is lost, if anything is.
-    private func loss(_ existing: [String: Int32], _ client: ClientOptions) throws(TransportFailure) -> String? {
+    private func loss(_ existing: [String: Int32], _ client: any Brokers) throws(TransportFailure) -> String? {
         let outputs = configuration.outputs
         let reader = try client.reader("loss-check")
         defer { reader.close() }
@@ -48,7 +47,7 @@ struct LostTopicCheck: Sendable {
         if SnapshotFolders(configuration.settings).current != nil, try isEmpty(outputs.versions),
             try !hasJournal()
         {
-            return "there is no journal, but snapshots: \(client.bootstrap) has no record in '\(outputs.journal)' or "
+            return "there is no journal, but snapshots: \(client.address) has no record in '\(outputs.journal)' or "
                 + "'\(outputs.versions)', so the cluster is lost, unless kafka.bootstrap or outputs.topics is wrong"
         }
         if BackupFolder(configuration.settings).onlyState != nil, try !hasJournal() {

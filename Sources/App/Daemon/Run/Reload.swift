@@ -5,7 +5,6 @@
 import Codec
 import Config
 import Glibc
-import KafkaTransport
 import Model
 import Rules
 import Settings
@@ -38,7 +37,7 @@ final class Reload {
 
     private enum Step {
         case readingFits(FitWatcher)
-        case preparingTopics(KafkaAdmin, TopicLookup)
+        case preparingTopics(any TopicAdmin, TopicLookup)
     }
 
     /// How long to wait for the brokers, in milliseconds. The wait is bounded because the requester is blocked
@@ -133,7 +132,7 @@ final class Reload {
         return OverrideChanges(log, under: next, after: running)
     }
 
-    private func prepareTopics(_ next: Configuration, _ client: ClientOptions) {
+    private func prepareTopics(_ next: Configuration, _ client: any Brokers) {
         let known = running.outputs.eventTopics(of: running.version)
         let addsProfiles = next.version.writesProfiles && !running.version.writesProfiles
         let hasTopics = !addsProfiles && next.outputs.eventTopics(of: next.version).allSatisfy(known.contains)

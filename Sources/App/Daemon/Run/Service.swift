@@ -2,7 +2,6 @@
 import Codec
 import Config
 import Intake
-import KafkaTransport
 import Model
 import Registry
 import Rules
@@ -16,7 +15,7 @@ package final class Service: Sendable {
     package let workers: [Worker]
     /// The stage that maps source records and repartitions them by customer, or nil if every input is read directly.
     let intake: IntakeStage?
-    private let intakeProgressReader: IntakeProgressReader?
+    private let intakeWatch: (any IntakeWatch)?
     private let trimmer: JournalTrimmer
     private let keeper: SnapshotKeeper
     let environment: Environment
@@ -26,7 +25,7 @@ package final class Service: Sendable {
     private let fitWatcher = Mutex<FitWatcher?>(nil)
 
     package struct Environment: Sendable {
-        var client: ClientOptions
+        var client: any Brokers
         var outputs: OutputTopics
         /// The cluster id, which is part of the CloudEvents `source`.
         var cluster: String
@@ -38,7 +37,7 @@ package final class Service: Sendable {
         var allowsRebuild: Bool
 
         package init(
-            client: ClientOptions, outputs: OutputTopics, cluster: String, partitions: Int32, sourcePartitions: Int = 0,
+            client: any Brokers, outputs: OutputTopics, cluster: String, partitions: Int32, sourcePartitions: Int = 0,
             messageBytes: Int, allowsRebuild: Bool
         ) {
             self.client = client
@@ -77,13 +76,10 @@ package final class Service: Sendable {
         let client = environment.client
         let messageBytes = environment.messageBytes
         let log = WorkerLog(logger: logger)
-        let events = environment.outputs.events
-        let intakeProgressReader =
-            configuration.sources.isEmpty ? nil : IntakeProgressReader(client, topic: environment.outputs.intake)
-        self.intakeProgressReader = intakeProgressReader
+        intakeWatch = configuration.sources.isEmpty ? nil : client.watchIntake(environment.outputs, isDormant: false)
         intake =
             configuration.sources.isEmpty ? nil : Service.intake(configuration, environment, clock, log)
-        workers = (0..<settings.workers).map { [trimmer, fits] number in
+        workers = (0..<settings.workers).map { [trimmer, fits, intakeWatch] number in
             var options = WorkerOptions(
                 number: number, group: client.group, partitions: environment.partitions,
                 topics: environment.outputs,
@@ -97,16 +93,16 @@ package final class Service: Sendable {
                 Limits.commitMilliseconds, 2 * client.transactionTimeoutMilliseconds)
             options.fencingTimeoutMilliseconds = 2 * client.heartbeatMilliseconds + 1_000
             options.editing = live.editing
-            options.bootstrap = client.bootstrap
+            options.bootstrap = client.address
             options.backedUpShard = { [folder = BackupFolder(settings)] in folder.shard($0) }
             return Worker(
                 options,
                 WorkerPorts(
                     source: { () throws(TransportFailure) in
                         try client.consumer(
-                            name: "\(client.instance)-\(number)", joining: topics, prefetch: prefetch,
-                            intake: intakeProgressReader.map { IntakeInput(topic: events, progressReader: $0) },
-                            clock: clock)
+                            name: "\(client.instance)-\(number)",
+                            joining: Subscription(topics, member: (number, settings.workers)),
+                            prefetch: prefetch, intake: intakeWatch, clock: clock)
                     },
                     sink: { () throws(TransportFailure) in
                         try client.transactionalProducer(
@@ -124,7 +120,6 @@ package final class Service: Sendable {
         let client = environment.client
         let options = intakeOptions(configuration, environment)
         let topics = options.topics
-        let partitionCounter = SourcePartitionCounter(client, topics: configuration.sources.map(\.topic))
         var schemas: (@Sendable () -> any SchemaSource)?
         if let registry = configuration.registry {
             schemas = { SchemaRegistry(registry, clock: { clock.elapsed() }) }
@@ -134,14 +129,14 @@ package final class Service: Sendable {
             IntakePorts(
                 source: { () throws(TransportFailure) in
                     try client.ofIntake.consumer(
-                        name: "\(client.instance)-intake", joining: [topics.intake],
-                        prefetch: PrefetchLimits(partitions: environment.sourcePartitions), clock: clock)
+                        name: "\(client.instance)-intake", joining: Subscription([topics.intake]),
+                        prefetch: PrefetchLimits(partitions: environment.sourcePartitions), intake: nil, clock: clock)
                 },
                 sink: { () throws(TransportFailure) in
                     try client.transactionalProducer(name: "intake", messageBytes: environment.messageBytes)
                 },
                 reader: { () throws(TransportFailure) in try client.reader("intake-reader") },
-                partitionCounts: { () throws(TransportFailure) in try partitionCounter.fetch() },
+                partitionCounts: client.partitionCounter(of: configuration.sources.map(\.topic)),
                 committedWorkerOffsets: { partitions throws(TransportFailure) in
                     try client.reader("intake-positions").committed(partitions)
                 },
@@ -258,7 +253,7 @@ package final class Service: Sendable {
 
     package func close() {
         watchFits(false)
-        intakeProgressReader?.stop()
+        intakeWatch?.stop()
         trimmer.stop()
         keeper.stop()
     }

@@ -1,13 +1,12 @@
 // Creates topics within the limits of the brokers. Managed services reject some settings, and have minimums for others.
-import KafkaTransport
 import Worker
 
 package struct TopicCreation {
-    let admin: KafkaAdmin
+    let admin: any TopicAdmin
     /// The configuration of one broker. It is empty if the user may not read it.
     let brokers: [String: String]
 
-    package init(admin: KafkaAdmin, brokers: [String: String]) { (self.admin, self.brokers) = (admin, brokers) }
+    package init(admin: any TopicAdmin, brokers: [String: String]) { (self.admin, self.brokers) = (admin, brokers) }
 
     /// From ten minutes to a week, in ms.
     private static let durations: [Int64] = [600_000, 3_600_000, 14_400_000, 21_600_000, 86_400_000, 604_800_000]

@@ -5,7 +5,6 @@ import Codec
 import Config
 import Glibc
 import Intake
-import KafkaTransport
 import Model
 import Rules
 import Settings
@@ -44,7 +43,7 @@ package struct TopicPreparation: Sendable {
         mutating func updateMaxInputMessageBytes(_ configuration: [String: String]) {
             let largest = Int(configuration["max.message.bytes"] ?? "") ?? 1_048_588
             maxInputMessageBytes = min(
-                max(maxInputMessageBytes, largest), ClientOptions.maxMessageBytes - Limits.deadLetterMarginBytes)
+                max(maxInputMessageBytes, largest), OutputMessage.maxBytes - Limits.deadLetterMarginBytes)
         }
     }
 
@@ -59,7 +58,7 @@ package struct TopicPreparation: Sendable {
     package var optionalOutputs: OptionalOutputs
     /// The snapshot interval in milliseconds.
     let snapshotIntervalMilliseconds: Int64
-    let admin: KafkaAdmin
+    let admin: any TopicAdmin
     /// Runs before any topic is created, if the group may have state. It receives the journal's partition count.
     var checkUpgrade: @Sendable (Int32) -> Problem? = { _ in nil }
     /// Runs before any topic is created. It receives the partition counts of the existing topics.
@@ -337,7 +336,7 @@ package struct TopicPreparation: Sendable {
 }
 
 extension TopicPreparation {
-    package init(_ configuration: Configuration, _ admin: KafkaAdmin) {
+    package init(_ configuration: Configuration, _ admin: any TopicAdmin) {
         self.init(
             inputs: configuration.directInputs, sources: configuration.inputSources.map(\.topic),
             eventPartitions: configuration.eventPartitions, outputs: configuration.outputs,

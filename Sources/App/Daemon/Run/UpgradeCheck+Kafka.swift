@@ -3,7 +3,6 @@
 // turned on or off.
 import Codec
 import Config
-import KafkaTransport
 import SnapshotStore
 import Worker
 
@@ -11,12 +10,12 @@ extension UpgradeCheck {
     /// Runs the check, and returns any problem that stops start-up or calls for a retry. `shards` is the journal's
     /// partition count.
     static func problem(
-        shards: Int32, _ version: Version, _ outputs: OutputTopics, _ client: ClientOptions,
+        shards: Int32, _ version: Version, _ outputs: OutputTopics, _ client: any Brokers,
         _ storage: FileSnapshotStorage,
         _ log: WorkerLog
     ) -> TopicPreparation.Problem? {
         let name = "\(client.instance)-upgrade"
-        let reader: PartitionReader
+        let reader: any TopicReader
         do throws(TransportFailure) {
             reader = try client.reader("upgrade-reader", endsAtLastStableOffset: true)
         } catch { return .transport(error) }
@@ -37,13 +36,13 @@ extension UpgradeCheck {
 extension IdentityCheck {
     /// Runs the check, and returns any problem that stops start-up or calls for a retry.
     package static func problem(
-        existing: [String: Int32], _ configuration: Configuration, _ client: ClientOptions
+        existing: [String: Int32], _ configuration: Configuration, _ client: any Brokers
     ) -> TopicPreparation.Problem? {
         let check = IdentityCheck(
             group: client.group, topics: configuration.outputs, configured: configuration.version,
             directInputs: configuration.directInputs)
         guard check.isNeeded(existing: existing) else { return nil }
-        let reader: PartitionReader
+        let reader: any TopicReader
         do throws(TransportFailure) {
             reader = try client.reader("identity-reader", endsAtLastStableOffset: true)
         } catch { return .transport(error) }

@@ -1,6 +1,5 @@
 // Connects a command to the brokers, and words their delays and failures for the user.
 import Codec
-import KafkaTransport
 import Model
 import TextIO
 import Worker
@@ -8,7 +7,7 @@ import Worker
 extension Brokers {
     package func failure(_ failure: TransportFailure) -> TextFailure {
         guard case .retriable(let text) = failure else { return TextFailure(text: failure.text) }
-        return TextFailure(text: "no response from the brokers at \(bootstrap): \(text)")
+        return TextFailure(text: "no response from the brokers at \(address): \(text)")
     }
 
     /// Makes a request, and words its failure for the user.
@@ -19,9 +18,9 @@ extension Brokers {
     }
 }
 
-extension PartitionReader {
+extension TopicReader {
     /// The number of consecutive empty one-second polls after which the user is notified.
-    private static let emptyPollsBeforeNotice = 5
+    private static var emptyPollsBeforeNotice: Int { 5 }
 
     /// Reads a range of offsets for an interactive command. If no records arrive for a while, or some are deleted before
     /// they are read, it calls `onWait` with an explanation.
@@ -36,7 +35,7 @@ extension PartitionReader {
             progress: { () throws(TransportFailure) in
                 try progress()
                 emptyPolls += 1
-                if emptyPolls == PartitionReader.emptyPollsBeforeNotice {
+                if emptyPolls == Self.emptyPollsBeforeNotice {
                     onWait("\(partition): waiting for the broker, or for an open transaction to end")
                 }
             },

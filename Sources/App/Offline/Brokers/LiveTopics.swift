@@ -1,20 +1,19 @@
 // Reads the current contents of live topics. It joins no group, commits no offsets and creates no topics.
 import Config
 import Intake
-import KafkaTransport
 import Model
 import Worker
 
 package final class LiveTopics {
     package let brokers: any Brokers
     package let outputs: OutputTopics
-    package let reader: PartitionReader
+    package let reader: any TopicReader
     /// The partition count of every visible topic.
     package let counts: [String: Int32]
 
     /// With `forIdentity`, the reader uses the intake's group, whose committed offsets show which requests have been read.
     package init(_ configuration: Configuration, forIdentity: Bool = false) throws(TextFailure) {
-        let client = ClientOptions(configuration, instance: forIdentity ? "identity" : "look")
+        let client = configuration.brokers(instance: forIdentity ? "identity" : "look")
         (brokers, outputs) = (client, configuration.outputs)
         counts = try client.ask(client.topics())
         reader = try client.ask((forIdentity ? client.ofIntake : client).reader())
@@ -49,7 +48,7 @@ package final class LiveTopics {
             let hint = Spelling.nearest(topic, among: others).map { "; did you mean '\($0)'?" } ?? ""
             throw TextFailure(
                 text:
-                    "there is no topic '\(topic)' at \(brokers.bootstrap), or this user is not authorised to see it\(hint)"
+                    "there is no topic '\(topic)' at \(brokers.address), or this user is not authorised to see it\(hint)"
             )
         }
         let perPartition = max(1, limit / Int(max(1, count)))

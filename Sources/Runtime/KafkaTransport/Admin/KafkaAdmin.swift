@@ -2,23 +2,9 @@
 import CRDKafka
 import Worker
 
-package struct TopicSpecification: Sendable {
-    package var name: String
-    package var partitions: Int32
-    /// The replication factor, or nil for the broker default.
-    package var replicas: Int32?
-    package var configuration: [(String, String)]
-
-    package init(name: String, partitions: Int32, configuration: [(String, String)]) {
-        self.name = name
-        self.partitions = partitions
-        self.configuration = configuration
-    }
-}
-
 /// The class is `Sendable` because librdkafka's functions are thread-safe. Callbacks run only inside `poll`, on the
 /// calling thread.
-package final class KafkaAdmin: @unchecked Sendable {
+package final class KafkaAdmin: TopicAdmin, @unchecked Sendable {
     private let client: Client
     private static let timeout: Int32 = 10_000
 
@@ -34,7 +20,6 @@ package final class KafkaAdmin: @unchecked Sendable {
 
     package func close() { client.destroy() }
 
-    /// Serves the log and error callbacks.
     package func poll() { rd_kafka_poll(client.pointer, 0) }
 
     package func clusterID() throws(TransportFailure) -> String {
@@ -45,10 +30,8 @@ package final class KafkaAdmin: @unchecked Sendable {
         return String(cString: text)
     }
 
-    /// Returns the partition count of every topic.
     package func topics() throws(TransportFailure) -> [String: Int32] { try describe { $0.partition_cnt } }
 
-    /// Returns, for each topic, the lowest replica count among its partitions.
     package func minReplicaCounts() throws(TransportFailure) -> [String: Int32] {
         try describe { topic in
             UnsafeBufferPointer(start: topic.partitions, count: Int(topic.partition_cnt)).map(\.replica_cnt).min() ?? 0
@@ -67,7 +50,6 @@ package final class KafkaAdmin: @unchecked Sendable {
         try configuration(RD_KAFKA_RESOURCE_TOPIC, topic)
     }
 
-    /// Returns the configuration of an arbitrary broker, or nil if the request fails, for example for lack of an ACL.
     package func brokerConfiguration() -> [String: String]? {
         do throws(TransportFailure) {
             let broker = try client.anyBroker(within: KafkaAdmin.timeout)
@@ -109,14 +91,8 @@ package final class KafkaAdmin: @unchecked Sendable {
         }
     }
 
-    /// Creates topics. A topic that already exists is not an error, because another process may have created it first.
-    package func create(_ topics: [TopicSpecification]) throws(TransportFailure) {
-        if let (name, reason) = try tryCreate(topics).first { throw .fatal("create topic \(name): \(reason)") }
-    }
-
-    /// Creates the topics that the brokers' policy allows. Returns the brokers' reason for each topic that they reject.
     package func tryCreate(
-        _ topics: [TopicSpecification], validateOnly: Bool = false
+        _ topics: [TopicSpecification], validateOnly: Bool
     ) throws(TransportFailure) -> [String: String] {
         if topics.isEmpty { return [:] }
         var list: [OpaquePointer?] = []
@@ -172,7 +148,6 @@ package final class KafkaAdmin: @unchecked Sendable {
         }
     }
 
-    /// Deletes topics. A topic that does not exist is not an error. A deleted topic may briefly stay in the metadata.
     package func delete(_ topics: [String]) throws(TransportFailure) {
         if topics.isEmpty { return }
         var list = topics.map { rd_kafka_DeleteTopic_new($0) }
@@ -196,14 +171,6 @@ package final class KafkaAdmin: @unchecked Sendable {
         }
     }
 
-    package enum GroupDeletion {
-        /// The group was deleted, or did not exist.
-        case done
-        /// The group still has a member, possibly a stopped one whose session has not timed out yet.
-        case isInUse
-    }
-
-    /// Deletes a consumer group and its committed offsets.
     package func delete(group: String) throws(TransportFailure) -> GroupDeletion {
         var deletion: OpaquePointer? = rd_kafka_DeleteGroup_new(group)
         defer { rd_kafka_DeleteGroup_destroy(deletion) }
@@ -222,7 +189,6 @@ package final class KafkaAdmin: @unchecked Sendable {
         }
     }
 
-    /// Deletes the records below the given offset in each partition.
     package func deleteRecords(before offsets: [(TopicPartition, Int64)]) throws(TransportFailure) {
         if offsets.isEmpty { return }
         let list = PartitionList(offsets)

@@ -5,7 +5,7 @@ import Synchronization
 import Worker
 
 /// The counter creates its client on the first request, and again after a failed request.
-package final class SourcePartitionCounter: Sendable {
+final class SourcePartitionCounter: Sendable {
     /// A client and its topic handles. The `metadataClient` mutex guards all access.
     private final class MetadataClient: @unchecked Sendable {
         let client: Client
@@ -27,10 +27,10 @@ package final class SourcePartitionCounter: Sendable {
     /// The timeout of a metadata request, in ms.
     private static let timeoutMilliseconds: Int32 = 5_000
 
-    package init(_ options: ClientOptions, topics: [String]) { (self.options, names) = (options, topics) }
+    init(_ options: ClientOptions, topics: [String]) { (self.options, names) = (options, topics) }
 
     /// Returns the partition count of each topic. Topics that the broker does not know are omitted.
-    package func fetch() throws(TransportFailure) -> [String: Int32] {
+    func fetch() throws(TransportFailure) -> [String: Int32] {
         try metadataClient.withLock { (cached) throws(TransportFailure) in
             let metadataClient =
                 if let existing = cached.take() { existing } else { try MetadataClient(options, names) }

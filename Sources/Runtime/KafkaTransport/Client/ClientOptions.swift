@@ -11,8 +11,6 @@ package struct ClientOptions: Sendable {
     package var properties: [(name: String, value: String)]
     /// The size of the largest record that the consumed topics allow, in bytes. A fetch response can be this large.
     package var maxRecordBytes = 0
-    /// The highest value that librdkafka accepts for `message.max.bytes`.
-    package static let maxMessageBytes = 1_000_000_000
     /// The size of the largest record batch that every output topic accepts, in bytes.
     package var maxBatchBytes = 1_000_000
     /// Receives librdkafka's log lines (syslog level, facility and message) on the thread that polls the client.

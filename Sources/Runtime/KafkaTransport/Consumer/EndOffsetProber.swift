@@ -6,17 +6,6 @@ import Glibc
 import Synchronization
 import Worker
 
-/// The intake's events topic, and the reader that tracks the intake's progress. The intake is rfmd's mapping and
-/// repartitioning stage.
-package struct IntakeInput: Sendable {
-    var topic: String
-    var progressReader: IntakeProgressReader
-
-    package init(topic: String, progressReader: IntakeProgressReader) {
-        (self.topic, self.progressReader) = (topic, progressReader)
-    }
-}
-
 /// The prober runs two background threads per consumer. One queries all responsive partitions together. The other
 /// retries the partitions whose last query failed, so that an unreachable broker does not delay the rest. Only results
 /// for the current assignment are kept.
@@ -43,10 +32,10 @@ final class EndOffsetProber: Sendable {
     private static let timeoutMilliseconds: Int32 = 1_000
 
     private let now: @Sendable () -> Int64
-    private let intake: IntakeInput?
+    private let intake: IntakeProgressReader?
 
     /// `now` returns the wall-clock time of a `TrustedClock`, in ms.
-    init(_ client: OpaquePointer, intake: IntakeInput?, now: @escaping @Sendable () -> Int64) {
+    init(_ client: OpaquePointer, intake: IntakeProgressReader?, now: @escaping @Sendable () -> Int64) {
         self.client = client
         self.intake = intake
         self.now = now
@@ -59,7 +48,7 @@ final class EndOffsetProber: Sendable {
     }
 
     func watch(_ partitions: [TopicPartition]) {
-        if partitions.contains(where: isIntakeOutput) { intake?.progressReader.wake() }
+        if partitions.contains(where: isIntakeOutput) { intake?.wake() }
         state.withLock {
             $0.partitions = partitions
             $0.unresponsive = []
@@ -72,7 +61,7 @@ final class EndOffsetProber: Sendable {
     func endOffset(_ partition: TopicPartition) -> EndOffsetSample? { state.withLock { $0.endOffsets[partition] } }
 
     func isBeingWritten(_ partition: TopicPartition) -> Bool {
-        isIntakeOutput(partition) && intake?.progressReader.isActive == true
+        isIntakeOutput(partition) && intake?.isActive == true
     }
 
     /// The number of successful queries so far, across all assignments.
@@ -112,7 +101,7 @@ final class EndOffsetProber: Sendable {
         }
     }
 
-    private func isIntakeOutput(_ partition: TopicPartition) -> Bool { partition.topic == intake?.topic }
+    private func isIntakeOutput(_ partition: TopicPartition) -> Bool { partition.topic == intake?.events }
 
     /// Sends one query to each leader. If a broker returns an error, for example because one topic was deleted, that
     /// broker's partitions are queried one by one so that the healthy ones still get an end offset.
@@ -136,7 +125,7 @@ final class EndOffsetProber: Sendable {
             return nil
         }
         let requestedAt = now()
-        let progressReader = isIntakeOutput(partitions[0]) ? intake?.progressReader : nil
+        let progressReader = isIntakeOutput(partitions[0]) ? intake : nil
         // Get the time up to which the intake has read its sources before querying the end offsets. The end offsets
         // then cover every event that the intake had committed by that time.
         let readUntil = progressReader?.readUntil

@@ -47,7 +47,8 @@ package final class GroupConsumer: RecordSource {
     /// `name` identifies the group member. If `topics` is nil, the consumer joins no group and reads only the
     /// partitions that are passed to `assign`.
     package init(
-        _ options: ClientOptions, name: String, topics: [String]?, prefetch: PrefetchLimits, intake: IntakeInput? = nil,
+        _ options: ClientOptions, name: String, topics: [String]?, prefetch: PrefetchLimits,
+        intake: IntakeProgressReader? = nil,
         now: @escaping @Sendable () -> Int64
     ) throws(TransportFailure) {
         client = try Client(

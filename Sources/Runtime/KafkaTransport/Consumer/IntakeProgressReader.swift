@@ -9,7 +9,7 @@ import Worker
 
 /// Each process has one reader, which has its own thread. The read-until time expires if the brokers are unreachable or
 /// no process is running the intake.
-package final class IntakeProgressReader: Sendable {
+package final class IntakeProgressReader: IntakeWatch {
     /// A client that any thread may use, as librdkafka allows. It is destroyed when the last user releases it.
     private final class SharedClient: @unchecked Sendable {
         let client: Client
@@ -18,51 +18,32 @@ package final class IntakeProgressReader: Sendable {
 
     private struct State {
         var watermarkClient: SharedClient?
-        var latest: (readUntil: Int64, receivedAt: Int64)?
-        /// When the last state record of any kind was received, in monotonic ms.
-        var receivedAt: Int64?
+        var progress = IntakeProgress()
         var isAwake = false
         var isStopping = false
     }
 
     private let state = Mutex(State())
     private let thread = Mutex<SystemThread?>(nil)
-    /// How long a read-until time stays valid after it was received, in ms.
-    private static let maxAgeMilliseconds: Int64 = 2_000
+    /// The topic to which the intake writes its events.
+    let events: String
     private static let retryMilliseconds: UInt32 = 1_000
-    /// The longest expected gap between two state records while the intake is busy, in ms.
-    private static let activityTimeoutMilliseconds: Int64 = 10_000
 
-    /// `topic` is the intake's state topic, `OutputTopics.intake`. A dormant reader leaves it alone until `wake()`,
-    /// because a user without an intake has no ACL for it, and the brokers log each denial.
-    package init(_ options: ClientOptions, topic: String, isDormant: Bool = false) {
+    init(_ options: ClientOptions, topics: OutputTopics, isDormant: Bool) {
+        events = topics.events
         if !isDormant { wake() }
         thread.withLock {
             $0 = SystemThread("intake-time") { [self] in
                 while !state.withLock(\.isStopping) {
-                    if state.withLock(\.isAwake) { tail(options, TopicPartition(topic: topic, partition: 0)) }
+                    if state.withLock(\.isAwake) { tail(options, TopicPartition(topic: topics.intake, partition: 0)) }
                     if !state.withLock(\.isStopping) { usleep(IntakeProgressReader.retryMilliseconds * 1_000) }
                 }
             }
         }
     }
 
-    /// The time up to which the intake has read its sources, or nil if there is no recent value. Every source record
-    /// that existed at that time has been mapped to the events topic.
-    var readUntil: Int64? {
-        let now = TrustedClock.monotonic()
-        return state.withLock { state in
-            state.latest.flatMap { now - $0.receivedAt <= IntakeProgressReader.maxAgeMilliseconds ? $0.readUntil : nil }
-        }
-    }
-
-    /// Whether the intake wrote a state record recently. This is also true while it works through a backlog.
-    var isActive: Bool {
-        let now = TrustedClock.monotonic()
-        return state.withLock {
-            $0.receivedAt.map { now - $0 <= IntakeProgressReader.activityTimeoutMilliseconds } ?? false
-        }
-    }
+    var readUntil: Int64? { state.withLock(\.progress).readUntil(now: TrustedClock.monotonic()) }
+    var isActive: Bool { state.withLock(\.progress).isActive(now: TrustedClock.monotonic()) }
 
     /// Returns the high watermarks of the given partitions of the events topic. A consumer that has reached these
     /// offsets has seen every event written so far.
@@ -120,13 +101,7 @@ package final class IntakeProgressReader: Sendable {
                 if GroupConsumer.failure(message, partition, client) != nil { return }
                 continue
             }
-            let (readUntil, now) = (
-                IntakeProgressDecoder.readUntil(GroupConsumer.record(message)), TrustedClock.monotonic()
-            )
-            state.withLock { state in
-                state.receivedAt = now
-                if let readUntil { state.latest = (readUntil, now) }
-            }
+            state.withLock { $0.progress.note(GroupConsumer.record(message), now: TrustedClock.monotonic()) }
         }
     }
 }

@@ -1,10 +1,9 @@
 // Reads offset ranges of partitions without joining a consumer group.
 import CRDKafka
-import Glibc
 import Model
 import Worker
 
-package final class PartitionReader: LogReader {
+package final class PartitionReader: TopicReader {
     private let client: Client
     private let uncommittedClient: Client
     private let endsAtLastStableOffset: Bool
@@ -33,58 +32,24 @@ package final class PartitionReader: LogReader {
         uncommittedClient.drainErrors()
     }
 
-    /// Returns the group's committed offsets. Partitions without a committed offset are omitted.
     package func committed(_ partitions: [TopicPartition]) throws(TransportFailure) -> [TopicPartition: Int64] {
         try client.committed(partitions)
-    }
-
-    /// Waits up to `timeout` ms for the group to read what the partitions hold now. Returns the offsets still unread.
-    package func lag(in partitions: [TopicPartition], timeout: Int64) throws(TransportFailure) -> [TopicPartition:
-        Range<Int64>]
-    {
-        if partitions.isEmpty { return [:] }
-        var offsets: [TopicPartition: Range<Int64>] = [:]
-        for (partition, end) in try lastStableOffsets(of: partitions) {
-            let first = try queryOffset(.first, partition)
-            if first < end { offsets[partition] = first..<end }
-        }
-        return try unread(of: offsets, timeout: timeout)
-    }
-
-    /// Waits up to `timeout` ms for the group to commit past the offsets, and returns those that remain.
-    package func unread(of offsets: [TopicPartition: Range<Int64>], timeout: Int64) throws(TransportFailure)
-        -> [TopicPartition: Range<Int64>]
-    {
-        let deadline = TrustedClock.monotonic() + timeout
-        var unread = offsets
-        while true {
-            for (partition, next) in try committed(Array(unread.keys)) {
-                unread[partition] = unread[partition]?.clamped(to: next..<Int64.max)
-            }
-            unread = unread.filter { !$0.value.isEmpty }
-            if unread.isEmpty || TrustedClock.monotonic() > deadline { return unread }
-            usleep(200_000)
-        }
     }
 
     package func range(of partition: TopicPartition) throws(TransportFailure) -> (first: Int64, end: Int64) {
         (try queryOffset(.first, partition), try queryOffset(.end, partition))
     }
 
-    /// Returns the last stable offsets. Every transaction below them has ended, so a `read_committed` consumer can read
-    /// that far.
     package func lastStableOffsets(of partitions: [TopicPartition]) throws(TransportFailure) -> [TopicPartition: Int64]
     {
         try endOffsets(of: partitions, client)
     }
 
-    /// Returns the offset of the first record with this timestamp or a later one, if there is any.
     package func offset(in partition: TopicPartition, at time: Int64) throws(TransportFailure) -> Int64? {
         try PartitionWatermarks.first.query(client.pointer, [partition], at: time, timeout: Self.requestTimeout)
             .mapError { TransportFailure($0.code, "offsets of \(partition)") }.get().values.first { $0 >= 0 }
     }
 
-    /// Returns the high watermarks, which also count the records of open transactions.
     package func highWatermarks(of partitions: [TopicPartition]) throws(TransportFailure) -> [TopicPartition: Int64] {
         try endOffsets(of: partitions, uncommittedClient)
     }

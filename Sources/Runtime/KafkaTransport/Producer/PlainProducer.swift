@@ -4,7 +4,7 @@ import CRDKafka
 import Model
 import Worker
 
-package final class PlainProducer {
+package final class PlainProducer: PlainSink {
     private let client: Client
     /// The first delivery failure.
     private var deliveryFailure: TransportFailure?
@@ -28,22 +28,17 @@ package final class PlainProducer {
 
     package func close() { client.destroy() }
 
-    /// Enqueues a copy of the message without waiting for its delivery. `flush` reports whether it was delivered.
     package func send(
-        to partition: TopicPartition, key: [UInt8], value: UnsafeRawBufferPointer,
-        header: (name: String, value: String)?, flag: String? = nil, timestamp: Int64?
+        to partition: TopicPartition, key: [UInt8]?, value: UnsafeRawBufferPointer, headers: [RecordHeader],
+        timestamp: Int64?
     ) throws(TransportFailure) {
         let topic = try client.topicHandle(partition.topic)
         while true {
             if let deliveryFailure { throw deliveryFailure }
-            let headers: OpaquePointer = rd_kafka_headers_new(1)
-            if let header { rd_kafka_header_add(headers, header.name, -1, header.value, header.value.utf8.count) }
-            if let flag { rd_kafka_header_add(headers, flag, -1, "true", 4) }
-            let error = key.withUnsafeBytes { key in
-                rfmd_produce_to(
-                    client.pointer, topic, partition.partition, RD_KAFKA_MSG_F_COPY, key.baseAddress, key.count,
-                    value.baseAddress, value.count, headers, timestamp ?? 0, nil)
-            }
+            let headers = TransactionalProducer.headers(headers)
+            let error = rfmd_produce_to(
+                client.pointer, topic, partition.partition, RD_KAFKA_MSG_F_COPY, key, key?.count ?? 0,
+                value.baseAddress, value.count, headers, timestamp ?? 0, nil)
             if error == RD_KAFKA_RESP_ERR_NO_ERROR { return }
             rd_kafka_headers_destroy(headers)
             guard error == RD_KAFKA_RESP_ERR__QUEUE_FULL else {
@@ -53,7 +48,6 @@ package final class PlainProducer {
         }
     }
 
-    /// Waits until all messages are delivered, and throws if any delivery failed.
     package func flush() throws(TransportFailure) {
         let error = rd_kafka_flush(client.pointer, PlainProducer.messageTimeoutMilliseconds + 10_000)
         if let deliveryFailure { throw deliveryFailure }

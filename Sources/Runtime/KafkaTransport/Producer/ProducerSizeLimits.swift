@@ -1,5 +1,6 @@
 // A producer's message and batch size limits. They start from the topic configuration, and adapt when a broker or
 // librdkafka rejects a message as too large.
+import Worker
 
 struct ProducerSizeLimits {
     /// librdkafka's `message.max.bytes`.
@@ -21,7 +22,7 @@ struct ProducerSizeLimits {
     private static let margin = 1_024
 
     init(messageBytes: Int, batchBytes: Int) {
-        self.messageBytes = min(messageBytes, ClientOptions.maxMessageBytes)
+        self.messageBytes = min(messageBytes, OutputMessage.maxBytes)
         self.batchBytes = max(1, min(batchBytes, self.messageBytes))
     }
 
@@ -30,7 +31,7 @@ struct ProducerSizeLimits {
     /// caller then resends everything.
     mutating func adjust(after rejected: [RejectedMessage]) -> [Int] {
         let largest = rejected.filter(\.wasRejectedLocally).map { $0.bytes + ProducerSizeLimits.margin }.max() ?? 0
-        if largest > messageBytes && largest <= ClientOptions.maxMessageBytes {
+        if largest > messageBytes && largest <= OutputMessage.maxBytes {
             messageBytes = largest
             return []
         }

@@ -272,8 +272,6 @@ package final class TransactionalProducer: TransactionSink {
         return oversized.isEmpty ? .retry : .refused(tooLarge: oversized.sorted())
     }
 
-    /// Aborts the transaction that `commit` leaves open when a message is too large. The next transaction would do that
-    /// too, so call this only if none follows. The open transaction would otherwise block `read_committed` consumers.
     package func abortAbandonedTransaction() throws(TransportFailure) { if needsClient { try replaceClient() } }
 
     private func replaceClient() throws(TransportFailure) {
@@ -338,7 +336,7 @@ package final class TransactionalProducer: TransactionSink {
         return sum
     }
 
-    private static func headers(_ headers: [RecordHeader]) -> OpaquePointer {
+    static func headers(_ headers: [RecordHeader]) -> OpaquePointer {
         let list: OpaquePointer = rd_kafka_headers_new(headers.count)
         for header in headers {
             if let value = header.value {

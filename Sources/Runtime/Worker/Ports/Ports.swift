@@ -1,9 +1,9 @@
-// The interfaces through which a worker uses Kafka: a group consumer, a plain log reader and a transactional producer.
+// The interfaces through which a worker uses its topics: a group consumer, a log reader and a transactional producer.
 //
-// Each protocol has a real implementation (KafkaTransport) and a simulated one (Simulator). Snapshot storage is in
-// SnapshotPort.swift, and threads are in BackgroundExecutor.swift. A shard is the customer state of one partition. All
-// times are in milliseconds. Unless a member says otherwise, it may only be called from the thread that owns the
-// object.
+// Each protocol is implemented for Kafka (KafkaTransport), for the embedded log (LocalLog) and by the simulator.
+// Snapshot storage is in SnapshotPort.swift, and threads are in BackgroundExecutor.swift. A shard is the customer state
+// of one partition. All times are in milliseconds. Unless a member says otherwise, it may only be called from the
+// thread that owns the object.
 import Model
 
 /// The reason why a transport call failed. The set of cases is deliberately closed, because the worker has a defined
@@ -111,6 +111,8 @@ package struct RecordHeader: Equatable, Sendable {
         self.name = name
         self.value = value
     }
+
+    package init(_ name: String, _ text: String) { self.init(name: name, value: Array(text.utf8)) }
 }
 
 /// One partition of one topic.
@@ -251,6 +253,9 @@ extension LogReader {
 
 /// One message in a transaction. Its key and value are ranges of `MessageChunk.bytes`.
 package struct OutputMessage: Sendable {
+    /// The highest limit that a client can put on a message's size, in bytes. Under it, the topic's own limit decides.
+    package static let maxBytes = 1_000_000_000
+
     package var topic: Int
     package var partition: Int32
     /// The key, or nil if the message has none.
@@ -335,6 +340,9 @@ package protocol TransactionSink: AnyObject {
     /// Sends the produced messages and the offsets, waits until all have arrived, and aborts the transaction. The abort
     /// markers also end any hanging transaction with the same transactional id in those partitions.
     func abort(_ inputs: InputOffsets) throws(TransportFailure)
+    /// Ends what a `.refused` commit may have left open, which would block readers. The next transaction would do that
+    /// too, so call this only if none follows.
+    func abortAbandonedTransaction() throws(TransportFailure)
     /// Called after a commit. Waits until the brokers have probably written the markers, so that they accept the next
     /// transaction on the first attempt. It may return immediately.
     func waitForMarkers()
@@ -366,6 +374,10 @@ package protocol Housekeeper: AnyObject, Sendable {
     /// towards `keep`.
     func cleanUp(
         group: String, shard: Int32, genesis: Digest, keep: Int, journal: TopicPartition, offsets: [UInt64: Int64])
+}
+
+extension TransactionSink {
+    package func abortAbandonedTransaction() throws(TransportFailure) {}
 }
 
 extension RecordSource {

@@ -38,7 +38,7 @@ package final class BackupCut {
         "rfmd has not caught up since its restore or recount: let it run, and then make a new backup"
 
     private let options: Options
-    private let reader: any BackupLogReader
+    private let reader: any WatermarkReader
     private let clock: TrustedClock
     private let writer: BackupWriter
     private let copier: RecordCopier
@@ -46,7 +46,7 @@ package final class BackupCut {
 
     /// `progress` receives the name of what is being read, again and again.
     package init(
-        _ options: Options, _ reader: any BackupLogReader, _ clock: TrustedClock, _ writer: BackupWriter,
+        _ options: Options, _ reader: any WatermarkReader, _ clock: TrustedClock, _ writer: BackupWriter,
         progress: @escaping (String) -> Void = { _ in }
     ) {
         (self.options, self.reader, self.clock) = (options, reader, clock)

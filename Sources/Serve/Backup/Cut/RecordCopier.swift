@@ -4,15 +4,8 @@ import Intake
 import Model
 import Worker
 
-/// What a backup needs from Kafka. Its ranges end at the high watermark.
-package protocol BackupLogReader: LogReader {
-    func headers(of record: RawRecord) -> [RecordHeader]
-    func lastStableOffsets(of partitions: [TopicPartition]) throws(TransportFailure) -> [TopicPartition: Int64]
-    func highWatermarks(of partitions: [TopicPartition]) throws(TransportFailure) -> [TopicPartition: Int64]
-}
-
 final class RecordCopier {
-    private let reader: any BackupLogReader
+    private let reader: any WatermarkReader
     private let writer: BackupWriter
     private let isLenient: Bool
     private let progress: (String) -> Void
@@ -29,7 +22,7 @@ final class RecordCopier {
     private var aliases: Set<UInt64> = []
     private var openMerges: Set<UInt64> = []
 
-    init(_ reader: any BackupLogReader, _ writer: BackupWriter, isLenient: Bool, progress: @escaping (String) -> Void) {
+    init(_ reader: any WatermarkReader, _ writer: BackupWriter, isLenient: Bool, progress: @escaping (String) -> Void) {
         published = PublishedState(group: writer.manifest.group)
         (self.reader, self.writer, self.isLenient, self.progress) = (reader, writer, isLenient, progress)
     }

@@ -64,7 +64,7 @@ struct BackupBench {
         try BenchDaemon(topic, emitFrom: "first-start", properties: "session.timeout.ms: 10000", broker)
     }
 
-    private func administer(_ body: (KafkaAdmin) throws(TransportFailure) -> Void) throws(TextFailure) {
+    private func administer(_ body: (any TopicAdmin) throws(TransportFailure) -> Void) throws(TextFailure) {
         do { try body(ClientOptions(bench: broker.bootstrap).admin()) } catch {
             throw TextFailure(text: error.text)
         }

@@ -265,7 +265,7 @@ final class SimulatedSink: TransactionSink, @unchecked Sendable {
     func close() {}
 }
 
-final class SimulatedReader: BackupLogReader, @unchecked Sendable {
+final class SimulatedReader: WatermarkReader, @unchecked Sendable {
     private let world: World
     private let process: SimulatedProcess
     private let cluster: SimulatedCluster

@@ -3,7 +3,6 @@
 // customer state of one partition.
 import Model
 import Synchronization
-import Worker
 
 package final class JournalTrimmer: Housekeeper {
     private struct Request {
@@ -21,7 +20,7 @@ package final class JournalTrimmer: Housekeeper {
         var isStopping = false
     }
 
-    private let options: ClientOptions
+    private let brokers: any Brokers
     private let storage: any SnapshotStorage
     private let isCurrent: @Sendable (SnapshotIdentity, Digest) -> Bool
     private let inputOffsets: @Sendable (SnapshotIdentity) -> [(TopicPartition, Int64)]
@@ -39,13 +38,13 @@ package final class JournalTrimmer: Housekeeper {
     ///
     /// `onFailure` is called when the journal cannot be trimmed. The trim is retried after the next snapshot.
     package init(
-        _ options: ClientOptions, storage: any SnapshotStorage,
+        _ brokers: any Brokers, storage: any SnapshotStorage,
         isCurrent: @escaping @Sendable (SnapshotIdentity, Digest) -> Bool,
         inputOffsets: @escaping @Sendable (SnapshotIdentity) -> [(TopicPartition, Int64)] = { _ in [] },
         beforePruning: @escaping @Sendable (Int32, Digest) throws -> Void = { _, _ in },
         onFailure: @escaping @Sendable (String) -> Void
     ) {
-        self.options = options
+        self.brokers = brokers
         self.storage = storage
         self.isCurrent = isCurrent
         self.inputOffsets = inputOffsets
@@ -79,7 +78,7 @@ package final class JournalTrimmer: Housekeeper {
             if isStopping { return }
             if requests.isEmpty { continue }
             do throws(TransportFailure) {
-                let admin = try KafkaAdmin(options)
+                let admin = try brokers.admin()
                 defer { admin.close() }
                 for request in requests.values {
                     // A failure for one shard must not keep the other shards from being pruned and trimmed.
@@ -89,7 +88,7 @@ package final class JournalTrimmer: Housekeeper {
         }
     }
 
-    private func pruneAndTrim(_ request: Request, _ admin: KafkaAdmin) throws(TransportFailure) {
+    private func pruneAndTrim(_ request: Request, _ admin: any TopicAdmin) throws(TransportFailure) {
         do { try beforePruning(request.shard, request.genesis) } catch { throw .fatal(failureText(error)) }
         let oldest = storage.prune(group: request.group, shard: request.shard, keep: request.keep) {
             isCurrent($0, request.genesis)

@@ -1,11 +1,10 @@
-// How much a worker's consumer prefetches, and how soon it resumes fetching after its queue was full.
-import CRDKafka
+// How far a consumer may fetch ahead of its reader.
 import Model
 
-/// The limits on librdkafka's fetch queue for each partition.
+/// The limits on the fetch queue of each partition.
 package struct PrefetchLimits: Sendable {
-    let records: Int
-    let kilobytes: Int
+    package let records: Int
+    package let kilobytes: Int
 
     /// With lower limits, a worker that has one busy partition among many runs out of records between fetches.
     private static let minRecords = 20_000
@@ -32,15 +31,4 @@ package struct PrefetchLimits: Sendable {
         records = PrefetchLimits.minRecords
         kilobytes = max(16_384 / max(1, partitions), 256)
     }
-
-    /// Sets `fetch.queue.backoff.ms`, so that a consumer checks again 5 ms after its queue was full. Since version 2.2,
-    /// librdkafka waits a second by default. Older versions lack the property, and check whenever the broker thread
-    /// wakes up.
-    package static let queueBackoffProperties: [(String, String)] = {
-        let name = "fetch.queue.backoff.ms"
-        let defaults = rd_kafka_conf_new()
-        defer { rd_kafka_conf_destroy(defaults) }
-        var length = 0
-        return rd_kafka_conf_get(defaults, name, nil, &length) == RD_KAFKA_CONF_OK ? [(name, "5")] : []
-    }()
 }

@@ -4,7 +4,7 @@ import Glibc
 package final class Wakeup: Sendable {
     private let readDescriptor: Int32
     /// Writing a byte to this file descriptor wakes the waiting thread.
-    let writeDescriptor: Int32
+    package let writeDescriptor: Int32
 
     package init() {
         var ends: [Int32] = [0, 0]
