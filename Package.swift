@@ -86,7 +86,7 @@ let package = Package(
         library("Serve/Analysis", ["Model", "Rules", "Engine", "Codec"], optimised),
         library("Serve/Feed", ["Model", "Codec", "Intake", "Worker"]),
         library("Serve/Backup", ["Model", "Rules", "Engine", "Codec", "Intake", "Worker", "SnapshotStore", "Feed"]),
-        library("Serve/History", ["CSQLite", "Disk"]),
+        library("Serve/History", ["SQLite", "Disk"]),
         library(
             "Serve/Cockpit",
             [
@@ -104,6 +104,7 @@ let package = Package(
         // Support: logs, metrics, HTTP, durable and embedded files. This layer knows nothing about customers.
         library("Support/Assets", ["CAssets"]),
         library("Support/Disk", []),
+        library("Support/SQLite", ["CSQLite"]),
         library("Support/Telemetry", ["CSystemd", "Model"]),
         library("Support/HTTPServer", ["CMicroHTTPD"]),
         library("Support/HTTPClient", ["CCurl", "Model"]),

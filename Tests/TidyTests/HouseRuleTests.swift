@@ -31,7 +31,7 @@ import Testing
             "Sources/Core/Codec/Records/PortraitDecoder.swift", "Sources/Ingest/Intake/Records/Document.swift",
             "Sources/Core/Codec/Records/FeedbackDecoder.swift",
             "Sources/App/Demo/", "Sources/Ingest/Import/Files/", "Sources/Support/HTTPServer/",
-            "Sources/Serve/History/Database.swift", "Sources/Serve/Delivery/Postgres/PostgresConnection.swift",
+            "Sources/Support/SQLite/Database.swift", "Sources/Serve/Delivery/Postgres/PostgresConnection.swift",
             "Sources/Tools/Bench/Harness/KafkaClients.swift", "Sources/Tools/Bench/Harness/TransactionalCopy.swift",
             "Sources/Runtime/SnapshotStore/", "Sources/Tools/Simulator/World/World.swift",
             "Sources/Tools/Simulator/Scheduler/Fiber.swift", "Sources/Tools/Simulator/Identity/ReadOrder.swift",

@@ -31,7 +31,12 @@ package enum FileReplacement {
         let parent = path.utf8.lastIndex(of: UInt8(ascii: "/")).map {
             String(decoding: path.utf8[...$0], as: UTF8.self)
         }
-        let folder = open(parent ?? ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+        return syncFolder(parent ?? ".")
+    }
+
+    /// Makes the names in a folder survive a power cut. Returns false and sets errno on failure.
+    package static func syncFolder(_ path: String) -> Bool {
+        let folder = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
         // Nobody can sync a folder that they may write to but not read, and some network file systems sync no folders.
         if folder < 0 { return errno == EACCES }
         defer { close(folder) }

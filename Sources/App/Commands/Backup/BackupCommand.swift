@@ -98,7 +98,7 @@ enum BackupCommand {
         let (folder, now) = (BackupFolder(configuration.settings), TrustedClock().now())
         let (partial, complete) = (try folder.newPath(at: now, label: "partial"), try folder.newPath(at: now))
         let manifest = try write(partial, configuration, isLenient: isLenient)
-        ServiceFile.handOver(partial, in: folder.path ?? "")
+        FileOwner.handOver(partial, in: folder.path ?? "")
         return (
             manifest.omissions.isEmpty && FileReplacement.rename(partial, to: complete) ? complete : partial, manifest
         )

@@ -3,6 +3,7 @@ import Backup
 import Config
 import Daemon
 import Delivery
+import Disk
 import Glibc
 import Intake
 import Model
@@ -86,7 +87,7 @@ final class KafkaRestorePorts: RestoreCluster, RestorePorts {
         _ = try storage()
         try restore.run(self) {
             for name in Files.names(inFolder: folder) ?? [] where name.hasSuffix(".snapshot") {
-                ServiceFile.handOver("\(folder)/\(name)", in: folder)
+                FileOwner.handOver("\(folder)/\(name)", in: folder)
             }
             try beforeFinish()
         }

@@ -129,10 +129,4 @@ package struct ServiceFile {
         }
         if geteuid() == 0, let user = getpwnam("rfmd")?.pointee { lchown(folder, user.pw_uid, user.pw_gid) }
     }
-
-    /// Gives a file that root has made to the owner of its folder.
-    package static func handOver(_ path: String, in folder: String) {
-        var owner = stat()
-        if geteuid() == 0, stat(folder, &owner) == 0, owner.st_uid != 0 { lchown(path, owner.st_uid, owner.st_gid) }
-    }
 }

@@ -5,6 +5,7 @@ import Cockpit
 import Codec
 import Config
 import Delivery
+import Disk
 import Feed
 import Glibc
 import History
@@ -190,7 +191,7 @@ package final class ServiceFileRestore {
             try ServiceFile.createFolder(file.folder)
             let lock = try SenderLock(file.folder)
             defer { withExtendedLifetime(lock) {} }
-            ServiceFile.handOver(SenderLock.path(in: file.folder), in: file.folder)
+            FileOwner.handOver(SenderLock.path(in: file.folder), in: file.folder)
             try explaining(file) {
                 if file.isDatabase { try adjust(file, outputs, translate, ends: ends, now: now) }
                 if let copy = staged[file.name] {
@@ -200,7 +201,7 @@ package final class ServiceFileRestore {
                 // The sender recognises a queue by the lock file that this creates.
                 if case .queue = file.kind { _ = try DeliveryQueue(file.path) }
             }
-            for suffix in ["", ".lock"] { ServiceFile.handOver(file.path + suffix, in: file.folder) }
+            for suffix in ["", ".lock"] { FileOwner.handOver(file.path + suffix, in: file.folder) }
         }
     }
 

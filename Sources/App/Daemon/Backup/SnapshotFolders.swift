@@ -103,7 +103,7 @@ package struct SnapshotFolders: Sendable {
     package func setAside(copyOf file: String, as name: String, in folder: String) throws(TextFailure) {
         create(folder)
         try StreamFile.write("\(folder)/\(name)") { sink throws(TextFailure) in try StreamFile.copy(file, to: sink) }
-        ServiceFile.handOver("\(folder)/\(name)", in: path)
+        FileOwner.handOver("\(folder)/\(name)", in: path)
     }
 
     /// Moves a shard's snapshots from before its genesis, and returns their number.
@@ -128,7 +128,7 @@ package struct SnapshotFolders: Sendable {
     }
 
     /// A failure shows when the folder is used.
-    private func create(_ folder: String) { if mkdir(folder, 0o700) == 0 { ServiceFile.handOver(folder, in: path) } }
+    private func create(_ folder: String) { if mkdir(folder, 0o700) == 0 { FileOwner.handOver(folder, in: path) } }
 
     // MARK: Expiry
 

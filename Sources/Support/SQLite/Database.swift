@@ -12,11 +12,14 @@ package struct DatabaseFailure: Error, Equatable, Sendable {
 
 /// An SQLite connection. Only one thread may use it at a time.
 package final class Database: StatementRunner {
-    package enum Value {
+    /// Only `borrowed` keeps the compiler from checking that values are safe to share.
+    package enum Value: @unchecked Sendable {
         case number(Int64)
         case real(Double)
         case text(String)
         case bytes([UInt8])
+        /// Bytes that are not copied, and so must stay valid while the statement runs. They must not be empty.
+        case borrowed(UnsafeRawBufferPointer)
         case none
     }
 
@@ -34,16 +37,19 @@ package final class Database: StatementRunner {
 
         package func nonEmptyText(_ column: Int32) -> String? { bytes(column).isEmpty ? nil : text(column) }
 
-        package func bytes(_ column: Int32) -> [UInt8] {
+        package func bytes(_ column: Int32) -> [UInt8] { [UInt8](borrowedBytes(column)) }
+
+        /// SQLite's own copy of the value, which is only as long-lived as the row.
+        package func borrowedBytes(_ column: Int32) -> UnsafeRawBufferPointer {
             let start = sqlite3_column_blob(statement, column)
-            return [UInt8](UnsafeRawBufferPointer(start: start, count: Int(sqlite3_column_bytes(statement, column))))
+            return UnsafeRawBufferPointer(start: start, count: Int(sqlite3_column_bytes(statement, column)))
         }
     }
 
     /// The connection, or nil once it is closed.
     private var pointer: OpaquePointer?
     /// The first corruption error that SQLite reported, if any.
-    private(set) var damage: String?
+    package private(set) var damage: String?
     /// Prepared statements cached by their SQL, so that each is prepared only once.
     private var statements: [String: OpaquePointer] = [:]
 
@@ -110,7 +116,7 @@ package final class Database: StatementRunner {
     package func identity() throws(DatabaseFailure) -> Int64 { try number("PRAGMA application_id") ?? 0 }
 
     /// Closes the connection, so that the file can be moved. All later statements fail.
-    func close() {
+    package func close() {
         for statement in statements.values { sqlite3_finalize(statement) }
         sqlite3_close_v2(pointer)
         (statements, pointer) = ([:], nil)
@@ -140,6 +146,14 @@ package final class Database: StatementRunner {
     package func run(
         _ sql: String, all values: [Value], body: (Row) -> Void = { _ in }
     ) throws(DatabaseFailure) {
+        try scan(sql, all: values) {
+            body($0)
+            return true
+        }
+    }
+
+    /// Runs a query until `wantsMore` returns false for a row.
+    package func scan(_ sql: String, all values: [Value], while wantsMore: (Row) -> Bool) throws(DatabaseFailure) {
         let statement = try prepared(sql)
         defer {
             sqlite3_reset(statement)
@@ -150,16 +164,16 @@ package final class Database: StatementRunner {
             let code = sqlite3_step(statement)
             if code == SQLITE_DONE { return }
             if code != SQLITE_ROW { throw failure(code) }
-            body(Row(statement: statement))
+            if !wantsMore(Row(statement: statement)) { return }
         }
     }
 
     /// The number of rows that the latest statement inserted, updated or deleted.
-    var changedRows: Int { Int(sqlite3_changes(pointer)) }
+    package var changedRows: Int { Int(sqlite3_changes(pointer)) }
 
     /// Inserts rows of integers. `values` holds one row after another. This is several times faster than one statement
     /// per row.
-    func insert(into table: String, columns: Int, _ values: [Int64]) throws(DatabaseFailure) {
+    package func insert(into table: String, columns: Int, _ values: [Int64]) throws(DatabaseFailure) {
         let row = "(\(Array(repeating: "?", count: columns).joined(separator: ",")))"
         var next = 0
         for rows in [100, 1] {
@@ -192,6 +206,7 @@ package final class Database: StatementRunner {
         case .real(let real): sqlite3_bind_double(statement, index, real)
         case .text(let text): _ = rfmd_sqlite_bind_text(statement, index, text, Int32(text.utf8.count))
         case .bytes(let bytes): _ = rfmd_sqlite_bind_bytes(statement, index, bytes, Int32(bytes.count))
+        case .borrowed(let bytes): sqlite3_bind_blob(statement, index, bytes.baseAddress, Int32(bytes.count), nil)
         case .none: sqlite3_bind_null(statement, index)
         }
     }
@@ -200,10 +215,17 @@ package final class Database: StatementRunner {
     package func transaction<Result>(
         _ body: () throws(DatabaseFailure) -> Result
     ) throws(DatabaseFailure) -> Result {
-        try execute("BEGIN IMMEDIATE")
-        do throws(DatabaseFailure) {
+        try transaction(failingWith: { $0 }, body)
+    }
+
+    /// The same for a `body` with errors of its own. `convert` turns a failure to begin or to commit into one of them.
+    package func transaction<Result, Failure>(
+        failingWith convert: (DatabaseFailure) -> Failure, _ body: () throws(Failure) -> Result
+    ) throws(Failure) -> Result {
+        do { try execute("BEGIN IMMEDIATE") } catch { throw convert(error) }
+        do throws(Failure) {
             let result = try body()
-            try execute("COMMIT")
+            do throws(DatabaseFailure) { try execute("COMMIT") } catch { throw convert(error) }
             return result
         } catch {
             try? execute("ROLLBACK")
