@@ -77,9 +77,10 @@ let package = Package(
             optimised),
         library("Ingest/Registry", ["CCurl", "Model", "Intake", "HTTPClient"]),
 
-        // Runtime: runs the core exactly once, on Kafka and on disk.
+        // Runtime: runs the core exactly once, on Kafka or the embedded log, and on disk.
         library("Runtime/Worker", ["CMemory", "CThread", "Model", "Rules", "Engine", "Codec", "Intake"], optimised),
         library("Runtime/KafkaTransport", ["CLZ4", "CRDKafka", "Model", "Worker"]),
+        library("Runtime/LocalLog", ["Model", "Worker", "Disk", "SQLite"], optimised),
         library("Runtime/SnapshotStore", ["CZstd", "Model", "Worker", "Disk"]),
 
         // Serve: answers queries about customers, and delivers their events.
@@ -117,7 +118,8 @@ let package = Package(
         library(
             "App/Config",
             [
-                "Model", "Rules", "Engine", "Codec", "Intake", "Worker", "KafkaTransport", "Registry", "HTTPServer",
+                "Model", "Rules", "Engine", "Codec", "Intake", "Worker", "KafkaTransport", "LocalLog", "Registry",
+                "HTTPServer",
                 "HTTPClient", "Settings", "Analysis", "Delivery", "TextIO",
             ], cold),
         library(
@@ -129,14 +131,16 @@ let package = Package(
         library(
             "App/Daemon",
             [
-                "CMemory", "Model", "Rules", "Engine", "Codec", "Intake", "Worker", "KafkaTransport", "SnapshotStore",
+                "CMemory", "Model", "Rules", "Engine", "Codec", "Intake", "Worker", "KafkaTransport", "LocalLog",
+                "SnapshotStore",
                 "Registry", "Telemetry", "HTTPServer", "HTTPClient", "History", "Cockpit", "Settings", "Analysis",
                 "Delivery", "Feed", "TextIO", "Config", "Backup", "Disk",
             ]),
         library(
             "App/Commands",
             [
-                "Model", "Rules", "Engine", "Codec", "Intake", "Import", "Worker", "KafkaTransport", "SnapshotStore",
+                "Model", "Rules", "Engine", "Codec", "Intake", "Import", "Worker", "KafkaTransport", "LocalLog",
+                "SnapshotStore",
                 "Telemetry", "HTTPServer", "HTTPClient", "History", "Cockpit", "Settings", "Options", "Demo", "Bench",
                 "Analysis", "Delivery", "TextIO", "Config", "Offline", "Daemon", "Backup", "Disk",
             ]),

@@ -8,6 +8,7 @@ import Model
 import Options
 import Settings
 import TextIO
+import Worker
 
 public func rfmdMain() -> Never {
     ProcessSetup.reserveStandardStreams()
@@ -56,7 +57,7 @@ private func dispatch(_ arguments: [String]) -> Int32 {
         } catch let problems as SettingsProblems {
             printProblems(problems)
             return ExitCode.configuration
-        } catch { return invocation.failure((error as? TextFailure)?.text ?? "\(error)").code }
+        } catch { return invocation.failure(failureText(error)).code }
     }
 }
 

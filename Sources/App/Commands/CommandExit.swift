@@ -29,7 +29,7 @@ extension Configuration {
         let withoutSecrets = try load(path, isForKafka: false)
         if CockpitClient(withoutSecrets).isReachable { return withoutSecrets }
         if let configuration = loadConfiguration(path) { return configuration }
-        if withoutSecrets.settings.kafka.bootstrap.isEmpty { printError(OptionTable.stateAdvice + "\n") }
+        if withoutSecrets.settings.address.isEmpty { printError(OptionTable.stateAdvice + "\n") }
         throw CommandExit(code: ExitCode.configuration)
     }
 }

@@ -13,7 +13,7 @@ struct StateDeletion {
     let configuration: Configuration
     let client: any Brokers
 
-    /// Fails while a daemon runs, because Kafka refuses to delete a group that has members.
+    /// Fails while a daemon runs, because a group that has members cannot be deleted.
     func deleteConsumerGroups() throws(TransportFailure) {
         let admin = try client.admin()
         try waitWhile { (group) throws(TransportFailure) in try admin.delete(group: group.group) == .isInUse }
@@ -28,6 +28,9 @@ struct StateDeletion {
         var hasReportedWait = false
         for group in [client, client.ofIntake] {
             while try isInUse(group) {
+                if client.isEmbedded {
+                    throw .fatal("rfmd is running on \(client.address): stop it, and run this command again")
+                }
                 if TrustedClock.monotonic() > until {
                     throw .fatal(
                         "the group '\(client.group)' still has members: stop all rfmd instances first. If they are already stopped, their sessions have not timed out yet: try again in a minute"

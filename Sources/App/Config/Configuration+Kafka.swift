@@ -1,5 +1,6 @@
 // Derives the clients, consumer groups and topic names from the configuration.
 import KafkaTransport
+import LocalLog
 import Settings
 import TextIO
 import Worker
@@ -11,6 +12,7 @@ extension Configuration {
     /// Returns the way to the topics. `instance` tells a command's clients from the daemon's. Without `onLog`, the
     /// clients print their errors.
     package func brokers(instance: String, onLog: ClientLog? = nil) -> any Brokers {
+        if let log = localLog(instance: instance) { return log }
         let kafka = settings.kafka
         var options = ClientOptions(
             bootstrap: kafka.bootstrap, group: kafka.group, instance: instance,

@@ -16,7 +16,7 @@ extension Configuration {
         if !problems.isEmpty || keys.isEmpty { return problems }
         let advice =
             "these keys are only read at start-up: \(keys.joined(separator: ", ")). Restart rfmd, or revert them"
-        if settings.kafka.bootstrap == running.settings.kafka.bootstrap { return [advice] }
+        if settings.address == running.settings.address { return [advice] }
         return ["\(advice). If the new brokers are another cluster, follow docs/tasks/move.md instead"]
     }
 
@@ -59,6 +59,7 @@ extension Configuration {
             if value(self) != value(running) { keys.append(key) }
         }
         compare("instance") { $0.settings.instance?.value }
+        compare("data") { $0.settings.data?.value }
         compare("kafka.bootstrap") { $0.settings.kafka.bootstrap }
         compare("kafka.properties") {
             $0.settings.kafka.properties.map { [$0.name, $0.value.value] }.sorted { $0[0] < $1[0] }

@@ -29,6 +29,9 @@ package struct ErasureRetention: Sendable {
         trimDelay = Int64(snapshots.keep + 3) * max(policy.period, snapshots.interval)
     }
 
+    /// How long a topic that is neither compacted nor trimmed keeps its records, in ms.
+    var recordRetention: Int64 { min(14 * CivilTime.millisecondsPerDay, policy.within / 2) }
+
     /// Returns the settings for one of rfmd's own topics. The result is empty for topics that hold no ids.
     private func settings(of topic: String) -> [(String, String)] {
         if [outputs.journal, outputs.versions, outputs.erased].contains(topic) { return [] }
@@ -38,7 +41,7 @@ package struct ErasureRetention: Sendable {
             values.append(("max.compaction.lag.ms", period))
             values.append(("delete.retention.ms", min(period, day)))
         } else if topic != outputs.events {
-            values.append(("retention.ms", min(14 * day, policy.within / 2)))
+            values.append(("retention.ms", recordRetention))
         }
         values.append(("file.delete.delay.ms", min(period, 60_000)))
         return values.map { ($0.0, String($0.1)) }

@@ -20,7 +20,7 @@ package struct LoadedFile {
     /// Reads the record in the snapshot folder of `file`.
     package init(comparedTo file: Configuration) {
         self.file = file
-        digests = file.settings.kafka.bootstrap.isEmpty ? nil : Self.readDigests(at: file.loadedDigestsPath)
+        digests = file.settings.address.isEmpty ? nil : Self.readDigests(at: file.loadedDigestsPath)
         formerList = Files.contents(of: file.formerListPath)
     }
 

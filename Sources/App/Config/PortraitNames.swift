@@ -126,7 +126,7 @@ extension Configuration {
 
     /// The names that a daemon in this group last ran with. This is nil if there were none or the file cannot be read.
     private var savedPortraitNames: PortraitNames? {
-        settings.kafka.bootstrap.isEmpty ? nil : PortraitNames(file: portraitNamesPath)
+        settings.address.isEmpty ? nil : PortraitNames(file: portraitNamesPath)
     }
 
     /// The name changes since the daemon's last run. The list is empty if the previous names are unknown.

@@ -10,6 +10,8 @@ package struct Settings: Sendable {
     package var file = ""
     package var instance: Located<String>?
     package var kafka = KafkaSettings()
+    /// The absolute path of the folder with the embedded log, which takes the place of Kafka.
+    package var data: Located<String>?
     package var schemaRegistry: RegistrySettings?
     /// The listen address and port for the daemon's health and metrics endpoints.
     package var listen: Located<String>?
@@ -66,6 +68,9 @@ package struct Settings: Sendable {
     /// Whether every input must go through the intake, which is the stage that converts records to rfmd's native format
     /// and repartitions them. Only the intake tracks merged and erased ids.
     package var routesCustomers: Bool { identity != nil || erasure != nil }
+
+    /// Where the topics are: the data folder or the brokers. It is empty in a configuration that only reads files.
+    package var address: String { data?.value ?? kafka.bootstrap }
 
     package enum EmitFrom: Sendable, Equatable {
         case firstStart

@@ -71,6 +71,7 @@ package enum LogCode: String, Sendable, CaseIterable {
     case snapshotsSetAside = "snapshots_set_aside"
     case snapshotFolderFailed = "snapshot_folder_failed"
     case journalTrimFailed = "journal_trim_failed"
+    case logSweepFailed = "log_sweep_failed"
 
     // MARK: Records, rules and time
 

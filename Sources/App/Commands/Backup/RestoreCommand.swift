@@ -25,6 +25,7 @@ enum RestoreCommand {
         let snapshots = try RestoreSource.Snapshots(invocation)
         let configuration = try invocation.configuration()
         let file = try invocation.operands.first.map(opener)
+        try configuration.prepareDataFolder()
         let ports = try connect(configuration)
         let former = try invocation.value("old-config").map { try connect(Configuration.load($0)) }
         var options = ports.options

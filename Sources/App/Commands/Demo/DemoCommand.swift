@@ -203,10 +203,10 @@ final class DemoCommand {
         let environment = Service.Environment(
             client: client, outputs: outputs, cluster: "demo", partitions: shop.partitions, messageBytes: 1 << 20,
             allowsRebuild: false)
-        do throws(SnapshotFailure) {
+        do {
             let storage = try FileSnapshotStorage(folder: folder, instance: client.instance)
-            return Service(configuration, environment, storage: storage, logger: Logger(minimum: .error))
-        } catch { throw TextFailure(text: error.text) }
+            return try Service(configuration, environment, storage: storage, logger: Logger(minimum: .error))
+        } catch { throw TextFailure(text: failureText(error)) }
     }
 
     private func phases(_ service: Service) -> String {

@@ -9,6 +9,7 @@ import Glibc
 import History
 import Intake
 import KafkaTransport
+import LocalLog
 import Model
 import Offline
 import Settings
@@ -21,6 +22,8 @@ struct ErasureSearch {
     private let configuration: Configuration
     private let outputs: OutputTopics
     private let matcher: IDMatcher
+    /// Every topic that rfmd may have written, including those of features that have since been turned off.
+    private let ownTopics: Set<String>
     private(set) var report: ErasureReport
 
     /// The wall-clock time in ms.
@@ -29,6 +32,9 @@ struct ErasureSearch {
     init(_ configuration: Configuration, id: String) {
         (self.configuration, outputs) = (configuration, configuration.outputs)
         (matcher, report) = (IDMatcher(id), ErasureReport(id: id))
+        let named = outputs.allOutputs(ladders: configuration.possibleLadders, using: .all, hasIntake: true)
+        ownTopics = Set(named.map(\.topic) + [outputs.downgrades, outputs.alerts]).subtracting(
+            configuration.inputTopics)
     }
 
     mutating func run(logDirectories: [String]) -> ErasureReport {
@@ -45,7 +51,9 @@ struct ErasureSearch {
             searchTable(of: written.name.value)
         }
         for directory in logDirectories { searchSegments(in: directory) }
-        if logDirectories.isEmpty {
+        let log = configuration.localLog()
+        if let log { searchBytes(ofLog: log.path) }
+        if logDirectories.isEmpty && log == nil {
             report.notSearched.append("the brokers' segment files: add --log-dir DIR on each broker")
         }
         if !matcher.isDistinctive {
@@ -53,10 +61,11 @@ struct ErasureSearch {
                 "the raw bytes of databases, where an id shorter than \(IDMatcher.distinctiveBytes) bytes can occur by chance"
             )
         }
-        report.notSearched += [
-            "snapshots, databases and segment files on other machines",
-            "the shop's own topics, subscribers, backups outside backup.folder, exported lists, logs and evidence files",
-        ]
+        let elsewhere = "subscribers, backups outside backup.folder, exported lists, logs and evidence files"
+        report.notSearched +=
+            log == nil
+            ? ["snapshots, databases and segment files on other machines", "the shop's own topics, \(elsewhere)"]
+            : [elsewhere]
         return report
     }
 
@@ -169,20 +178,14 @@ struct ErasureSearch {
 
     // MARK: Topics
 
-    /// Every topic that rfmd may have written, including those of features that have since been turned off.
-    private var ownTopics: [String] {
-        let named = outputs.allOutputs(ladders: configuration.possibleLadders, using: .all, hasIntake: true).map(
-            \.topic)
-        return Set(named + [outputs.downgrades, outputs.alerts]).subtracting(configuration.inputTopics).sorted()
-    }
-
     private func matches(_ topic: String, key: UnsafeRawBufferPointer?, value: UnsafeRawBufferPointer?) -> Bool {
         switch topic {
         case outputs.intake: return IntakeStateSearch.ids(key: key, value: value).contains(matcher.id)
         // These topics should not contain any customer ids, and are not keyed by customer.
         case outputs.journal, outputs.versions, outputs.erased, outputs.alerts:
             return value.map(matcher.isInBinary) ?? false
-        case outputs.deadLetters:
+        // These hold records as the shop wrote them.
+        case _ where topic == outputs.deadLetters || !ownTopics.contains(topic):
             return key.map(matcher.isInDeadLetter) == true || value.map(matcher.isInDeadLetter) == true
         default: return key?.elementsEqual(matcher.id) == true || value.map(matcher.isInValue) == true
         }
@@ -198,7 +201,9 @@ struct ErasureSearch {
                     report.deadline = erasure.erasedAt + policy.within
                 }
             }
-            let places = ownTopics.filter { topics.counts[$0] != nil }.map { searchTopic($0, topics) }
+            // The embedded log has only rfmd's topics, among them the inputs.
+            let names = topics.counts.keys.filter { topics.brokers.isEmbedded || ownTopics.contains($0) }
+            let places = names.sorted().map { searchTopic($0, topics) }
             report.places += places
         } catch { report.places.append(Place(kind: .topic, name: "all topics", failure: error.text)) }
     }
@@ -236,6 +241,15 @@ struct ErasureSearch {
             guard isDatabase || matcher.isDistinctive else { continue }
             report.places.append(searchFile("\(folder)/\(name)", isDatabase: isDatabase, &search))
         }
+    }
+
+    /// Finds the records that the log has deleted, but not yet scrubbed. Its rows only show which longer ids contain
+    /// this one, because `searchTopics` reports them.
+    private mutating func searchBytes(ofLog path: String) {
+        guard matcher.isDistinctive, access(path, F_OK) == 0 else { return }
+        var search = DatabaseSearch(matcher)
+        _ = try? search.rows(in: path)
+        for file in [path, "\(path)-wal"] { report.places.append(searchFile(file, isDatabase: false, &search)) }
     }
 
     private func searchFile(_ path: String, isDatabase: Bool, _ search: inout DatabaseSearch) -> Place {

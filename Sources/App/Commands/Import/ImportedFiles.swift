@@ -188,8 +188,3 @@ extension Configuration {
         if settings.money.currency.isExplicit { environment.currency = version.money.currency }
     }
 }
-
-extension Located {
-    /// Whether this value is set explicitly in the configuration. Default values are located at line 1, column 1.
-    var isExplicit: Bool { location != FileLocation(line: 1, column: 1) }
-}

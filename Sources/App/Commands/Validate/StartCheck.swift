@@ -3,6 +3,7 @@
 import Config
 import Daemon
 import Glibc
+import LocalLog
 import Model
 import Offline
 import Settings
@@ -29,6 +30,7 @@ enum StartCheck {
     static func run(_ configuration: Configuration) -> StartCheck {
         let kafka = configuration.settings.kafka
         if !kafka.unreadCredentials.isEmpty { return .unavailable("only the service can read the credentials") }
+        if let log = configuration.localLog(), access(log.path, F_OK) != 0 { return .passed(warnings: []) }
         if let reason = BrokerProbe.failure(kafka.bootstrap) { return .unavailable("\(kafka.bootstrap): \(reason)") }
         let client = configuration.brokers(instance: "validate")
         let admin: any TopicAdmin
@@ -41,7 +43,7 @@ enum StartCheck {
         let lookup = TopicLookup(preparation)
         let deadline = TrustedClock.monotonic() + timeoutMilliseconds
         var result: StartCheck?
-        var delayReason = "\(kafka.bootstrap) did not respond in time"
+        var delayReason = "\(client.address) did not respond in time"
         while result == nil && TrustedClock.monotonic() < deadline {
             switch lookup.poll() {
             case .prepared(let topics, _)?: result = .passed(warnings: topics.warnings.map(\.message))

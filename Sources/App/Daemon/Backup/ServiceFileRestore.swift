@@ -59,7 +59,7 @@ package final class ServiceFileRestore {
 
     package init(_ configuration: Configuration, cluster: String) throws(TextFailure) {
         (self.configuration, survey) = (configuration, ServiceFileSurvey(ServiceFile.all(configuration.settings)))
-        self.cluster = "\(cluster) at \(configuration.settings.kafka.bootstrap)"
+        self.cluster = "\(cluster) at \(configuration.settings.address)"
         scratch = try ScratchFolder()
     }
 

@@ -37,7 +37,7 @@ package struct CockpitProcess {
             .cockpitStarting, "the cockpit is starting",
             [("version", programVersion), ("group", configuration.settings.kafka.group)])
         if let problem = ProcessSetup.checkResourceLimits() { return fail(problem) }
-        ProcessSetup.keepFreedMemory()
+        if configuration.settings.data == nil { ProcessSetup.keepFreedMemory() }
         let monitor = DaemonMonitor(configuration.settings.listen.flatMap { ListenAddress($0.value) })
         let pathAdvice =
             ProcessSetup.isSystemdService

@@ -83,7 +83,8 @@ package final class DeliveryService: Sendable {
     private static func startupKeys(_ configuration: Configuration) -> [String: [String]] {
         let (kafka, deliver) = (configuration.settings.kafka, configuration.settings.deliver)
         return [
-            "kafka.bootstrap": [kafka.bootstrap], "kafka.group": [kafka.group],
+            "data": [configuration.settings.data?.value ?? ""], "kafka.bootstrap": [kafka.bootstrap],
+            "kafka.group": [kafka.group],
             "kafka.properties": kafka.properties.map { "\($0.name)=\($0.value.value)" }.sorted(),
             "deliver.folder": [deliver.folder.value], "deliver.listen": [deliver.listen.value],
             "cockpit.editing": configuration.settings.cockpit.allowsEditing ? [configuration.outputs.versions] : [],

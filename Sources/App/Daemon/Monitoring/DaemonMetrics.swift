@@ -4,6 +4,7 @@
 import Codec
 import Config
 import Engine
+import LocalLog
 import Model
 import Rules
 import Settings
@@ -41,6 +42,8 @@ struct DaemonMetrics {
     /// Nil if there are no playbooks.
     var areActionsPaused: Bool?
     var edits: EditStatus?
+    /// Nil on Kafka.
+    var log: Sweeper.Status?
     /// The wall-clock time in milliseconds since the Unix epoch. Intervals use the monotonic time below.
     var now = TrustedClock.systemClocks().real
     var monotonicNow = TrustedClock.monotonic()
@@ -64,6 +67,12 @@ struct DaemonMetrics {
         addShards(to: &metrics)
         addSnapshots(to: &metrics)
         settings.backups?.add(to: &metrics)
+        if let log {
+            metrics.add("rfmd_log_bytes", .gauge, "Size of the embedded log's files.", Double(log.bytes))
+            if let free = log.freeDiskBytes {
+                metrics.add("rfmd_log_free_disk_bytes", .gauge, "Free space on the embedded log's disk.", Double(free))
+            }
+        }
         edits?.add(to: &metrics)
         fits?.add(to: &metrics)
         if let areActionsPaused {

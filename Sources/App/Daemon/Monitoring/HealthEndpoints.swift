@@ -2,7 +2,9 @@
 import Codec
 import Config
 import HTTPServer
+import LocalLog
 import Model
+import Settings
 import Synchronization
 import Telemetry
 import Worker
@@ -16,9 +18,11 @@ package final class HealthEndpoints: Sendable {
     /// The liveness check fails if the main loop of a worker or of the intake (the mapping and repartition stage) has
     /// not completed an iteration for this many milliseconds.
     private let stallLimitMilliseconds: Int64
+    private let isEmbedded: Bool
 
     package init(stallLimitMilliseconds: Int64, _ configuration: Configuration) {
         self.stallLimitMilliseconds = stallLimitMilliseconds
+        isEmbedded = configuration.settings.data != nil
         settings = Mutex(DaemonMetrics.Settings(configuration))
     }
 
@@ -40,7 +44,7 @@ package final class HealthEndpoints: Sendable {
             var metrics = DaemonMetrics(
                 workers: service?.workers.map(\.status) ?? [], intake: service?.intake?.status, isReady: isReady,
                 settings: settings.withLock { $0 }, fits: service?.fitStatus,
-                areActionsPaused: service?.areActionsPaused, edits: service?.editStatus)
+                areActionsPaused: service?.areActionsPaused, edits: service?.editStatus, log: service?.sweeper?.status)
             if let service { metrics.settings.playbooks = service.edited.compiled.version.playbooks }
             return HTTPResponse(200, metrics.text, type: MetricsText.contentType)
         case "/livez", "/-/healthy":
@@ -62,11 +66,15 @@ package final class HealthEndpoints: Sendable {
     }
 
     private func readinessChecks(_ service: Service?, maxLag: Int64) -> [HealthCheck] {
-        guard let service else { return [.init("brokers", "no broker has responded yet")] }
+        guard let service else {
+            return [isEmbedded ? .init("log", "it is not open yet") : .init("brokers", "no broker has responded yet")]
+        }
         let workers = service.workers.map(\.status)
         let otherPhases = Set(workers.map(\.phase)).subtracting([.running]).map(\.rawValue).sorted()
         var checks: [HealthCheck] = [
-            .init("brokers", workers.compactMap(\.connectionProblem).first),
+            .init(
+                isEmbedded ? "log" : "brokers",
+                service.sweeper?.status.problem ?? workers.compactMap(\.connectionProblem).first),
             .init("recovered", otherPhases.isEmpty ? nil : otherPhases.joined(separator: ", ")),
         ]
         let catchingUp = workers.flatMap(\.shards).count(where: \.isCatchingUp)

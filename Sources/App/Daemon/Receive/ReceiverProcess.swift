@@ -52,7 +52,8 @@ package final class ReceiverProcess {
         let (kafka, receive) = (configuration.settings.kafka, configuration.settings.receive)
         let keys = [
             "kafka": [kafka.bootstrap] + kafka.properties.map { "\($0.name)=\($0.value.value)" }.sorted(),
-            "receive.listen": [receive.listen.value], "receive.monitor": [receive.monitor.value],
+            "data": [configuration.settings.data?.value ?? ""], "receive.listen": [receive.listen.value],
+            "receive.monitor": [receive.monitor.value],
         ]
         if let key = startupKeys.filter({ keys[$0.key] != $0.value }).keys.min() {
             throw TextFailure(text: "changing \(key) requires restarting the receiver")

@@ -1,9 +1,11 @@
 // `rfmd run`: starts and supervises the workers, and reports to the service manager and the log.
 import Codec
 import Config
+import Disk
 import Engine
 import Glibc
 import HTTPServer
+import LocalLog
 import Model
 import Settings
 import SnapshotStore
@@ -11,7 +13,7 @@ import Telemetry
 import TextIO
 import Worker
 
-package struct DaemonProcess {
+package final class DaemonProcess {
     private let configuration: Configuration
     private let allowsRebuild: Bool
     private let logger: Logger
@@ -21,6 +23,7 @@ package struct DaemonProcess {
     private let reload: Reload
     private let repairSearch: RepairSearch
     private let onReady: () -> Void
+    private var isSecondDaemon = false
     private var note: RefusalNote { RefusalNote(configuration.settings) }
 
     /// The main loop of a worker or of the intake (the mapping and repartition stage) counts as stalled if it has not
@@ -59,10 +62,12 @@ package struct DaemonProcess {
         configuration.logWarnings(to: logger)
         do throws(Stop) {
             if let problem = ProcessSetup.checkResourceLimits() { throw .failed(problem) }
+            let folderLock = try claimDataFolder()
+            defer { withExtendedLifetime(folderLock) {} }
             let health = HealthEndpoints(stallLimitMilliseconds: DaemonProcess.stallLimitMilliseconds, configuration)
             let server = try listen(health)
             defer { withExtendedLifetime(server) {} }
-            ProcessSetup.keepFreedMemory()
+            if !client.isEmbedded { ProcessSetup.keepFreedMemory() }
             let storage = try makeSnapshotStorage(client.instance)
             let (topics, cluster) = try prepareTopics(client, storage)
             for warning in topics.warnings { logger.warning(warning.code, warning.message) }
@@ -74,7 +79,10 @@ package struct DaemonProcess {
                 messageBytes: min(max(topics.maxInputMessageBytes, 1 << 20), Limits.unconfirmedKilobytes << 10)
                     + Limits.deadLetterMarginBytes,
                 allowsRebuild: allowsRebuild)
-            let service = Service(configuration, environment, storage: storage, logger: logger)
+            let service: Service
+            do throws(TransportFailure) {
+                service = try Service(configuration, environment, storage: storage, logger: logger)
+            } catch { throw .failed(error.text) }
             service.start()
             health.attach(service)
             reload.attach(service, health)
@@ -105,7 +113,8 @@ package struct DaemonProcess {
         let ordered = refusals.filter { $0.loss != gravest } + refusals.filter { $0.loss == gravest }
         let reasons = ordered.map(\.reason)
         let repair = gravest.map { repairSearch.repair(of: $0, reasons: reasons, wait: keepServiceManagerWaiting) }
-        if repair == nil { note.write(reasons, nil) }
+        // `rfmd status` would show the note of a second daemon next to the status of the first.
+        if repair == nil && !isSecondDaemon { note.write(reasons, nil) }
         for (index, refusal) in ordered.enumerated() {
             var fields = [("reason", refusal.reason)]
             var status = refusal.reason
@@ -140,6 +149,14 @@ package struct DaemonProcess {
     }
 
     // MARK: Start-up
+
+    private func claimDataFolder() throws(Stop) -> FileLock? {
+        guard let log = configuration.localLog() else { return nil }
+        do { return try log.claim() } catch {
+            isSecondDaemon = log.groupHasMembers()
+            throw .failed(error.text)
+        }
+    }
 
     private func listen(_ health: HealthEndpoints) throws(Stop) -> HTTPServer? {
         guard let listen = configuration.settings.listen, let address = ListenAddress(listen.value) else { return nil }

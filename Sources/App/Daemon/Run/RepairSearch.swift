@@ -39,7 +39,7 @@ package struct RepairSearch: Sendable {
         let hasSnapshots = SnapshotFolders(settings).current != nil
         let facts =
             ["\(loss)", "\(hasSnapshots)", "\(configuration.emitFrom == nil)"]
-            + [configPath, settings.kafka.bootstrap, configuration.outputs.journal, configuration.version.digest.short]
+            + [configPath, settings.address, configuration.outputs.journal, configuration.version.digest.short]
             + BackupFolder(settings).completeBackups
         return Digest(of: Array(facts.joined(separator: "\n").utf8)).short
     }

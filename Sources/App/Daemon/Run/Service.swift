@@ -2,6 +2,7 @@
 import Codec
 import Config
 import Intake
+import LocalLog
 import Model
 import Registry
 import Rules
@@ -18,6 +19,8 @@ package final class Service: Sendable {
     private let intakeWatch: (any IntakeWatch)?
     private let trimmer: JournalTrimmer
     private let keeper: SnapshotKeeper
+    /// Nil on Kafka, whose brokers delete old records themselves.
+    let sweeper: Sweeper?
     let environment: Environment
     let fits = FitCatalog()
     private let configured: Mutex<LiveConfiguration>
@@ -52,13 +55,18 @@ package final class Service: Sendable {
 
     package init(
         _ configuration: Configuration, _ environment: Environment, storage: FileSnapshotStorage, logger: Logger
-    ) {
+    ) throws(TransportFailure) {
         let settings = configuration.settings
         let clock = TrustedClock()
         self.environment = environment
         let live = LiveConfiguration(configuration)
         configured = Mutex(live)
         keeper = SnapshotKeeper(configuration, environment, logger: logger)
+        sweeper = try configuration.localLog().map { log throws(TransportFailure) in
+            try Sweeper(log, scrubInterval: configuration.erasure?.period) {
+                logger.log(.warning, .logSweepFailed, "old records cannot be deleted", [("reason", $0)], id: $0)
+            }
+        }
         trimmer = JournalTrimmer(
             environment.client, storage: storage,
             isCurrent: { identity, genesis in
@@ -207,6 +215,7 @@ package final class Service: Sendable {
         intake?.start()
         for worker in workers { worker.start() }
         keeper.start()
+        sweeper?.start()
         updateFitWatcher()
     }
 
@@ -256,5 +265,6 @@ package final class Service: Sendable {
         intakeWatch?.stop()
         trimmer.stop()
         keeper.stop()
+        sweeper?.stop()
     }
 }

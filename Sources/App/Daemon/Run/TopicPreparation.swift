@@ -5,6 +5,7 @@ import Codec
 import Config
 import Glibc
 import Intake
+import LocalLog
 import Model
 import Rules
 import Settings
@@ -68,6 +69,8 @@ package struct TopicPreparation: Sendable {
     /// Runs first, with the existing topics.
     var lostTopicCheck: LostTopicCheck?
     var retention: ErasureRetention?
+    /// Set on the embedded log, where no operator looks after the topics.
+    var local: Configuration?
     /// If this is false, the existing topics are only checked.
     package var createsTopics = true
 
@@ -78,6 +81,7 @@ package struct TopicPreparation: Sendable {
     /// Creates or checks the topics. Blocks until the brokers respond or the requests time out.
     func prepare() -> Outcome {
         do throws(TransportFailure) {
+            if createsTopics { try local?.prepareDataFolder() }
             let cluster = try admin.clusterID()
             let existing = try admin.topics()
             if let problem = try lostTopicCheck?.problem(existing) { return .failure(problem) }
@@ -101,6 +105,8 @@ package struct TopicPreparation: Sendable {
 
     private func check(_ existing: [String: Int32]) throws(TransportFailure) -> Swift.Result<Result, Problem> {
         var result = Result(partitions: 0, maxInputMessageBytes: 0)
+        // On the embedded log, a start creates the missing inputs.
+        let inputs = inputs.filter { local == nil || existing[$0] != nil }
         for input in inputs {
             guard let partitions = existing[input] else {
                 return .failure(
@@ -121,7 +127,7 @@ package struct TopicPreparation: Sendable {
             result.updateMaxInputMessageBytes(configuration)
             if let problem = compactionProblem(input, configuration) { return .failure(.refused(problem)) }
         }
-        for source in sources {
+        for source in sources where local == nil || existing[source] != nil {
             guard let partitions = existing[source] else {
                 return .failure(
                     .refused(
@@ -141,7 +147,7 @@ package struct TopicPreparation: Sendable {
             let routesCustomers = !optionalOutputs.isDisjoint(with: [.identity, .erasure])
             let counts: [Int32?] = [
                 existing[outputs.events], routesCustomers ? existing[outputs.journal] : nil, eventPartitions,
-                existing[outputs.journal], existing[outputs.deadLetters],
+                existing[outputs.journal], existing[outputs.deadLetters], local?.defaultLocalPartitions,
             ]
             result.partitions = counts.compactMap(\.self).first ?? TopicPreparation.defaultPartitions
             if routesCustomers { result.sourcePartitions += 1 }
@@ -167,6 +173,9 @@ package struct TopicPreparation: Sendable {
         }
         let brokers = admin.brokerConfiguration() ?? [:]
         let requiredTopics = specifications(result, brokers)
+        if createsTopics { try local?.localLog()?.declare(requiredTopics.filter { existing[$0.name] != nil }) }
+        // A start changes the settings of the embedded log's topics, so their present ones are no reason to refuse.
+        let retention = local == nil ? retention : nil
         var configurations: [String: [String: String]] = [:]
         for topic in requiredTopics {
             guard let partitions = existing[topic.name] else { continue }
@@ -331,7 +340,14 @@ package struct TopicPreparation: Sendable {
             retention: retention
         )
         .specifications(
-            partitions: result.partitions, maxInputMessageBytes: result.maxInputMessageBytes, brokers)
+            partitions: result.partitions, maxInputMessageBytes: result.maxInputMessageBytes, brokers
+        )
+        .map { topic in
+            guard let local, [outputs.requests, outputs.relay].contains(topic.name) else { return topic }
+            var topic = topic
+            topic.configuration.append(local.awaitsIntake)
+            return topic
+        }
     }
 }
 
@@ -344,5 +360,6 @@ extension TopicPreparation {
             snapshotIntervalMilliseconds: configuration.settings.snapshots.interval, admin: admin)
         retention = ErasureRetention(configuration)
         lostTopicCheck = LostTopicCheck(configuration: configuration)
+        local = configuration.settings.data == nil ? nil : configuration
     }
 }

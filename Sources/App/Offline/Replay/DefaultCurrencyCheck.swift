@@ -14,7 +14,7 @@ struct DefaultCurrencyCheck {
     /// and the default `money` settings. Returns nil for any other configuration.
     init?(_ configuration: Configuration, path: String?) {
         let money = configuration.settings.money
-        guard configuration.settings.kafka.bootstrap.isEmpty,
+        guard configuration.settings.address.isEmpty,
             configuration.settings.inputs.allSatisfy({ $0.intake?.wouldBeReadDirectly ?? true }), money.rates.isEmpty,
             money.currency.location == FileLocation(line: 1, column: 1)
         else { return nil }

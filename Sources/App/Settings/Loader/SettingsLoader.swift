@@ -39,7 +39,7 @@ package enum SettingsLoader {
         check: (Settings, Problems) -> Void
     ) throws(SettingsProblems) -> Settings {
         try loadMapping(text: file, file: name, origin: origin) { root in
-            let settings = read(&root, secrets, needsKafka: needsKafka)
+            let settings = read(&root, secrets, origin: origin, needsKafka: needsKafka)
             check(settings, root.problems)
             return settings
         }
@@ -91,11 +91,14 @@ package enum SettingsLoader {
         return offset == bytes.count ? nil : offset
     }
 
-    private static func read(_ root: inout Section, _ secrets: SecretReading, needsKafka: Bool) -> Settings {
+    private static func read(_ root: inout Section, _ secrets: SecretReading, origin: TextOrigin, needsKafka: Bool)
+        -> Settings
+    {
         var settings = Settings()
         settings.file = root.problems.file
         settings.instance = root.checked("instance", KafkaNames.instanceProblem)
-        settings.kafka = kafka(&root, secrets, isRequired: needsKafka)
+        if origin == .operatorFile { settings.data = dataFolder(&root) } else { _ = root.node("data") }
+        settings.kafka = kafka(&root, secrets, isRequired: needsKafka && settings.data == nil)
         settings.schemaRegistry = schemaRegistry(&root, secrets)
         settings.listen = listen(&root)
         settings.cockpit = cockpit(&root)
@@ -104,6 +107,7 @@ package enum SettingsLoader {
         settings.receive = receive(&root)
         settings.snapshots = snapshots(&root)
         settings.backup = backup(&root)
+        applyDataFolder(to: &settings, root.problems)
         settings.identity = identity(&root)
         settings.visitors = visitors(&root)
         settings.erasure = erasure(&root, settings.snapshots)
@@ -145,7 +149,8 @@ package enum SettingsLoader {
 
     private static func kafka(_ root: inout Section, _ secrets: SecretReading, isRequired: Bool) -> KafkaSettings {
         var kafka = KafkaSettings()
-        let message = "is required: the addresses of the brokers, such as \"localhost:9092\""
+        let message =
+            "is required: the addresses of the brokers, such as \"localhost:9092\". Or set 'data' to a folder, to run without Kafka"
         guard var section = root.section("kafka") else {
             if isRequired { root.problems.add(FileLocation(line: 1, column: 1), "kafka.bootstrap", message) }
             return kafka

@@ -28,7 +28,8 @@ package enum TextOrigin: Sendable {
     }
 
     private static let keysWithoutEffectOnPreviews: Set<String> = [
-        "instance", "kafka", "schema_registry", "http", "inputs", "workers", "partitions", "emit_from", "deliver",
+        "instance", "data", "kafka", "schema_registry", "http", "inputs", "workers", "partitions", "emit_from",
+        "deliver",
         "receive", "backup", "snapshots.folder", "outputs.topics", "cockpit.listen", "cockpit.names", "cockpit.socket",
         "cockpit.folder", "cockpit.customer_link", "cockpit.history", "cockpit.lists", "cockpit.report",
         "destinations.certificates", "playbooks.with", "playbooks.arms.with",

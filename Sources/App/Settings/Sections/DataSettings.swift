@@ -1,0 +1,44 @@
+// The `data` key, which puts the topics into the embedded log, and the services' files next to it.
+import Glibc
+
+extension SettingsLoader {
+    /// A relative path starts at the configuration file, so that a command finds the same log from any folder.
+    static func dataFolder(_ root: inout Section) -> Located<String>? {
+        guard var folder = root.nonEmpty("data") else { return nil }
+        var names = folder.value.split(separator: "/").filter { $0 != "." }
+        if !folder.value.hasPrefix("/") {
+            let file = realpath(root.problems.file, nil)
+            defer { free(file) }
+            guard let file else {
+                root.problems.add(at: folder, "must be an absolute path, because this configuration is not in a file")
+                return folder
+            }
+            names = String(cString: file).split(separator: "/").dropLast() + names
+        }
+        folder.value = "/" + names.joined(separator: "/")
+        return folder
+    }
+
+    /// Moves the paths that the file does not set into the data folder.
+    static func applyDataFolder(to settings: inout Settings, _ problems: Problems) {
+        guard let data = settings.data else { return }
+        if !settings.kafka.bootstrap.isEmpty || !settings.kafka.properties.isEmpty {
+            problems.add(
+                at: data,
+                "takes the place of Kafka: remove either this key, or kafka.bootstrap and kafka.properties. To move "
+                    + "between the two, follow docs/tasks/move.md")
+        }
+        func place(_ setting: inout Located<String>, at name: String) {
+            if !setting.isExplicit { setting.value = "\(data.value)/\(name)" }
+        }
+        place(&settings.snapshots.folder, at: "snapshots")
+        place(&settings.cockpit.folder, at: "cockpit")
+        place(&settings.cockpit.socket, at: "cockpit.socket")
+        place(&settings.deliver.folder, at: "deliver")
+    }
+}
+
+extension Located {
+    /// Whether this value is set explicitly in the configuration. Default values are located at line 1, column 1.
+    package var isExplicit: Bool { location != FileLocation(line: 1, column: 1) }
+}
