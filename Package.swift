@@ -270,7 +270,7 @@ let package = Package(
             "BrokerTests",
             [
                 "CRDKafka", "Model", "Rules", "Engine", "Codec", "Intake", "Worker", "KafkaTransport", "SnapshotStore",
-                "Bench", "Config", "Settings", "Cockpit", "PortContract", "TestSupport",
+                "Bench", "Config", "Settings", "Cockpit", "PortContract", "TestSupport", "LocalLog",
             ]),
     ],
     cxxLanguageStandard: .cxx17

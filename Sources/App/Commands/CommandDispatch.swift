@@ -68,6 +68,7 @@ private func run(_ invocation: Invocation) throws -> Int32 {
     case "formats": try EmbeddedFilesCommand<BuiltInFormats>.run(invocation)
     case "presets": try EmbeddedFilesCommand<PresetFiles>.run(invocation)
     case "run": return try RunCommand.run(invocation)
+    case "serve": return try ServeCommand.run(invocation)
     case "reload": try ReloadCommand.run(invocation)
     case "status", "top": try StatusCommand.run(invocation)
     case "init": try InitCommand.run(invocation)
@@ -87,7 +88,7 @@ private func run(_ invocation: Invocation) throws -> Int32 {
     case "deliver": return try DeliverCommand.run(invocation)
     case "receive":
         try invocation.requireConfigurationFile()
-        return try ReceiverProcess(configPath: invocation.configPath).run()
+        return try ReceiverProcess(configPath: invocation.configPath, on: ProcessHost()).run()
     case "query": return try QueryCommand.run(invocation)
     case "explain": return try QueryCommand.explain(invocation)
     case "whatif": return try QueryCommand.whatIf(invocation)

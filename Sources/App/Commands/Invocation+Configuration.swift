@@ -11,7 +11,9 @@ import Worker
 
 extension Invocation {
     /// The value of --config, or else the default path.
-    var configPath: String { value("config") ?? OptionTable.defaultConfig }
+    var configPath: String {
+        value("config") ?? (command == "serve" ? OptionTable.defaultServeConfig : OptionTable.defaultConfig)
+    }
 
     /// Whether --config was omitted and the default file is missing.
     var lacksConfiguration: Bool { value("config") == nil && access(configPath, F_OK) != 0 && errno == ENOENT }

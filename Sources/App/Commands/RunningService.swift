@@ -4,6 +4,7 @@ import Options
 import TextIO
 
 struct RunningService {
+    /// `rfmd serve` counts as a daemon, and passes a reload on to its other services itself.
     enum Role: String { case daemon, sender, receiver }
 
     let process: pid_t
@@ -22,8 +23,9 @@ struct RunningService {
         let arguments = commandLine.utf8.split(separator: 0, omittingEmptySubsequences: false).dropFirst().dropLast()
         guard
             case .run(let invocation) = CommandLineParser.parse(arguments.map { String(decoding: $0, as: UTF8.self) }),
-            let role = ["run": Role.daemon, "deliver": .sender, "receive": .receiver][invocation.command],
-            invocation.operands.isEmpty
+            let role = ["run": Role.daemon, "serve": .daemon, "deliver": .sender, "receive": .receiver][
+                invocation.command],
+            invocation.operands.isEmpty || invocation.command == "serve"
         else { return nil }
         (self.process, self.role, path) = (process, role, invocation.configPath)
     }

@@ -81,6 +81,7 @@ package enum OptionTable {
     ]
 
     package static let commands: [CommandSpec] = [
+        serve,
         CommandSpec(
             "run", "read events from Kafka and publish changes until SIGTERM", group: .service,
             details: """

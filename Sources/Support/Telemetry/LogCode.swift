@@ -16,6 +16,8 @@ package enum LogCode: String, Sendable, CaseIterable {
     case fatalError = "fatal_error"
     case configReloaded = "config_reloaded"
     case configRejected = "config_rejected"
+    case jobDone = "job_done"
+    case jobFailed = "job_failed"
 
     // MARK: Configuration warnings
 

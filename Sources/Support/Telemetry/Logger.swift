@@ -34,6 +34,7 @@ package final class Logger: Sendable {
 
     private let format: LogFormat
     private let minimum: LogLevel
+    private let demoted: Set<LogCode>
     private let descriptor: Int32
     private let clock: LogClock
     private let repeats = Mutex<[String: Repeat]>([:])
@@ -45,12 +46,15 @@ package final class Logger: Sendable {
         var lastSuppressed: LogEntry?
     }
 
+    /// Messages with a code in `demoted` count as debug messages.
     package init(
-        format: LogFormat = .forStandardError(), minimum: LogLevel = .info, descriptor: Int32 = STDERR_FILENO,
+        format: LogFormat = .forStandardError(), minimum: LogLevel = .info, demoting demoted: Set<LogCode> = [],
+        descriptor: Int32 = STDERR_FILENO,
         clock: LogClock = .system
     ) {
         self.format = format
         self.minimum = minimum
+        self.demoted = demoted
         self.descriptor = descriptor
         self.clock = clock
     }
@@ -61,6 +65,7 @@ package final class Logger: Sendable {
         _ level: LogLevel, _ code: LogCode, _ message: String, _ fields: [(String, String)] = [], id: String? = nil,
         file: String = #fileID, line: Int = #line
     ) {
+        let level = demoted.contains(code) ? .debug : level
         if level < minimum { return }
         var entry = LogEntry(
             level: level, code: code, message: message, fields: fields.map { (name: $0.0, value: $0.1) },

@@ -8,7 +8,12 @@ package final class ServiceNotifier: Sendable {
     /// The notifications that the service manager has not accepted yet. Only the latest value for each name is kept.
     private let unsent = Mutex<[(name: String, value: String)]>([])
 
-    package init() {}
+    private let supervisor: (@Sendable (_ name: String, _ value: String) -> Void)?
+
+    /// A `supervisor` within this process receives the notifications in place of the service manager.
+    package init(supervisor: (@Sendable (_ name: String, _ value: String) -> Void)? = nil) {
+        self.supervisor = supervisor
+    }
 
     /// The watchdog timeout in microseconds, or nil if the watchdog is disabled for this process. `watchdog()` must be
     /// called at least this often, and calling it twice per timeout works well.
@@ -51,6 +56,7 @@ package final class ServiceNotifier: Sendable {
     /// because the calling thread also handles signals. A notification that is not accepted is resent with the next
     /// one.
     private func send(_ name: String, _ value: String) {
+        if let supervisor { return supervisor(name, value) }
         guard let socket = getenv("NOTIFY_SOCKET") else { return }
         unsent.withLock { unsent in
             unsent.removeAll { $0.name == name }

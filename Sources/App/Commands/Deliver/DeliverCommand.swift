@@ -26,11 +26,10 @@ struct DeliverCommand {
     static func run(_ invocation: Invocation) throws -> Int32 {
         try checkUsage(invocation)
         guard let subcommand = invocation.operands.first else {
-            return SenderProcess(configPath: invocation.configPath).run {
-                guard let configuration = invocation.loadedConfiguration() else { return nil }
-                invocation.warnOfLostFiles(of: .sender, configuration)
-                return configuration
-            }
+            let sender = SenderProcess(configPath: invocation.configPath, on: ProcessHost())
+            let configuration = try invocation.configuration()
+            invocation.warnOfLostFiles(of: .sender, configuration)
+            return sender.run(configuration)
         }
         var configuration = try invocation.configuration(isForKafka: false)
         if ["test", "sync"].contains(subcommand) { configuration = invocation.addingEdits(to: configuration) }

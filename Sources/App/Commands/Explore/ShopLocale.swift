@@ -1,4 +1,4 @@
-// Chooses the currency, exchange rates and time zone for `rfmd explore` when the configuration does not set them.
+// Chooses the currency, exchange rates and time zone for `rfmd explore` and `rfmd serve`, unless a configuration does.
 import Config
 import Import
 import Model
@@ -6,9 +6,9 @@ import Options
 import Settings
 
 struct ShopLocale {
-    private var currency: String?
+    private(set) var currency: String?
     private(set) var rates: [(currency: String, rate: String)] = []
-    private var zone: String?
+    private(set) var zone: String?
     /// Whether the user specified the zone. Otherwise it is only inferred from the files, and may not be the shop's.
     private(set) var isZoneChosen: Bool
 
@@ -63,7 +63,7 @@ struct ShopLocale {
         return settings
     }
 
-    private static func askZone(_ terminal: Prompt) -> String? {
+    static func askZone(_ terminal: Prompt) -> String? {
         terminal.ask("What time zone is the shop in?", suggestion: ZoneLoader.machineZone) {
             ImportInterview.zoneName($0) == nil ? "Use a name such as Europe/Berlin." : nil
         }.flatMap(ImportInterview.zoneName)

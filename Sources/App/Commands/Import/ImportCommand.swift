@@ -72,12 +72,7 @@ enum ImportCommand {
                 "If these are the files of \(shops.joined(separator: " or ")), add --shop with that name, so that later updates "
                     + "and refunds match them. Otherwise add --shop \(Configuration.noShop)\n")
         }
-        if importer.lacksProfileTime && !invocation.flags.contains("dry-run") {
-            throw TextFailure(
-                text:
-                    "--customers: the file does not say when it was exported, so its values could override newer ones. "
-                    + "Pass the export time, for example --exported 2026-11-23T09:00:00Z")
-        }
+        if !invocation.flags.contains("dry-run") { try requireProfileTime(importer) }
         if target == "-" {
             let output = Output.standard()
             importer.writeEvents(to: output.buffer) { output.flushIfNeeded() }
@@ -93,12 +88,7 @@ enum ImportCommand {
             guard let configuration else {
                 throw TextFailure(text: "--send needs your rfmd configuration: add --config FILE")
             }
-            if let currency = importer.currencies.first(where: { !configuration.supportsCurrency($0) }) {
-                throw TextFailure(text: "nothing was sent: \(currency) needs a rate in money.rates")
-            }
-            if let undecided = importer.pendingDecision {
-                throw TextFailure(text: "nothing was sent: \(undecided)")
-            }
+            try requireSendable(importer, configuration)
             try ImportSender(configuration, invocation).send(importer, report: printReport)
             // The orders have been sent, so do not fail if this user lacks permission to read the published fits (churn
             // models).
@@ -106,6 +96,21 @@ enum ImportCommand {
         }
         if target == nil { printReport("Nothing was written: add --output FILE or --send\n") }
         next.printAfterReading()
+    }
+
+    static func requireProfileTime(_ importer: Importer) throws(TextFailure) {
+        guard importer.lacksProfileTime else { return }
+        throw TextFailure(
+            text:
+                "--customers: the file does not say when it was exported, so its values could override newer ones. "
+                + "Pass the export time, for example --exported 2026-11-23T09:00:00Z")
+    }
+
+    static func requireSendable(_ importer: Importer, _ configuration: Configuration) throws(TextFailure) {
+        if let currency = importer.currencies.first(where: { !configuration.supportsCurrency($0) }) {
+            throw TextFailure(text: "nothing was sent: \(currency) needs a rate in money.rates")
+        }
+        if let undecided = importer.pendingDecision { throw TextFailure(text: "nothing was sent: \(undecided)") }
     }
 }
 

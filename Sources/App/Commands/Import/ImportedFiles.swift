@@ -1,4 +1,4 @@
-// Reads a shop's exports according to the command-line options, for `rfmd import` and `rfmd explore`.
+// Reads a shop's exports according to the command-line options, for `import`, `explore` and `serve`.
 import Codec
 import Config
 import Import
@@ -15,6 +15,21 @@ struct ImportedFiles {
     /// a nil value.
     let options: [(name: String, value: String?)]
 
+    /// The tables among the operands, and the paths of the other files in their folders.
+    typealias Opened = (files: [DiskFile], unread: [String])
+
+    /// Returns nil if the command line names no export.
+    static func open(_ invocation: Invocation) throws(TextFailure) -> Opened? {
+        if invocation.operands.isEmpty && invocation.value("customers") == nil { return nil }
+        var opened: Opened = ([], [])
+        for operand in invocation.operands {
+            let found = try DiskFile.paths(at: operand)
+            for path in found.tables { opened.files.append(try DiskFile(path)) }
+            opened.unread += found.unread
+        }
+        return opened
+    }
+
     /// Reads `files`. Messages are prefixed with the command name. If `terminal` is given, prompts for any options that
     /// cannot be inferred from the files. If no row is a usable order, prints the import report and fails. Otherwise,
     /// printing the report is left to the caller.
@@ -26,9 +41,11 @@ struct ImportedFiles {
         var environment = ImportEnvironment(
             now: TrustedClock().now(), zones: { ZoneLoader.load($0) }, progress: { progress.update($0, $1) })
         configuration?.applyDefaults(&environment)
-        environment.detectsStandardFields = invocation.command == "explore" && invocation.value("config") == nil
+        let isNewShop = invocation.command == "serve" && configuration == nil
+        environment.detectsStandardFields =
+            isNewShop || invocation.command == "explore" && invocation.value("config") == nil
         let linksByDefault =
-            invocation.flags.contains("link")
+            invocation.flags.contains("link") || isNewShop
             || ["explore", "campaigns"].contains(invocation.command) && invocation.value("config") == nil
         environment.identity = configuration?.identity ?? (linksByDefault ? IdentityPolicy() : nil)
         if let shop = invocation.value("shop") { environment.prefixes = try prefixes(of: shop, configuration) }
@@ -41,7 +58,7 @@ struct ImportedFiles {
             do throws(Refusal) {
                 defer { progress.end() }
                 importer = try Importer(files, customers: customers, choices, environment)
-                if ["import", "explore"].contains(invocation.command) {
+                if ["import", "explore", "serve"].contains(invocation.command) {
                     importer.totalRivals(in: files, customers: customers)
                 }
             } catch {

@@ -12,21 +12,31 @@ struct StatePaths {
     let deliver: String
     let socket: String
     /// The longest path that fits in a Unix socket address, in bytes.
-    private static let maxSocketBytes = 107
+    static let maxSocketBytes = 107
 
     /// `folder` is the absolute path of the folder that contains the configuration file, and `name` is the file's name.
     /// Returns nil for the systemd service's folder, where the default paths apply.
     init?(folder: String, name: String) {
         let prefix = folder.hasSuffix("/") ? folder : folder + "/"
         if prefix.hasPrefix(NewConfigurationFile.split(OptionTable.defaultConfig).folder) { return nil }
-        stem = prefix + name[..<(name.dropFirst().lastIndex(of: ".") ?? name.endIndex)]
+        stem = StatePaths.stem(folder: folder, name: name)
         // The state folders are all directly in `folder`, because the cockpit (rfmd's web UI) does not create parent
         // folders.
         (snapshots, cockpit, deliver) = ("\(stem)-snapshots", "\(stem)-cockpit", "\(stem)-deliver")
         let adjacentSocket = "\(cockpit).socket"
         socket =
             adjacentSocket.utf8.count <= StatePaths.maxSocketBytes
-            ? adjacentSocket : "/tmp/rfmd-cockpit-\(String(UInt64.random(in: 0...UInt64.max), radix: 16)).socket"
+            ? adjacentSocket : StatePaths.shortSocket()
+    }
+
+    static func stem(folder: String, name: String) -> String {
+        (folder.hasSuffix("/") ? folder : folder + "/")
+            + name[..<(name.dropFirst().lastIndex(of: ".") ?? name.endIndex)]
+    }
+
+    /// A new path for a socket whose own folder has too long a name.
+    static func shortSocket() -> String {
+        "/tmp/rfmd-cockpit-\(String(UInt64.random(in: 0...UInt64.max), radix: 16)).socket"
     }
 }
 
@@ -35,6 +45,8 @@ struct NewConfigurationFile {
     /// The path as the user gave it. It is nil for standard output.
     let path: String?
     let state: StatePaths?
+    /// The absolute path without its extension.
+    let stem: String
 
     /// Checks that the file can be created, and creates its folder if needed. `-` means standard output.
     init(_ operand: String) throws(TextFailure) {
@@ -55,6 +67,7 @@ struct NewConfigurationFile {
         }
         guard let absolute = resolvedPath(folder) else { throw NewConfigurationFile.failure(operand, errno) }
         state = StatePaths(folder: absolute, name: name)
+        stem = StatePaths.stem(folder: absolute, name: name)
     }
 
     /// Splits a path after its last slash.

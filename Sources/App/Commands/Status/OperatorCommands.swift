@@ -39,11 +39,9 @@ struct OperatorCommands: Sendable {
 
 extension OperatorCommands {
     init(_ invocation: Invocation) {
-        // Symbolic links stay, because their targets may change before the command is run.
-        func absolute(_ path: String) -> String { path.hasPrefix("/") ? path : "\(resolvedPath(".") ?? ".")/\(path)" }
         let name = CommandLine.arguments.first ?? "rfmd"
-        program = ShellText.word(name.contains("/") ? absolute(name) : name)
-        configPath = invocation.configPath == OptionTable.defaultConfig ? nil : absolute(invocation.configPath)
+        program = ShellText.word(name.contains("/") ? absolutePath(name) : name)
+        configPath = invocation.configPath == OptionTable.defaultConfig ? nil : invocation.absoluteConfigPath
         guard invocation.isForService else { return }
         let enabled = Files.names(inFolder: "/etc/systemd/system/multi-user.target.wants") ?? []
         useService(
@@ -65,7 +63,14 @@ extension OperatorCommands {
     }
 }
 
+/// Symbolic links stay, because their targets may change before a suggested command is run.
+private func absolutePath(_ path: String) -> String {
+    path.hasPrefix("/") ? path : "\(resolvedPath(".") ?? ".")/\(path)"
+}
+
 extension Invocation {
+    var absoluteConfigPath: String { absolutePath(configPath) }
+
     /// Call this before the service opens its files.
     func warnOfLostFiles(of service: ServiceFile.Service, _ configuration: Configuration) {
         let commands = OperatorCommands(self)

@@ -57,7 +57,7 @@ package struct BackupFolder: Sendable {
     }
 
     func add(to metrics: inout MetricsText) {
-        let last = [files.first { $0.kind.isEmpty }?.time, BackupFolder.modified(marker)].compactMap(\.self).max()
+        let last = [newestTime, BackupFolder.modified(marker)].compactMap(\.self).max()
         if path == nil && last == nil { return }
         metrics.add("rfmd_backup_scheduled", .gauge, "1 if backup.folder is set.", path == nil ? 0 : 1)
         metrics.add(
@@ -76,6 +76,9 @@ package struct BackupFolder: Sendable {
 
     /// The newest complete backup.
     package var newest: String? { completeBackups.first }
+
+    /// When the newest complete backup was made, in ms.
+    var newestTime: Int64? { files.first { $0.kind.isEmpty }?.time }
 
     /// The newest backup, if there is no snapshot and no recount has followed it.
     var onlyState: String? {

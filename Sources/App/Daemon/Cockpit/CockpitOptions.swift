@@ -35,7 +35,7 @@ extension Cockpit.Options {
                     let loaded = try Configuration.load(text: file, file: "the configuration", origin: .request)
                     return .success((loaded.version, loaded.rules))
                 } catch {
-                    return .failure(.init(text: error.problems.map(\.description).joined(separator: "\n")))
+                    return .failure(.init(text: error.text))
                 }
             }, fetchEndOffsets: ends)
     }

@@ -1,7 +1,6 @@
 // `rfmd cockpit` runs the cockpit: a separate process that serves a web page and a query API from a read-only copy of
 // the daemon's customer state.
 import Config
-import Glibc
 import HTTPServer
 import Model
 import Settings
@@ -11,18 +10,15 @@ import Worker
 
 package struct CockpitProcess {
     private let configuration: Configuration
-    private let logger: Logger
-    private let notifier = ServiceNotifier()
-    private let signals: StopSignals
+    private let host: any ServiceHost
+    private var logger: Logger { host.logger }
+    private var notifier: ServiceNotifier { host.notifier }
 
-    package init(_ configuration: Configuration) {
-        self.configuration = configuration
-        let logger = Logger()
-        self.logger = logger
-        signals = StopSignals { requester in
-            logger.warning(
-                .cockpitReloadUnsupported, "the cockpit cannot reload its configuration: restart it")
-            ReloadResponse.send("the cockpit cannot reload its configuration: restart it", to: requester)
+    package init(_ configuration: Configuration, on host: any ServiceHost) {
+        (self.configuration, self.host) = (configuration, host)
+        host.onReload = { [logger = host.logger] request in
+            logger.warning(.cockpitReloadUnsupported, "the cockpit cannot reload its configuration: restart it")
+            request.respond("the cockpit cannot reload its configuration: restart it")
         }
     }
 
@@ -32,7 +28,7 @@ package struct CockpitProcess {
         return ExitCode.failure
     }
 
-    package func run(configPath: String, printLink: (String) -> Void) -> Int32 {
+    package func run(configPath: String, printLink: ((String) -> Void)?) -> Int32 {
         logger.notice(
             .cockpitStarting, "the cockpit is starting",
             [("version", programVersion), ("group", configuration.settings.kafka.group)])
@@ -40,7 +36,7 @@ package struct CockpitProcess {
         if configuration.settings.data == nil { ProcessSetup.keepFreedMemory() }
         let monitor = DaemonMonitor(configuration.settings.listen.flatMap { ListenAddress($0.value) })
         let pathAdvice =
-            ProcessSetup.isSystemdService
+            ProcessSetup.isSystemdService || configuration.settings.data != nil
             ? nil : CockpitPathAdvice.text(configuration.settings, configuration: configPath)
         let service: CockpitService
         do throws(TextFailure) {
@@ -52,18 +48,17 @@ package struct CockpitProcess {
         }
         pathAdvice.map(printError)
         notifier.ready()
-        // Anyone with the link can sign in, so it must not end up in a log file or the systemd journal.
-        var shouldPrintLink = isatty(STDERR_FILENO) == 1 && !ProcessSetup.isSystemdService
+        var shouldPrintLink = printLink != nil && ProcessSetup.mayPrintSecrets
         // Print the link after the start-up log lines, which would otherwise bury it.
         let linkDueAt = TrustedClock.monotonic() + 5_000
         var nextNotifyAt: Int64 = 0
         var watcher = ConfigurationWatcher(configPath)
-        while !signals.wait(milliseconds: 200) {
+        while !host.wait(milliseconds: 200) {
             service.poll()
             if shouldPrintLink, service.hasLoadedState || TrustedClock.monotonic() >= linkDueAt, let link = service.link
             {
                 shouldPrintLink = false
-                printLink(link)
+                printLink?(link)
             }
             if TrustedClock.monotonic() < nextNotifyAt { continue }
             nextNotifyAt = TrustedClock.monotonic() + 1_000

@@ -89,7 +89,10 @@ package final class CockpitService {
         }
         starter = FollowerStarter(configuration, reportFolder: CockpitService.reportFolder, FollowerLog(logger: logger))
         history = HistorySetup(configuration: configuration, logger: logger)
-        do throws(HTTPFailure) { try listeners?.start() } catch { throw TextFailure(text: error.text) }
+        do throws(HTTPFailure) { try listeners?.start() } catch {
+            stop()
+            throw TextFailure(text: error.text)
+        }
         if settings.publishesAlerts {
             let readsFits = fitWatcher != nil
             alerts = AlertPublisher(cockpit, configuration, logger) { !readsFits || fits.current != nil }

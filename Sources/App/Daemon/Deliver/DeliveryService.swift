@@ -55,7 +55,7 @@ package final class DeliveryService: Sendable {
     package convenience init(_ configuration: Configuration, _ logger: Logger) throws(TextFailure) {
         let destinations: [ConfiguredDestination]
         do throws(SettingsProblems) { destinations = try configuration.destinations() } catch {
-            throw TextFailure(text: error.problems.map(\.description).joined(separator: "\n"))
+            throw TextFailure(text: error.text)
         }
         try self.init(configuration, destinations, logger)
     }
@@ -104,7 +104,7 @@ package final class DeliveryService: Sendable {
             versions.reload(configuration)
             apply(destinations)
         } catch {
-            throw TextFailure(text: error.problems.map(\.description).joined(separator: "\n"))
+            throw TextFailure(text: error.text)
         }
     }
 

@@ -2,7 +2,6 @@
 // The sender runs until it is stopped, and reloads on SIGHUP.
 import Config
 import Delivery
-import Glibc
 import HTTPServer
 import Model
 import Settings
@@ -11,19 +10,19 @@ import Worker
 
 package final class SenderProcess {
     private let configPath: String
-    private let logger = Logger()
-    private let notifier = ServiceNotifier()
+    private let host: any ServiceHost
+    private var logger: Logger { host.logger }
+    private var notifier: ServiceNotifier { host.notifier }
     private var service: DeliveryService?
 
-    package init(configPath: String) { self.configPath = configPath }
+    package init(configPath: String, on host: any ServiceHost) { (self.configPath, self.host) = (configPath, host) }
 
-    package func run(loading load: () -> Configuration?) -> Int32 {
-        // The signals must be blocked before any thread starts.
-        let signals = StopSignals { [self] in reload(for: $0) }
-        guard let configuration = load() else { return ExitCode.configuration }
+    package func run(_ configuration: Configuration) -> Int32 {
+        host.onReload = { [unowned self] in reload(for: $0) }
         let destinations: [ConfiguredDestination]
         do throws(SettingsProblems) { destinations = try configuration.destinations() } catch {
             printProblems(error)
+            notifier.status(error.text)
             return ExitCode.configuration
         }
         let settings = configuration.settings.deliver
@@ -49,7 +48,7 @@ package final class SenderProcess {
             service.stop()
             return fail("deliver.listen: cannot listen on \(settings.listen.value): \(error.text)")
         }
-        serve(service, at: server.address, until: signals)
+        serve(service, at: server.address)
         notifier.stopping()
         service.stop()
         withExtendedLifetime(server) { logger.flush() }
@@ -57,10 +56,10 @@ package final class SenderProcess {
         return ExitCode.success
     }
 
-    private func serve(_ service: DeliveryService, at address: String, until signals: StopSignals) {
+    private func serve(_ service: DeliveryService, at address: String) {
         let startup = StartupNotifier(notifier)
         var (isReady, nextNotifyAt) = (false, Int64(0))
-        while !signals.wait(milliseconds: 100) {
+        while !host.wait(milliseconds: 100) {
             service.poll()
             let now = TrustedClock.monotonic()
             if !isReady {
@@ -84,8 +83,8 @@ package final class SenderProcess {
         return "\(statuses.count.counted("destination")), \(waiting.counted("message")) waiting" + problems.joined()
     }
 
-    private func reload(for requester: pid_t) {
-        ReloadResponse.report(to: requester, logger) {
+    private func reload(for request: ReloadRequest) {
+        request.carryOut(logger) {
             try service?.reload(Configuration.load(configPath))
             return service?.orphans.map(\.text) ?? []
         }

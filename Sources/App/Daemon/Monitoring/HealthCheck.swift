@@ -1,7 +1,7 @@
 // The named checks behind /livez and /readyz. Responses use the same format as Kubernetes' own health endpoints.
 import HTTPServer
 
-struct HealthCheck {
+package struct HealthCheck: Sendable {
     let name: String
     /// Why the check failed, or nil if it passed.
     let problem: String?

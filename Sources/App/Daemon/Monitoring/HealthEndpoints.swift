@@ -19,8 +19,13 @@ package final class HealthEndpoints: Sendable {
     /// not completed an iteration for this many milliseconds.
     private let stallLimitMilliseconds: Int64
     private let isEmbedded: Bool
+    private let otherChecks: @Sendable () -> [HealthCheck]
 
-    package init(stallLimitMilliseconds: Int64, _ configuration: Configuration) {
+    package init(
+        stallLimitMilliseconds: Int64, _ configuration: Configuration,
+        otherChecks: @escaping @Sendable () -> [HealthCheck] = { [] }
+    ) {
+        self.otherChecks = otherChecks
         self.stallLimitMilliseconds = stallLimitMilliseconds
         isEmbedded = configuration.settings.data != nil
         settings = Mutex(DaemonMetrics.Settings(configuration))
@@ -88,6 +93,6 @@ package final class HealthEndpoints: Sendable {
             let lag = lags.contains(nil) ? nil : lags.compactMap { $0 }.reduce(0, +)
             checks.append(.init("lag", lag.map { $0 <= maxLag ? nil : $0.counted("record") } ?? "not known yet"))
         }
-        return checks
+        return checks + otherChecks()
     }
 }

@@ -9,6 +9,10 @@ package enum ProcessSetup {
         getenv("NOTIFY_SOCKET") != nil || getenv("SYSTEMD_EXEC_PID").map { atoi($0) == getpid() } ?? false
     }
 
+    /// Whether standard error is a person's terminal. Anyone with a sign-in link can use it, so none may end up in a log
+    /// file or the systemd journal.
+    package static var mayPrintSecrets: Bool { isatty(STDERR_FILENO) == 1 && !isSystemdService }
+
     /// Opens /dev/null on each closed standard stream. Otherwise the next file or socket would get that descriptor and
     /// receive the program's output. Writing to such a stream still fails, as it should.
     package static func reserveStandardStreams() {

@@ -9,27 +9,37 @@ package enum ReloadResponse {
     /// The first line of the response to a successful reload. Each further line describes a change, or is a warning.
     package static let applied = "taken"
     package static let warningPrefix = "warning: "
-    private static let maxBytes = 32_000
 
     package static func address(of process: pid_t) -> String { "@rfmd-reload-\(process)" }
+}
+
+/// Somebody who waits for the result of a reload.
+package struct ReloadRequest: Sendable {
+    let respond: @Sendable (String) -> Void
+
+    private static let maxBytes = 32_000
 
     /// Runs a reload that needs no broker, and logs and sends its result. `reload` returns its warnings.
-    static func report(to process: pid_t, _ logger: Logger, _ reload: () throws -> [String]) {
+    func carryOut(_ logger: Logger, _ reload: () throws -> [String]) {
         do {
-            let warnings = try reload().map { warningPrefix + $0 }
+            let warnings = try reload().map { ReloadResponse.warningPrefix + $0 }
             logger.notice(.configReloaded, "configuration reloaded")
-            send(([applied] + warnings).joined(separator: "\n"), to: process)
+            respond(([ReloadResponse.applied] + warnings).joined(separator: "\n"))
         } catch {
-            let problems = (error as? SettingsProblems)?.problems.map(\.description).joined(separator: "\n")
-            let text = problems ?? (error as? TextFailure)?.text ?? "\(error)"
+            let text = (error as? SettingsProblems)?.text ?? (error as? TextFailure)?.text ?? "\(error)"
             let message = "new configuration rejected: the previous one stays active"
             logger.log(.error, .configRejected, message, [("reason", text)], id: text)
-            send(text, to: process)
+            respond(text)
         }
     }
+}
 
-    /// Sends the response. It is dropped if the signal came from a program that is not listening, such as `kill`.
-    static func send(_ text: String, to process: pid_t) {
-        _ = LocalDatagram.send(String(decoding: text.utf8.prefix(maxBytes), as: UTF8.self), to: address(of: process))
+extension ReloadRequest {
+    /// The response is dropped if the signal came from a program that is not listening, such as `kill`.
+    init(from process: pid_t) {
+        self.init { text in
+            let shortened = String(decoding: text.utf8.prefix(ReloadRequest.maxBytes), as: UTF8.self)
+            _ = LocalDatagram.send(shortened, to: ReloadResponse.address(of: process))
+        }
     }
 }

@@ -1,7 +1,8 @@
-// `rfmd receive` verifies webhooks, and acknowledges each once Kafka has stored it. The main thread serves the requests,
-// the delivery reports and the signals. Nothing that a client sent is ever logged.
+// `rfmd receive` verifies webhooks, and acknowledges each once it is stored. One thread serves the requests, the
+// delivery reports and the signals. Nothing that a client sent is ever logged.
 import Config
 import Delivery
+import Feed
 import Glibc
 import HTTPServer
 import Model
@@ -12,8 +13,9 @@ import Worker
 
 package final class ReceiverProcess {
     private let configPath: String
-    private let logger = Logger()
-    private let notifier = ServiceNotifier()
+    private let host: any ServiceHost
+    private var logger: Logger { host.logger }
+    private var notifier: ServiceNotifier { host.notifier }
     private let status = ReceiverStatus()
     private var routes: [ReceiveRoute] = [] { didSet { status.use(routes) } }
     private var startupKeys: [String: [String]] = [:]
@@ -22,12 +24,11 @@ package final class ReceiverProcess {
     private let keyPrefix = "webhook-\(UInt64.random(in: 0...UInt64.max))-"
     private var recordCount = 0
 
-    package init(configPath: String) { self.configPath = configPath }
+    package init(configPath: String, on host: any ServiceHost) { (self.configPath, self.host) = (configPath, host) }
 
     package func run() throws(SettingsProblems) -> Int32 {
-        // The signals must be blocked before any thread starts.
-        let signals = StopSignals { [self] requester in
-            ReloadResponse.report(to: requester, logger) {
+        host.onReload = { [unowned self] request in
+            request.carryOut(logger) {
                 _ = try load()
                 return []
             }
@@ -36,9 +37,10 @@ package final class ReceiverProcess {
         do {
             let configuration = try load()
             code = ExitCode.failure
-            try serve(configuration, until: signals)
+            try serve(configuration)
         } catch let problems as SettingsProblems { throw problems } catch {
             logger.error(.fatalError, "rfmd cannot continue", [("reason", failureText(error))])
+            notifier.status(failureText(error))
             return code
         }
         logger.flush()
@@ -63,7 +65,7 @@ package final class ReceiverProcess {
         return configuration
     }
 
-    private func serve(_ configuration: Configuration, until signals: StopSignals) throws {
+    private func serve(_ configuration: Configuration) throws {
         if let problem = ProcessSetup.checkResourceLimits() { throw TextFailure(text: problem) }
         ProcessMetrics.recordStart()
         let settings = configuration.settings.receive
@@ -73,7 +75,8 @@ package final class ReceiverProcess {
         logger.notice(.httpListening, "the receiver is listening", fields)
         let client = configuration.brokers(
             instance: "\(configuration.instance)-receive", onLog: FollowerLog(logger: logger).librdkafkaHandler)
-        watchTopics(TopicPartitionCounter(client), readyFields: fields)
+        let watcher = watchTopics(TopicPartitionCounter(client), readyFields: fields)
+        defer { watcher.requestStop() }
         // Start-up does not wait for Kafka, because a 503 is the right response without it.
         notifier.ready()
         var (nextTickAt, timeout) = (Int64(0), Int32(0))
@@ -85,7 +88,7 @@ package final class ReceiverProcess {
                 if producer?.hasFailed != false {
                     producer = try client.confirmingProducer(timeout: PolledHTTPServer.responseMilliseconds)
                 }
-                if signals.wait(milliseconds: 0) { isStopping = true }
+                if host.wait(milliseconds: 0) { isStopping = true }
                 if isStopping { notifier.stopping() } else { notifier.watchdog() }
             }
             timeout = server.poll(at: now)
@@ -102,10 +105,11 @@ package final class ReceiverProcess {
     }
 
     /// Keeps the readiness current without any traffic, because a load balancer sends none to an unready process.
-    private func watchTopics(_ counter: TopicPartitionCounter, readyFields: [(String, String)]) {
-        SystemThread.detached("topic-watcher") { [status, logger] in
+    private func watchTopics(_ counter: TopicPartitionCounter, readyFields: [(String, String)]) -> FeedThread {
+        let thread = FeedThread()
+        thread.start("topic-watcher") { [status, logger] in
             var wasReady = false
-            while true {
+            while thread.shouldRun {
                 let topics = try? counter.fetch()
                 status.state.withLock { $0.knownTopics = topics }
                 let problem = status.problem
@@ -117,6 +121,7 @@ package final class ReceiverProcess {
                 sleep(wasReady ? 5 : 1)
             }
         }
+        return thread
     }
 
     // MARK: Requests

@@ -19,10 +19,12 @@ package final class DaemonProcess {
     private let logger: Logger
     private let notifier: ServiceNotifier
     private let startup: StartupNotifier
-    private let signals: StopSignals
+    private let host: any ServiceHost
     private let reload: Reload
     private let repairSearch: RepairSearch
     private let onReady: () -> Void
+    /// Under `rfmd serve`, /readyz also reports the other services.
+    var otherChecks: @Sendable () -> [HealthCheck] = { [] }
     private var isSecondDaemon = false
     private var note: RefusalNote { RefusalNote(configuration.settings) }
 
@@ -30,23 +32,21 @@ package final class DaemonProcess {
     /// completed an iteration for this many milliseconds.
     package static let stallLimitMilliseconds: Int64 = 20_000
     static let timeoutExtensionSeconds: UInt64 = 60
+    static let forcedStopMessage =
+        "second stop signal: exiting immediately; uncommitted records will be reprocessed at the next start"
 
     package init(
-        _ configuration: Configuration, from path: String, allowsRebuild: Bool,
+        _ configuration: Configuration, from path: String, allowsRebuild: Bool, on host: any ServiceHost,
         findRepair: @escaping RepairSearch.Finder, onReady: @escaping () -> Void
     ) {
         self.configuration = configuration
         self.allowsRebuild = allowsRebuild
         repairSearch = RepairSearch(configuration: configuration, configPath: path, find: findRepair)
         self.onReady = onReady
-        let logger = Logger()
-        self.logger = logger
-        notifier = ServiceNotifier()
+        (self.host, logger, notifier) = (host, host.logger, host.notifier)
         startup = StartupNotifier(notifier)
-        let reload = Reload(configuration, from: path, logger, notifier, startup)
-        self.reload = reload
-        // This must happen before any thread starts, so that only the main thread receives the signals.
-        signals = StopSignals(onHangup: { reload.request(by: $0) })
+        reload = Reload(configuration, from: path, logger, notifier, startup)
+        host.onReload = reload.request
     }
 
     package func run() -> Int32 {
@@ -64,7 +64,8 @@ package final class DaemonProcess {
             if let problem = ProcessSetup.checkResourceLimits() { throw .failed(problem) }
             let folderLock = try claimDataFolder()
             defer { withExtendedLifetime(folderLock) {} }
-            let health = HealthEndpoints(stallLimitMilliseconds: DaemonProcess.stallLimitMilliseconds, configuration)
+            let health = HealthEndpoints(
+                stallLimitMilliseconds: DaemonProcess.stallLimitMilliseconds, configuration, otherChecks: otherChecks)
             let server = try listen(health)
             defer { withExtendedLifetime(server) {} }
             if !client.isEmbedded { ProcessSetup.keepFreedMemory() }
@@ -133,7 +134,7 @@ package final class DaemonProcess {
     private func keepServiceManagerWaiting() -> Bool {
         notifier.watchdog()
         notifier.extendTimeout(microseconds: DaemonProcess.timeoutExtensionSeconds * 1_000_000)
-        return !signals.wait(milliseconds: 100)
+        return !host.wait(milliseconds: 100)
     }
 
     private var librdkafkaHandler: @Sendable (Int32, String, String) -> Void {
@@ -204,12 +205,14 @@ package final class DaemonProcess {
             return changes.refusal
         }
         let lookup = TopicLookup(preparation)
-        notifier.status("waiting for the brokers at \(client.address)")
+        defer { lookup.stop() }
+        notifier.status(
+            client.isEmbedded ? "opening \(client.address)" : "waiting for the brokers at \(client.address)")
         var nextNotifyAt: Int64 = 0
         while true {
             // On a stop signal, do not wait for the thread that prepares the topics. That thread and its Kafka client
-            // end when the process exits.
-            if signals.wait(milliseconds: 100) { throw .requested }
+            // end with their request.
+            if host.wait(milliseconds: 100) { throw .requested }
             reload.poll()
             admin.poll()
             startup.poll(at: TrustedClock.monotonic(), brokersUnreachable: waitReporter.isWaiting)
@@ -223,7 +226,6 @@ package final class DaemonProcess {
             case .retrying(let text)?: notifier.status("retrying: \(text)")
             case .refused(let refusal)?: throw .refused(refusal)
             case .prepared(let result, let cluster)?:
-                lookup.stop()
                 admin.close()
                 waitReporter.finish()
                 return (result, cluster)
@@ -244,12 +246,9 @@ package final class DaemonProcess {
         var loggedEdits: EditStatus?
         var wasPaused = false
         while true {
-            if signals.wait(milliseconds: 200) {
+            if host.wait(milliseconds: 200) {
                 if stopRequested {
-                    logger.warning(
-                        .stopForced,
-                        "second stop signal: exiting immediately; uncommitted records will be reprocessed at the next start"
-                    )
+                    logger.warning(.stopForced, DaemonProcess.forcedStopMessage)
                     return ExitCode.failure
                 }
                 stopRequested = true

@@ -4,7 +4,6 @@
 // publishes.
 import Codec
 import Config
-import Glibc
 import Model
 import Rules
 import Settings
@@ -21,8 +20,8 @@ final class Reload {
     /// The components that a new configuration is applied to. This is nil until the brokers have responded at start-up.
     private var target: (service: Service, health: HealthEndpoints)?
     private var isRequested = false
-    /// The processes that are waiting for the result.
-    private var requesters: [pid_t] = []
+    /// Those who are waiting for the result.
+    private var requesters: [ReloadRequest] = []
     private var attempt: Attempt?
     /// Whether the running configuration's `PortraitNames` have been saved to disk. These are the names of its
     /// attributes, tags and so on. `rfmd validate` reads them to warn when a change would delete stored values.
@@ -54,9 +53,9 @@ final class Reload {
 
     func attach(_ service: Service, _ health: HealthEndpoints) { target = (service, health) }
 
-    func request(by process: pid_t) {
+    func request(_ request: ReloadRequest) {
         isRequested = true
-        requesters.append(process)
+        requesters.append(request)
     }
 
     /// Advances a pending reload. Call it several times a second.
@@ -194,7 +193,7 @@ final class Reload {
     private func finish(_ response: String) {
         closeAttempt()
         if startup.isComplete { notifier.ready() }
-        for process in requesters { ReloadResponse.send(response, to: process) }
+        for request in requesters { request.respond(response) }
         requesters = []
     }
 

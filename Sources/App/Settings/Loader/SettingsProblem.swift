@@ -77,3 +77,8 @@ package struct SettingsProblems: Error, Sendable {
 
     package init(problems: [SettingsProblem]) { self.problems = problems }
 }
+
+extension SettingsProblems {
+    /// All problems, each beginning on a line of its own.
+    package var text: String { problems.map(\.description).joined(separator: "\n") }
+}

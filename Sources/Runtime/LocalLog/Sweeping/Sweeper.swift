@@ -37,7 +37,7 @@ package final class Sweeper: Sendable {
     package func start() {
         let interval = min(Self.intervalMilliseconds, scrubInterval ?? .max)
         thread.withLock {
-            $0 = SystemThread("sweeper") { [self] in
+            $0 = SystemThread("log-sweeper") { [self] in
                 while true {
                     wakeup.wait(timeout: Int32(interval))
                     if isStopping.load(ordering: .relaxed) { return }

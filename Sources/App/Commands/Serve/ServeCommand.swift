@@ -1,0 +1,134 @@
+// `rfmd serve` writes a configuration if there is none, runs all services, and imports the exports that it is given.
+import Cockpit
+import Config
+import Daemon
+import Disk
+import Glibc
+import HTTPServer
+import Import
+import LocalLog
+import Model
+import Offline
+import Options
+import Settings
+import Synchronization
+import TextIO
+import Worker
+
+enum ServeCommand {
+    /// Exports that have been read, and wait for the daemon. Only the thread that takes them uses them.
+    private struct PendingImport: @unchecked Sendable {
+        let importer: Importer
+    }
+
+    static func run(_ given: Invocation) throws -> Int32 {
+        var invocation = given
+        let exports = try ImportedFiles.open(invocation)
+        if access(invocation.configPath, F_OK) != 0 && errno == ENOENT {
+            try ShopSetup.writeConfiguration(&invocation, exports)
+        }
+        // The commands that are suggested from here on must work from any folder.
+        let path = invocation.absoluteConfigPath
+        (invocation.values["config"], invocation.repeated["config"]) = (path, [path])
+        let configuration = try invocation.configuration()
+        let lock = try claim(configuration, invocation, hasExports: exports != nil)
+        defer { withExtendedLifetime(lock) {} }
+        let pending = Mailbox<PendingImport>()
+        if let exports {
+            pending.put(PendingImport(importer: try read(exports, &invocation, configuration)))
+        } else {
+            try requireOptionsToMatch(configuration, given)
+        }
+        for service in [ServiceFile.Service.cockpit, .sender] { invocation.warnOfLostFiles(of: service, configuration) }
+        let hooks = ServeProcess.Hooks(
+            findRepair: { [invocation] in RepairChoice.finder($0, invocation) },
+            afterStart: { [invocation] failures in
+                if let importer = pending.take()?.importer { send(importer, invocation, configuration, failures) }
+                welcome(invocation, configuration, failures)
+            })
+        let allowsRebuild = invocation.flags.contains("rebuild")
+        return ServeProcess(configuration, from: invocation.configPath, allowsRebuild: allowsRebuild, hooks).run()
+    }
+
+    private static func claim(_ configuration: Configuration, _ invocation: Invocation, hasExports: Bool) throws
+        -> FileLock?
+    {
+        guard let log = configuration.localLog() else { return nil }
+        do { return try log.claimForServing() } catch {
+            let exit = invocation.failure(error.text)
+            if hasExports && log.groupHasMembers() {
+                let command = invocation.suggestedCommand(["import", "--send"], operands: invocation.operands)
+                NextStep("import the files into the running rfmd", command).show()
+            }
+            throw exit
+        }
+    }
+
+    /// Without exports, these options only serve to write a configuration. A unit may keep passing them.
+    private static func requireOptionsToMatch(_ configuration: Configuration, _ invocation: Invocation) throws {
+        let settings = configuration.settings
+        let values = [
+            ("currency", "money.currency", settings.money.currency.value),
+            ("zone", "time.zone", settings.time.zone.value),
+        ]
+        for (option, key, value) in values
+        where invocation.value(option)?.uppercased() ?? value.uppercased() != value.uppercased() {
+            throw invocation.usageError(
+                "--\(option) differs from \(key) in \(invocation.configPath), which is \(value): leave the option out")
+        }
+    }
+
+    // MARK: Importing
+
+    /// Whatever is wrong with the files shows before any service starts.
+    private static func read(
+        _ exports: ImportedFiles.Opened, _ invocation: inout Invocation, _ configuration: Configuration
+    )
+        throws -> Importer
+    {
+        let imported = try ImportedFiles.read(
+            exports.files, unread: exports.unread, invocation, configuration, asking: Prompt())
+        printOut(imported.importer.summary)
+        try ImportCommand.requireProfileTime(imported.importer)
+        try ImportCommand.requireSendable(imported.importer, configuration)
+        invocation.flags.insert("fit")
+        return imported.importer
+    }
+
+    private static func send(
+        _ importer: Importer, _ invocation: Invocation, _ configuration: Configuration, _ failures: [String: String]
+    ) {
+        do throws(TextFailure) {
+            if failures["daemon"] != nil { throw TextFailure(text: "the daemon is not running") }
+            try ImportSender(configuration.withEdits(), invocation).send(importer, report: printOut)
+            awaitImportedOrders(configuration)
+        } catch { printError("rfmd serve: the files were not imported: \(error.text)\n") }
+    }
+
+    /// Waits a while for the intake, so that the link does not open an empty cockpit.
+    private static func awaitImportedOrders(_ configuration: Configuration) {
+        guard let topics = try? LiveTopics(configuration, forIdentity: true) else { return }
+        _ = try? topics.reader.lag(in: topics.counts.partitions(of: configuration.outputs.requests), timeout: 60_000)
+    }
+
+    // MARK: The welcome
+
+    private static func welcome(_ invocation: Invocation, _ configuration: Configuration, _ failures: [String: String])
+    {
+        var lines = failures.sorted { $0.key < $1.key }.map { "The \($0.key) is not running: \($0.value)" }
+        let newLink = invocation.suggestedCommand(["cockpit", "link", "--role", "manager"])
+        let request = HTTPRequest("/link", ["role": Role.manager.verb])
+        if ProcessSetup.mayPrintSecrets, let link = try? CockpitClient(configuration).send(request).successText() {
+            lines += [
+                "Open the cockpit within 15 minutes:", "  \(link.prefix { $0 != "\n" })", "For another link, run:",
+            ]
+        } else {
+            lines += ["For a link to the cockpit, run:"]
+        }
+        lines += [
+            "  \(newLink)", "Other commands find this shop through that --config option, as in:",
+            "  \(invocation.suggestedCommand(["status"]))",
+        ]
+        printError("\n" + lines.map { "\($0)\n" }.joined())
+    }
+}

@@ -1,0 +1,98 @@
+// Writes the configuration with which `rfmd serve` starts in a new folder.
+import Config
+import Glibc
+import HTTPServer
+import Import
+import Model
+import Options
+import Settings
+import TextIO
+
+struct ShopSetup {
+    var currency: String
+    var rates: [(currency: String, rate: String)] = []
+    var zone: String
+    /// The attributes and dimensions that the exports have.
+    var schema = PortraitSchema()
+    /// The absolute path of the configuration file, without its extension.
+    var stem: String
+    /// The daemon's port. The cockpit, the sender and the receiver have the four after it.
+    var firstPort = ShopSetup.defaultPort
+
+    private static let defaultPort = 9469
+
+    /// Asks for what neither the options nor the exports say, and adds the answers about the exports to `invocation`.
+    static func writeConfiguration(_ invocation: inout Invocation, _ exports: ImportedFiles.Opened?) throws {
+        let (file, terminal) = (try NewConfigurationFile(invocation.configPath), Prompt())
+        let imported = try exports.map {
+            try ImportedFiles.read($0.files, unread: $0.unread, invocation, nil, asking: terminal)
+        }
+        for (name, value) in imported?.options ?? [] where !invocation.givenOptions.contains(name) {
+            invocation.values[name] = value
+        }
+        let locale = try ShopLocale(invocation, Configuration.adaptive.settings, imported, [], asking: terminal)
+        guard let currency = locale.currency else {
+            throw invocation.usageError(
+                "\(invocation.configPath) does not exist yet, and a new shop needs its currency: add an option such as "
+                    + "--currency EUR, and --zone Europe/Berlin unless this machine is in the shop's time zone")
+        }
+        // A zone that was only inferred from the exports' offsets would be wrong for half of the year.
+        let chosenZone = locale.isZoneChosen ? locale.zone : terminal.flatMap(ShopLocale.askZone)
+        let setup = ShopSetup(
+            currency: currency, rates: locale.rates, zone: chosenZone ?? ZoneLoader.machineZone,
+            schema: imported?.importer.schema ?? PortraitSchema(), stem: file.stem, firstPort: firstFreePort())
+        try file.write(setup.text)
+        printOut(
+            "Wrote \(invocation.absoluteConfigPath), with the currency \(currency) and the time zone \(setup.zone).\n")
+    }
+
+    /// Lets several shops run on one machine.
+    private static func firstFreePort() -> Int {
+        stride(from: defaultPort, to: defaultPort + 200, by: 10).first { first in
+            (first...first + 4).allSatisfy { port in
+                ListenAddress("127.0.0.1:\(port)").flatMap { try? HTTPServer(at: $0) { _ in HTTPResponse(503, "") } }
+                    != nil
+            }
+        } ?? defaultPort
+    }
+
+    var text: String {
+        func address(_ index: Int) -> String { "\"127.0.0.1:\(firstPort + index)\"" }
+        let rateList = rates.map { "\($0.currency): \(YAMLText.quoted($0.rate))" }.joined(separator: ", ")
+        var lines = [
+            "# rfmd's configuration. After a change, run 'rfmd reload'. docs/configuration.md describes every key.",
+            "", "# The folder with all of the shop's data.",
+            "data: \(YAMLText.quoted("\(NewConfigurationFile.split(stem).name)-data"))",
+            "", "# A backup is made here every night. Copy these files to another disk, or choose a folder on one.",
+            "backup: { folder: \(YAMLText.quoted("\(stem)-backups")) }",
+            "", "# The currency cannot change after the first start. The time zone decides when a day begins.",
+            "money: { currency: \(YAMLText.quoted(currency))\(rates.isEmpty ? "" : ", rates: { \(rateList) }") }",
+            "time: { zone: \(YAMLText.quoted(zone)) }",
+            "", "# Where orders arrive. docs/receive.md connects Shopify, WooCommerce, Stripe and others.",
+            "inputs:", "  - topic: shop.events",
+            "", "# These tiers and warnings are fitted to your customers. 'rfmd presets' lists others.",
+            "preset: adaptive",
+            "", "identity: {}               # a guest keeps their history when they register (docs/identity.md)",
+            "visitors: { keep: 30d }    # anonymous ids are not customers until they log in or buy (docs/visitors.md)",
+            "erasure: { within: 30d }   # 'rfmd erase' removes every copy within this time (docs/erasure.md)",
+            "outputs: { profiles: true }   # each customer's current state, for a table in PostgreSQL",
+        ]
+        if !schema.isEmpty {
+            lines += ["", "# rfmd collects only these fields (docs/portraits.md). Contact fields hold personal data."]
+            lines += schema.configurationLines
+        }
+        lines += [
+            "", "cockpit:", "  listen: \(address(1))", "  editing: true   # managers may change rules and campaigns",
+        ]
+        if "\(stem)-data/cockpit.socket".utf8.count > StatePaths.maxSocketBytes {
+            lines += ["  socket: \(StatePaths.shortSocket())"]
+        }
+        lines += ["", "# 'rfmd status' and Prometheus ask here.", "http: { listen: \(address(0)) }"]
+        if firstPort != Self.defaultPort {
+            lines += [
+                "deliver: { listen: \(address(2)) }", "receive: { listen: \(address(3)), monitor: \(address(4)) }",
+            ]
+        }
+        return lines.map { "\($0)\n" }.joined()
+    }
+}

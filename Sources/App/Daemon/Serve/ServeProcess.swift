@@ -1,0 +1,214 @@
+// `rfmd serve` runs the daemon, the cockpit, the sender and the receiver in one process, and their nightly jobs. The main
+// thread only supervises: it owns the signals, reports to the service manager, and restarts a service that has failed.
+import Config
+import HTTPServer
+import Model
+import Settings
+import Synchronization
+import Telemetry
+import Worker
+
+package final class ServeProcess {
+    /// The parts of a start that belong to the command line.
+    package struct Hooks: Sendable {
+        package var findRepair: @Sendable (Configuration) -> RepairSearch.Finder
+        /// Runs once, on its own thread, when every service is ready or has failed. It gets the reasons of the latter.
+        package var afterStart: @Sendable (_ failures: [String: String]) -> Void
+
+        package init(
+            findRepair: @escaping @Sendable (Configuration) -> RepairSearch.Finder,
+            afterStart: @escaping @Sendable ([String: String]) -> Void
+        ) { (self.findRepair, self.afterStart) = (findRepair, afterStart) }
+    }
+
+    private let path: String
+    private let hooks: Hooks
+    private let host: ProcessHost
+    private let (daemon, cockpit, sender, receiver): (HostedService, HostedService, HostedService, HostedService)
+    private let jobs: NightlyJobs
+    private var configuration: Configuration
+    /// Only the first start of the daemon may accept a loss.
+    private var allowsRebuild: Bool
+    /// Answers at `http.listen` while the daemon does not.
+    private var standIn: HTTPServer?
+    private var hasStarted = false
+    private let startedAt = TrustedClock.monotonic()
+
+    private var services: [HostedService] { [daemon, cockpit, sender, receiver] }
+
+    /// The cockpit and the sender wait this long for the daemon, in ms, so that a first start finds its topics.
+    private static let headStartMilliseconds: Int64 = 3_000
+
+    package init(_ configuration: Configuration, from path: String, allowsRebuild: Bool, _ hooks: Hooks) {
+        (self.configuration, self.path, self.allowsRebuild, self.hooks) = (configuration, path, allowsRebuild, hooks)
+        let logger = Logger(demoting: configuration.settings.data == nil ? [] : LogCode.clusterRoutine)
+        host = ProcessHost(logger)
+        (daemon, cockpit) = (HostedService("daemon", logger), HostedService("cockpit", logger))
+        (sender, receiver) = (HostedService("sender", logger), HostedService("receiver", logger))
+        jobs = NightlyJobs(configPath: path, logger)
+    }
+
+    package func run() -> Int32 {
+        host.onReload = { [unowned self] in reload(for: $0) }
+        // The receiver starts first, and needs its topics. If this fails, so will the daemon, and say why.
+        try? configuration.prepareDataFolder()
+        var nextReportAt: Int64 = 0
+        repeat {
+            startDueServices()
+            if !hasStarted && isStartOver { finishStart() }
+            if TrustedClock.monotonic() < nextReportAt { continue }
+            nextReportAt = TrustedClock.monotonic() + 1_000
+            report()
+            jobs.poll(configuration, isDaemonReady: daemon.phase == .ready)
+        } while !host.wait(milliseconds: hasStarted ? 1_000 : 20)
+        return stop()
+    }
+
+    // MARK: Starting
+
+    private func startDueServices() {
+        if configuration.settings.receive.routes.isEmpty {
+            receiver.requestStop()
+        } else {
+            startIfDue(receiver) { [path] _, host throws(SettingsProblems) in
+                try ReceiverProcess(configPath: path, on: host).run()
+            }
+        }
+        startDaemonIfDue()
+        if daemon.phase == .starting && TrustedClock.monotonic() - startedAt < Self.headStartMilliseconds { return }
+        startIfDue(cockpit) { [path] in CockpitProcess($0, on: $1).run(configPath: path, printLink: nil) }
+        startIfDue(sender) { [path] in SenderProcess(configPath: path, on: $1).run($0) }
+    }
+
+    private func startDaemonIfDue() {
+        guard daemon.isDueToStart else { return standInForDaemon() }
+        standIn = nil
+        let (allowsRebuild, others) = (exchange(&allowsRebuild, with: false), [cockpit, sender, receiver])
+        startIfDue(daemon) { [path, hooks] configuration, host in
+            let process = DaemonProcess(
+                configuration, from: path, allowsRebuild: allowsRebuild, on: host,
+                findRepair: hooks.findRepair(configuration), onReady: {})
+            process.otherChecks = { ServeProcess.checks(of: others) }
+            return process.run()
+        }
+    }
+
+    /// Each start reads the file afresh, because its user may have mended it.
+    private func startIfDue(
+        _ service: HostedService,
+        _ body: @escaping @Sendable (Configuration, any ServiceHost) throws(SettingsProblems) -> Int32
+    ) {
+        guard service.isDueToStart else { return }
+        service.start { [path] host in
+            do throws(SettingsProblems) { return try body(Configuration.load(path), host) } catch {
+                printProblems(error)
+                host.notifier.status(error.text)
+                return ExitCode.configuration
+            }
+        }
+    }
+
+    private var isStartOver: Bool {
+        services.allSatisfy { $0.phase != .starting } && [cockpit, sender].allSatisfy { $0.phase != .off }
+    }
+
+    private func finishStart() {
+        hasStarted = true
+        report()
+        host.notifier.ready()
+        var failures: [String: String] = [:]
+        for service in services { failures[service.name] = service.problem }
+        SystemThread.detached("after-start") { [hooks, jobs, failures] in
+            hooks.afterStart(failures)
+            jobs.begin()
+        }
+    }
+
+    // MARK: Status
+
+    private static func checks(of services: [HostedService]) -> [HealthCheck] {
+        services.filter { $0.phase != .off }.map { HealthCheck($0.name, $0.problem) }
+    }
+
+    private func standInForDaemon() {
+        guard standIn == nil, daemon.problem != nil, let listen = configuration.settings.listen,
+            let address = ListenAddress(listen.value)
+        else { return }
+        // This fails if the address is the very reason why the daemon has.
+        standIn = try? HTTPServer(at: address) { [services] request in
+            let isLiveness = ["/livez", "/-/healthy"].contains(request.path)
+            return HealthCheck.response(isLiveness ? [] : ServeProcess.checks(of: services), request)
+        }
+    }
+
+    private func report() {
+        if !services.contains(where: \.isStalled) { host.notifier.watchdog() }
+        if !hasStarted { extendTimeout() }
+        let problems = services.compactMap { service in
+            service.problem.map { "the \(service.name) is not running: \($0)" }
+        }
+        host.notifier.status((problems + (daemon.isRunning ? [daemon.status] : [])).joined(separator: "; "))
+    }
+
+    private func extendTimeout() {
+        if services.contains(where: \.isStalled) { return }
+        host.notifier.extendTimeout(microseconds: DaemonProcess.timeoutExtensionSeconds * 1_000_000)
+    }
+
+    // MARK: Reloading
+
+    /// The daemon comes first, so that no other service applies a file that it rejects. The cockpit watches the file.
+    private func reload(for request: ReloadRequest) {
+        do throws(SettingsProblems) { configuration = try Configuration.load(path, isForKafka: false) } catch {
+            // A running daemon logs and counts the rejection.
+            return daemon.isRunning ? daemon.reload(request) : request.carryOut(host.logger) { throw error }
+        }
+        let wantsReceiver = !configuration.settings.receive.routes.isEmpty
+        let idle = cockpit.isRunning ? [] : [cockpit]
+        Self.reload([daemon, sender] + (wantsReceiver ? [receiver] : []) + idle, notes: [], for: request)
+    }
+
+    private static func reload(_ services: [HostedService], notes: [String], for request: ReloadRequest) {
+        guard let service = services.first else {
+            return request.respond(([ReloadResponse.applied] + notes).joined(separator: "\n"))
+        }
+        let step = ReloadRequest { response in
+            let lines = response.split(separator: "\n").map(String.init)
+            guard lines.first == ReloadResponse.applied else {
+                return request.respond(service.name == "daemon" ? response : "the \(service.name): \(response)")
+            }
+            reload(Array(services.dropFirst()), notes: notes + lines.dropFirst(), for: request)
+        }
+        service.reload(step)
+    }
+
+    // MARK: Stopping
+
+    /// The receiver stops last, because some shops never repeat a webhook.
+    private func stop() -> Int32 {
+        host.notifier.stopping()
+        host.onReload = { $0.respond("rfmd is stopping") }
+        jobs.stop()
+        let wasDaemonRunning = daemon.isRunning
+        for group in [[daemon, cockpit, sender], [receiver]] {
+            for service in group { service.requestStop() }
+            while group.contains(where: \.isRunning) {
+                if !services.contains(where: \.isStalled) { host.notifier.watchdog() }
+                extendTimeout()
+                guard host.wait(milliseconds: 50) else { continue }
+                host.logger.warning(.stopForced, DaemonProcess.forcedStopMessage)
+                return ExitCode.failure
+            }
+        }
+        host.logger.flush()
+        return wasDaemonRunning && daemon.problem != nil ? ExitCode.failure : ExitCode.success
+    }
+}
+
+extension LogCode {
+    /// What a daemon reports about its place in a cluster. With one process on the embedded log, nothing of it is news.
+    fileprivate static let clusterRoutine: Set<LogCode> = [
+        .shardsAssigned, .shardRecovered, .shardCaughtUp, .intakeStarted, .stateUnbounded, .followerStarted,
+        .rulesVersionActivated,
+    ]
+}
