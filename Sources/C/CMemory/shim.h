@@ -68,5 +68,5 @@ static inline void rfmd_keep_freed(int bytes) {
   mallopt(M_MXFAST, 0);
 }
 
-// Returns the allocator's unused memory to the system. Used by benchmarks.
+// Returns the allocator's unused memory to the system.
 static inline void rfmd_give_back(void) { malloc_trim(0); }

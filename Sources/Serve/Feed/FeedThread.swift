@@ -21,11 +21,13 @@ package final class FeedThread: Sendable {
         }
     }
 
-    /// Waits for `pause` ms after each call of `work`. A request to stop cuts the pause short.
+    /// Waits for `pause` ms after each call of `work`. A request to stop ends the pause within half a second.
     package func repeatUntilStopped(pause: Int64, _ work: () -> Void) {
         while shouldRun {
             work()
-            for _ in 0..<pause / 100 where shouldRun { usleep(100_000) }
+            for done in stride(from: 0, to: pause, by: 500) where shouldRun {
+                usleep(useconds_t(min(pause - done, 500)) * 1_000)
+            }
         }
     }
 

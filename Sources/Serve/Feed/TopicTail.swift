@@ -71,7 +71,7 @@ package final class TopicTail {
     package func headers(of record: RawRecord) -> [RecordHeader] { source.headers(of: record) }
 
     /// Waits a short while for records.
-    package func wait() { source.wait(timeout: 200) }
+    package func wait() { source.idle(timeout: 200) }
 
     package func endOffset(of partition: TopicPartition) -> Int64? { source.endOffset(of: partition)?.offset }
 

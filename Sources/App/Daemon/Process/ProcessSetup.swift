@@ -53,6 +53,9 @@ package enum ProcessSetup {
     /// kernel would zero the same pages again and again (docs/development/performance.md).
     static func keepFreedMemory() { rfmd_keep_freed(Int32(Limits.freedBytesKept)) }
 
+    /// Returns to the system what an import or a burst has left unused in the middle of the heap.
+    static func returnFreedMemory() { rfmd_give_back() }
+
     /// Raises the open file limit to its maximum. Returns an error message if that limit or the address space limit is
     /// too low for the broker connections and workers.
     package static func checkResourceLimits() -> String? {

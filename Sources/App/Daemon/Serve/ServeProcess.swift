@@ -52,7 +52,7 @@ package final class ServeProcess {
         host.onReload = { [unowned self] in reload(for: $0) }
         // The receiver starts first, and needs its topics. If this fails, so will the daemon, and say why.
         try? configuration.prepareDataFolder()
-        var nextReportAt: Int64 = 0
+        var (nextReportAt, nextTrimAt): (Int64, Int64) = (0, 0)
         repeat {
             startDueServices()
             if !hasStarted && isStartOver { finishStart() }
@@ -60,6 +60,9 @@ package final class ServeProcess {
             nextReportAt = TrustedClock.monotonic() + 1_000
             report()
             jobs.poll(configuration, isDaemonReady: daemon.phase == .ready)
+            if TrustedClock.monotonic() < nextTrimAt || configuration.settings.data == nil { continue }
+            nextTrimAt = TrustedClock.monotonic() + 10_000
+            ProcessSetup.returnFreedMemory()
         } while !host.wait(milliseconds: hasStarted ? 1_000 : 20)
         return stop()
     }

@@ -40,12 +40,15 @@ final class LocalSource: RecordSource {
     private var hasReportedMissingTopic = false
     private var cursors: [TopicPartition: Cursor] = [:]
     private var view: View?
+    /// When the source last fetched records or was created, in monotonic ms.
+    private var lastBusyAt = TrustedClock.monotonic()
     /// The pages with records that have not been released, by their handles.
     private var pages: [OpaquePointer?: (page: Page, unreleased: Int)] = [:]
 
     /// How long a view is used unless this process appends to an assigned partition, in ms. It is shorter than the
     /// wait of an idle worker, so that each of its iterations sees the records of other processes.
     private static let viewMilliseconds: Int64 = 20
+    private static let quietMilliseconds: Int64 = 5_000
 
     init(
         _ file: LogFile, group: String, joining subscription: Subscription?, _ prefetch: PrefetchLimits,
@@ -103,6 +106,12 @@ final class LocalSource: RecordSource {
 
     func wait(timeout: Int32) { listener.wakeup.wait(timeout: timeout) }
 
+    /// The records of this process end any wait, but those of other processes are only found afterwards.
+    func idle(timeout: Int32) {
+        let isQuiet = TrustedClock.monotonic() - lastBusyAt > Self.quietMilliseconds
+        wait(timeout: isQuiet ? max(timeout, 500) : timeout)
+    }
+
     var wake: @Sendable () -> Void { { [listener] in listener.wakeup.signal() } }
 
     private func currentView() throws(TransportFailure) -> View {
@@ -157,6 +166,7 @@ final class LocalSource: RecordSource {
     }
 
     private func fetch(_ partition: StoredPartition, _ cursor: inout Cursor) throws(TransportFailure) {
+        lastBusyAt = TrustedClock.monotonic()
         let wanted = cursor.next..<partition.next
         let page = try Page(wanted, of: partition, in: file, maxBytes: pageBytes)
         let records = try page.records(in: wanted, of: file)

@@ -63,7 +63,7 @@ final class FollowerSession {
                 serveQueriesAndStatus()
                 // Never serve callbacks during a read, because that would discard the reader's records.
                 reader.serveCallbacks()
-                if !didWork { source.wait(timeout: 50) }
+                if !didWork { source.idle(timeout: 50) }
             }
         }
     }

@@ -84,7 +84,7 @@ private final class IntakeSession {
             try serveGroup()
             reader.serveCallbacks()
             let didWork = try activeAssignment?.runIteration() ?? false
-            if !didWork { member.source.wait(timeout: 50) }
+            if !didWork { member.source.idle(timeout: 50) }
         }
         control.statusStore.update { $0.phase = .stopping }
         activeAssignment?.finish()

@@ -71,7 +71,9 @@ final class WorkerSession {
         if case .assigned(let assignment, let retained) = stage { try recoverAndStart(assignment, retained) }
         let didWork = try stage.shards?.runIteration() ?? false
         reporter.report(self)
-        if !didWork { context.member.source.wait(timeout: stage.shards?.isWritingSnapshots == true ? 5 : 50) }
+        if didWork { return }
+        let source = context.member.source
+        if stage.shards?.isWritingSnapshots == true { source.wait(timeout: 5) } else { source.idle(timeout: 50) }
     }
 
     // MARK: Rebalancing

@@ -196,6 +196,9 @@ package protocol RecordSource: AnyObject {
 
     /// Blocks for at most `timeout` ms, until a record or a group event arrives or `wake` is called.
     func wait(timeout: Int32)
+    /// Like `wait`, for an owner that has nothing to do. If no record has arrived for a while, it may take up to 500 ms,
+    /// because waking up is then all that the process spends processor time on.
+    func idle(timeout: Int32)
     /// Interrupts the current `wait`, or the next one if none is in progress. It may be called from any thread, even
     /// after `close`.
     var wake: @Sendable () -> Void { get }
@@ -381,5 +384,7 @@ extension TransactionSink {
 }
 
 extension RecordSource {
+    package func idle(timeout: Int32) { wait(timeout: timeout) }
+
     package func isBeingWritten(_ partition: TopicPartition) -> Bool { false }
 }
