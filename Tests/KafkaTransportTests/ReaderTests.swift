@@ -48,7 +48,7 @@ import Worker
     @Test(arguments: [(0, 0..<3), (2, 2..<3), (3, nil), (9, nil)] as [(Int64, Range<Int64>?)])
     func lagIsWhatTheGroupHasNotCommitted(committed: Int64, unread: Range<Int64>?) throws {
         rd_kafka_mock_topic_create(cluster, "orders", 2, 1)
-        let brokers: any Brokers = ClientOptions(bootstrap: bootstrap, group: "shop", instance: "a")
+        let brokers = ClientOptions(bootstrap: bootstrap, group: "shop", instance: "a")
         try brokers.write([([1], [1]), ([2], [2]), ([3], [3])], to: "orders")
         let member = try brokers.rawClient(RD_KAFKA_CONSUMER, [("group.id", "shop")], onDelivery: nil)
         defer { withExtendedLifetime(member) {} }
