@@ -1,6 +1,7 @@
 // Tests the librdkafka settings that rfmd enforces regardless of the configuration.
 import CRDKafka
 import Testing
+import Worker
 
 @testable import KafkaTransport
 

@@ -1,6 +1,7 @@
 // Checks that a consumer's prefetch stays within the documented limits for any number of partitions.
 import Model
 import Testing
+import Worker
 
 @testable import KafkaTransport
 
