@@ -171,7 +171,8 @@ final class TopicFeed {
             try queue.expireActions()
         }
         if lost > 0 { try queue.set(.lostAt, to: clock.now()) }
-        if !changed.isEmpty { try queue.append([], lost: lost, offsets: changed, now: clock.now()) }
+        // If a power cut undid this, the feed would start at a later end, and skip the events in between.
+        if !changed.isEmpty { try queue.append([], lost: lost, offsets: changed, now: clock.now(), isDurable: true) }
         if topicsCheckedAt == nil && !keepsOtherOffsets { try queue.keepOffsets(of: wanted) }
         // Without an actions topic, no withdrawal can be unread.
         let hasActionsTopic = ranges.keys.contains { $0.topic == topics.actions }

@@ -21,6 +21,8 @@ package final class SenderLock: Sendable {
     static func createFolder(_ folder: String) throws(TextFailure) {
         for end in folder.indices.dropFirst() where folder[end] == "/" { mkdir(String(folder[..<end]), 0o755) }
         if mkdir(folder, 0o750) != 0 && errno != EEXIST { throw unwritable(folder, String(cString: strerror(errno))) }
+        // Otherwise a power cut could take the folder, with all that was synced in it.
+        _ = FileReplacement.syncFolder("\(folder)/..")
     }
 
     private static func unwritable(_ folder: String, _ reason: String) -> TextFailure {

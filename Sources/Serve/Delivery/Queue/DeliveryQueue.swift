@@ -164,9 +164,10 @@ package final class DeliveryQueue: StatementRunner, Sendable {
     /// Adds messages and advances the offsets in a single transaction. `skipped` is the number of records that produced
     /// no message. `lost` is the number of offsets that were deleted before they were read.
     package func append(
-        _ entries: [Entry], skipped: Int = 0, lost: Int64 = 0, offsets: [TopicPartition: Int64] = [:], now: Int64
+        _ entries: [Entry], skipped: Int = 0, lost: Int64 = 0, offsets: [TopicPartition: Int64] = [:], now: Int64,
+        isDurable: Bool = false
     ) throws(DatabaseFailure) {
-        try writing { database, counts throws(DatabaseFailure) in
+        try writing(isDurable: isDurable) { database, counts throws(DatabaseFailure) in
             var queuedCount = 0
             for entry in entries {
                 if let action = entry.action, try !database.admit(entry, action) { continue }
