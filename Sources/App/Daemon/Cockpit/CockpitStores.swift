@@ -3,6 +3,7 @@
 // customer.
 import Analysis
 import Cockpit
+import Disk
 import Glibc
 import History
 import Model
@@ -17,26 +18,19 @@ struct CockpitStores {
     let segments: SegmentStore?
     private(set) var history: HistoryStore?
     private let logger: Logger
-    /// A lock on the folder, held until the process exits, so that no other cockpit writes there.
-    private let lock: Int32
+    /// A lock on the folder, so that no other cockpit writes there. It is nil if the folder is not writable.
+    private let lock: FileLock?
 
     /// Opens the stores. If the folder is not writable, the cockpit still serves queries, but has no history and
     /// accepts no follow-up marks or campaigns.
     init(_ settings: CockpitSettings, _ campaignSettings: CampaignSettings, _ logger: Logger) throws(TextFailure) {
         self.logger = logger
         let folder = settings.folder.value
-        mkdir(folder, 0o750)
-        lock = open("\(folder)/lock", O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
-        if lock < 0 {
-            logger.warning(
-                .cockpitFolderUnwritable, "the cockpit is running without history or follow-up marks",
-                [("reason", "\(folder): \(String(cString: strerror(errno)))")])
+        if mkdir(folder, 0o750) == 0 { _ = FileReplacement.syncFolder("\(folder)/..") }
+        lock = try CockpitStores.lock(folder, logger)
+        if lock == nil {
             (followUps, history, campaigns) = (nil, nil, nil)
         } else {
-            guard flock(lock, LOCK_EX | LOCK_NB) == 0 else {
-                throw TextFailure(
-                    text: "another cockpit is writing to \(folder): each cockpit needs its own cockpit.folder")
-            }
             do throws(DatabaseFailure) {
                 let limits = HistoryStore.Limits(
                     days: Int64(settings.historyDays), bytes: Int64(settings.historyBytes))
@@ -48,10 +42,23 @@ struct CockpitStores {
                 settings.acceptsFollowUpMarks ? try CockpitStores.openFollowUps("\(folder)/ticks.db", logger) : nil
             campaigns = try CockpitStores.openCampaigns("\(folder)/campaigns.db", campaignSettings, logger)
         }
-        segments = lock < 0 ? nil : SegmentStore("\(folder)/segments.db")
+        segments = lock == nil ? nil : SegmentStore("\(folder)/segments.db")
         users = try UserStore("\(folder)/people")
         tokens = try TokenStore("\(folder)/tokens") {
             logger.notice(.tokenChanged, "API token changed", [("name", $0), ("access", $1)])
+        }
+    }
+
+    private static func lock(_ folder: String, _ logger: Logger) throws(TextFailure) -> FileLock? {
+        do { return try FileLock("\(folder)/lock") } catch {
+            guard case .cannotOpen(let reason) = error else {
+                throw TextFailure(
+                    text: "another cockpit is writing to \(folder): each cockpit needs its own cockpit.folder")
+            }
+            logger.warning(
+                .cockpitFolderUnwritable, "the cockpit is running without history or follow-up marks",
+                [("reason", "\(folder): \(reason)")])
+            return nil
         }
     }
 
