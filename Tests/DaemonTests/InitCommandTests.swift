@@ -6,6 +6,7 @@ import Rules
 import Settings
 import TestSupport
 import Testing
+import TextIO
 
 @testable import Commands
 @testable import Config

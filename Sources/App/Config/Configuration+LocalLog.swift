@@ -3,14 +3,22 @@ import Codec
 import Intake
 import LocalLog
 import Settings
+import TextIO
 import Worker
 
 extension Configuration {
     /// Nil on Kafka.
     package func localLog(instance: String? = nil) -> LocalLog? {
         settings.data.map {
-            LocalLog(folder: $0.value, group: settings.kafka.group, instance: instance ?? self.instance)
+            LocalLog(
+                folder: $0.value, group: settings.kafka.group, instance: instance ?? self.instance,
+                restoreCommand: restoreCommand)
         }
+    }
+
+    /// It names the file, because the default file of `rfmd serve` is not that of the other commands.
+    private var restoreCommand: String? {
+        resolvedPath(settings.file).map { ShellText.line(["rfmd", "restore", "--config", $0]) }
     }
 
     /// The setting that keeps retention away from the records that the intake has not read.

@@ -27,6 +27,14 @@ package enum Files {
     }
 }
 
+/// Returns the absolute path of an existing file, with symbolic links resolved. On failure, returns nil and sets
+/// `errno`.
+package func resolvedPath(_ path: String) -> String? {
+    guard let resolved = realpath(path, nil) else { return nil }
+    defer { free(resolved) }
+    return String(cString: resolved)
+}
+
 extension Spool {
     package func forEachBlock(_ body: ([UInt8]) throws(TextFailure) -> Void) throws(TextFailure) {
         for index in 0... {

@@ -7,15 +7,17 @@ import Model
 import Worker
 
 package struct LocalLog: Brokers {
-    package let folder: String
+    private var dataFolder: DataFolder
     package var group: String
     package let instance: String
 
     /// Touches nothing. Until `create` has run in some process, the clients fail with `.retriable`.
-    package init(folder: String, group: String, instance: String) {
-        (self.folder, self.group, self.instance) = (folder, group, instance)
+    package init(folder: String, group: String, instance: String, restoreCommand: String? = nil) {
+        (dataFolder, self.group, self.instance) = (DataFolder(folder), group, instance)
+        if let restoreCommand { dataFolder.restoreCommand = restoreCommand }
     }
 
+    package var folder: String { dataFolder.path }
     package var address: String { folder }
     package var isEmbedded: Bool { true }
     package var transactionTimeoutMilliseconds: Int64 { 0 }
@@ -26,24 +28,29 @@ package struct LocalLog: Brokers {
     // MARK: The folder
 
     /// The path of the log's main file. SQLite keeps two more files whose names begin with it.
-    package var path: String { DataFolder(folder).logPath }
+    package var path: String { dataFolder.logPath }
+
+    /// Why the log cannot store new input, if it cannot.
+    package var problem: String? {
+        do { return try open().problem } catch { return error.text }
+    }
 
     /// Creates the folder and an empty log, unless they exist.
-    package func create() throws(TransportFailure) { try LogFile.create(in: DataFolder(folder)) }
+    package func create() throws(TransportFailure) { try LogFile.create(in: dataFolder) }
 
     /// Creates the log if necessary, and makes this process its only daemon until the lock is released. That daemon is
     /// the only member of any group.
     package func claim() throws(TransportFailure) -> FileLock {
         try create()
-        return try DataFolder(folder).lock(DataFolder.daemonLock)
+        return try dataFolder.lock(DataFolder.daemonLock)
     }
 
     /// Like `claim`, for the one `rfmd serve` of this folder. It outlasts the daemon that the process runs.
     package func claimForServing() throws(TextFailure) -> FileLock {
         do throws(TransportFailure) {
-            try DataFolder(folder).create()
-            _ = try DataFolder(folder).lock(DataFolder.daemonLock)
-            return try DataFolder(folder).lock(DataFolder.serveLock)
+            try dataFolder.create()
+            _ = try dataFolder.lock(DataFolder.daemonLock)
+            return try dataFolder.lock(DataFolder.serveLock)
         } catch { throw TextFailure(text: error.text) }
     }
 
@@ -64,7 +71,7 @@ package struct LocalLog: Brokers {
 
     // MARK: Clients
 
-    func open() throws(TransportFailure) -> LogFile { try LogFile.open(in: DataFolder(folder)) }
+    func open() throws(TransportFailure) -> LogFile { try LogFile.open(in: dataFolder) }
 
     package func admin(onNoBroker: ((String) -> Void)?) -> any TopicAdmin { LocalAdmin(self) }
 

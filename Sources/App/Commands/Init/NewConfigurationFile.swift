@@ -97,11 +97,3 @@ struct NewConfigurationFile {
                 : "cannot create '\(path)': \(String(cString: strerror(code)))")
     }
 }
-
-/// Returns the absolute path of an existing file, with symbolic links resolved. On failure, returns nil and sets
-/// `errno`.
-func resolvedPath(_ path: String) -> String? {
-    guard let resolved = realpath(path, nil) else { return nil }
-    defer { free(resolved) }
-    return String(cString: resolved)
-}

@@ -6,6 +6,8 @@ import Worker
 
 struct DataFolder: Sendable {
     let path: String
+    /// The command that the message about a damaged file names.
+    var restoreCommand = "rfmd restore"
 
     static let (daemonLock, serveLock) = ("daemon.lock", "serve.lock")
     /// New input is refused below this much free space, so that the input so far can still be processed and saved.
@@ -86,7 +88,7 @@ struct DataFolder: Sendable {
     func damaged(_ reason: String) -> TransportFailure {
         .fatal(
             "\(logPath) is damaged (\(reason)). Stop rfmd, move the files log.db* out of that folder, and run "
-                + "'rfmd restore' (docs/tasks/back-up.md)")
+                + "'\(restoreCommand)' (docs/tasks/back-up.md)")
     }
 
     /// Nil while the disk has its reserve.
