@@ -5,6 +5,7 @@ import Delivery
 import Feed
 import Glibc
 import HTTPServer
+import LocalLog
 import Model
 import Settings
 import Synchronization
@@ -69,13 +70,14 @@ package final class ReceiverProcess {
         if let problem = ProcessSetup.checkResourceLimits() { throw TextFailure(text: problem) }
         ProcessMetrics.recordStart()
         let settings = configuration.settings.receive
+        status.state.withLock { $0.isEmbedded = configuration.settings.data != nil }
         let monitor = try listen(settings.monitor) { [status] in try HTTPServer(at: $0) { status.respond($0) } }
         let server = try listen(settings.listen) { try PolledHTTPServer(at: $0, onLimit: record, handler: handle) }
         let fields = [("at", server.address), ("monitor", monitor.address), ("version", programVersion)]
         logger.notice(.httpListening, "the receiver is listening", fields)
         let client = configuration.brokers(
             instance: "\(configuration.instance)-receive", onLog: FollowerLog(logger: logger).librdkafkaHandler)
-        let watcher = watchTopics(TopicPartitionCounter(client), readyFields: fields)
+        let watcher = watchTopics(client, readyFields: fields)
         defer { watcher.requestStop() }
         // Start-up does not wait for Kafka, because a 503 is the right response without it.
         notifier.ready()
@@ -105,13 +107,13 @@ package final class ReceiverProcess {
     }
 
     /// Keeps the readiness current without any traffic, because a load balancer sends none to an unready process.
-    private func watchTopics(_ counter: TopicPartitionCounter, readyFields: [(String, String)]) -> FeedThread {
-        let thread = FeedThread()
+    private func watchTopics(_ client: any Brokers, readyFields: [(String, String)]) -> FeedThread {
+        let (thread, counter, log) = (FeedThread(), TopicPartitionCounter(client), client as? LocalLog)
         thread.start("topic-watcher") { [status, logger] in
             var wasReady = false
             while thread.shouldRun {
-                let topics = try? counter.fetch()
-                status.state.withLock { $0.knownTopics = topics }
+                let (topics, logProblem) = (try? counter.fetch(), log?.problem)
+                status.state.withLock { ($0.knownTopics, $0.logProblem) = (topics, logProblem) }
                 let problem = status.problem
                 if let problem {
                     logger.error(.receiverUnavailable, "the receiver is not ready", [("reason", problem)])

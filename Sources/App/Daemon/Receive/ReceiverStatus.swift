@@ -11,6 +11,9 @@ final class ReceiverStatus: Sendable {
         var neededTopics: [String] = []
         /// The topics that the brokers last listed, or nil if none responded.
         var knownTopics: [String: Int32]?
+        var isEmbedded = false
+        /// Why the embedded log cannot store a webhook, if it cannot.
+        var logProblem: String?
     }
 
     let state = Mutex(State())
@@ -29,6 +32,7 @@ final class ReceiverStatus: Sendable {
     /// Why webhooks cannot be stored, or nil if the receiver is ready.
     var problem: String? {
         state.withLock { state in
+            if let problem = state.logProblem { return problem }
             guard let known = state.knownTopics else { return "no broker is responding" }
             return state.neededTopics.first { known[$0] == nil }.map {
                 "create the topic '\($0)', or grant Write on it"
@@ -50,7 +54,8 @@ final class ReceiverStatus: Sendable {
     func respond(_ request: HTTPRequest) -> HTTPResponse {
         switch request.path {
         case "/metrics": HTTPResponse(200, metrics, type: MetricsText.contentType)
-        case "/readyz": HealthCheck.response([HealthCheck("kafka", problem)], request)
+        case "/readyz":
+            HealthCheck.response([HealthCheck(state.withLock { $0.isEmbedded } ? "log" : "kafka", problem)], request)
         default: HTTPResponse(404, "not found: the endpoints are /metrics and /readyz\n")
         }
     }
