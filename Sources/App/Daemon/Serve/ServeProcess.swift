@@ -111,8 +111,10 @@ package final class ServeProcess {
         }
     }
 
+    /// The sender waits half a minute for a log that cannot be read, which would hold back the daemon's reason.
     private var isStartOver: Bool {
-        services.allSatisfy { $0.phase != .starting } && [cockpit, sender].allSatisfy { $0.phase != .off }
+        let awaited = daemon.problem == nil ? services : [cockpit, receiver]
+        return awaited.allSatisfy { $0.phase != .starting } && [cockpit, sender].allSatisfy { $0.phase != .off }
     }
 
     private func finishStart() {
