@@ -97,7 +97,7 @@ package enum SettingsLoader {
         var settings = Settings()
         settings.file = root.problems.file
         settings.instance = root.checked("instance", KafkaNames.instanceProblem)
-        if origin == .operatorFile { settings.data = dataFolder(&root) } else { _ = root.node("data") }
+        settings.data = dataFolder(&root, origin: origin)
         settings.kafka = kafka(&root, secrets, isRequired: needsKafka && settings.data == nil)
         settings.schemaRegistry = schemaRegistry(&root, secrets)
         settings.listen = listen(&root)

@@ -3,7 +3,11 @@ import Glibc
 
 extension SettingsLoader {
     /// A relative path starts at the configuration file, so that a command finds the same log from any folder.
-    static func dataFolder(_ root: inout Section) -> Located<String>? {
+    static func dataFolder(_ root: inout Section, origin: TextOrigin) -> Located<String>? {
+        guard origin == .operatorFile else {
+            _ = root.node("data")
+            return nil
+        }
         guard var folder = root.nonEmpty("data") else { return nil }
         var names = folder.value.split(separator: "/").filter { $0 != "." }
         if !folder.value.hasPrefix("/") {
