@@ -7,6 +7,7 @@ package final class PolledHTTPServer {
     package enum Limit: UInt32 {
         case requestTime = 408
         case bodySize = 413
+        case bufferSpace = 429
         case responseTime = 503
     }
 
@@ -44,15 +45,18 @@ package final class PolledHTTPServer {
 
     private let handler: (HTTPRequest, Exchange) -> Void
     private let onLimit: (Limit) -> Void
+    private let maxBufferedBytes: Int
     private var daemon: OpaquePointer?
     private var exchanges: [OpaquePointer: Exchange] = [:]
     private var (now, nextSweepAt) = (Int64(0), Int64(0))
     package private(set) var address = ""
 
+    /// `maxBufferedBytes` limits the bodies of all unfinished requests together.
     package init(
-        at listen: ListenAddress, onLimit: @escaping (Limit) -> Void, handler: @escaping (HTTPRequest, Exchange) -> Void
+        at listen: ListenAddress, maxBufferedBytes: Int = .max, onLimit: @escaping (Limit) -> Void,
+        handler: @escaping (HTTPRequest, Exchange) -> Void
     ) throws(HTTPFailure) {
-        (self.handler, self.onLimit) = (handler, onLimit)
+        (self.handler, self.onLimit, self.maxBufferedBytes) = (handler, onLimit, maxBufferedBytes)
         let (context, limit) = (Unmanaged.passUnretained(self).toOpaque(), UInt32(Self.maxConnections))
         daemon = listen.withSocketAddress {
             rfmd_http_start_polled($0, limit, Self.onData, Self.onCompleted, Self.onConnection, context)
@@ -78,7 +82,7 @@ package final class PolledHTTPServer {
         if now >= nextSweepAt { endOverdueExchanges() }
         var timeout = UInt64.max
         MHD_get_timeout(daemon, &timeout)
-        return Int32(min(timeout, 100))
+        return Int32(min(timeout, exchanges.isEmpty ? 500 : 100))
     }
 
     private func endOverdueExchanges() {
@@ -97,6 +101,14 @@ package final class PolledHTTPServer {
         }
     }
 
+    /// Ends the request with the largest body, so that large ones cannot keep an ordinary webhook out.
+    private func limitBufferedBodies() {
+        guard exchanges.values.reduce(0, { $0 + $1.body.count }) > maxBufferedBytes,
+            let largest = exchanges.values.max(by: { $0.body.count < $1.body.count })
+        else { return }
+        close(largest, for: .bufferSpace)
+    }
+
     /// Writes to the socket itself, because libmicrohttpd cannot respond in the middle of a request.
     @discardableResult private func close(_ exchange: Exchange, for limit: Limit?) -> MHD_Result {
         let socket = rfmd_http_socket(exchange.connection)
@@ -105,7 +117,7 @@ package final class PolledHTTPServer {
             let text = "HTTP/1.1 \(limit.rawValue) Refused\r\nConnection: close\r\nContent-Length: 0\r\n\r\n"
             send(socket, text, text.utf8.count, Int32(MSG_NOSIGNAL))
         }
-        exchange.phase = .closing
+        (exchange.phase, exchange.body) = (.closing, [])
         shutdown(socket, Int32(SHUT_RDWR))
         return .NO
     }
@@ -134,6 +146,8 @@ package final class PolledHTTPServer {
             exchange.body += UnsafeBufferPointer(
                 start: UnsafeRawPointer(data)?.assumingMemoryBound(to: UInt8.self), count: size.pointee)
             size.pointee = 0
+            // A small body is no threat, even on every connection.
+            if exchange.body.count > 16 << 10 { server.limitBufferedBodies() }
         case .body:
             let request = HTTPRequest(
                 connection, String(cString: method), path: String(cString: url), body: exchange.body)

@@ -22,6 +22,8 @@ package final class ReceiverProcess {
     private var startupKeys: [String: [String]] = [:]
     private var producer: (any ConfirmingSink)?
     private var isStopping = false
+    /// Limits the memory that strangers can fill with the bodies of unfinished requests.
+    var maxBufferedBytes = Int.max
     private let keyPrefix = "webhook-\(UInt64.random(in: 0...UInt64.max))-"
     private var recordCount = 0
 
@@ -72,7 +74,9 @@ package final class ReceiverProcess {
         let settings = configuration.settings.receive
         status.state.withLock { $0.isEmbedded = configuration.settings.data != nil }
         let monitor = try listen(settings.monitor) { [status] in try HTTPServer(at: $0) { status.respond($0) } }
-        let server = try listen(settings.listen) { try PolledHTTPServer(at: $0, onLimit: record, handler: handle) }
+        let server = try listen(settings.listen) {
+            try PolledHTTPServer(at: $0, maxBufferedBytes: maxBufferedBytes, onLimit: record, handler: handle)
+        }
         let fields = [("at", server.address), ("monitor", monitor.address), ("version", programVersion)]
         logger.notice(.httpListening, "the receiver is listening", fields)
         let client = configuration.brokers(
@@ -165,6 +169,7 @@ package final class ReceiverProcess {
     private func record(_ limit: PolledHTTPServer.Limit) {
         status.count(limit == .bodySize ? "too_large" : limit == .requestTime ? "too_slow" : "unavailable", at: "")
         if limit == .bodySize { logRefusal("the body exceeds \(HTTPServer.maxBodyBytes) bytes", at: "") }
+        if limit == .bufferSpace { logRefusal("too many large bodies are arriving at once", at: "") }
         if limit == .responseTime { logUnconfirmed("no acknowledgement arrived in time") }
     }
 

@@ -74,7 +74,10 @@ package final class ServeProcess {
             receiver.requestStop()
         } else {
             startIfDue(receiver) { [path] _, host throws(SettingsProblems) in
-                try ReceiverProcess(configPath: path, on: host).run()
+                let process = ReceiverProcess(configPath: path, on: host)
+                // Here, running out of memory would end the other services too.
+                process.maxBufferedBytes = 32 << 20
+                return try process.run()
             }
         }
         startDaemonIfDue()
