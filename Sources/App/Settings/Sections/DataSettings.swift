@@ -34,6 +34,10 @@ extension SettingsLoader {
         }
         func place(_ setting: inout Located<String>, at name: String) {
             if !setting.isExplicit { setting.value = "\(data.value)/\(name)" }
+            // The sender, for one, would take log.db for a queue.
+            if setting.value.split(separator: "/") == data.value.split(separator: "/") {
+                problems.add(at: setting, "must not be the data folder itself: remove this key, or name a folder in it")
+            }
         }
         place(&settings.snapshots.folder, at: "snapshots")
         place(&settings.cockpit.folder, at: "cockpit")
