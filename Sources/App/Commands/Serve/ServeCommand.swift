@@ -33,8 +33,10 @@ enum ServeCommand {
         let configuration = try invocation.configuration()
         let lock = try claim(configuration, invocation, hasExports: exports != nil)
         defer { withExtendedLifetime(lock) {} }
-        let pending = Mailbox<PendingImport>()
+        let (pending, unfinished) = (Mailbox<PendingImport>(), Mailbox<String>())
         if let exports {
+            unfinished.put(
+                "the files were not imported in full: run the same command again, which counts nothing twice")
             pending.put(PendingImport(importer: try read(exports, &invocation, configuration)))
         } else {
             try requireOptionsToMatch(configuration, given)
@@ -43,11 +45,16 @@ enum ServeCommand {
         let hooks = ServeProcess.Hooks(
             findRepair: { [invocation] in RepairChoice.finder($0, invocation) },
             afterStart: { [invocation] failures in
-                if let importer = pending.take()?.importer { send(importer, invocation, configuration, failures) }
+                if let importer = pending.take()?.importer, send(importer, invocation, configuration, failures) {
+                    _ = unfinished.take()
+                    awaitImportedOrders(configuration)
+                }
                 welcome(invocation, configuration, failures)
             })
         let allowsRebuild = invocation.flags.contains("rebuild")
-        return ServeProcess(configuration, from: invocation.configPath, allowsRebuild: allowsRebuild, hooks).run()
+        let code = ServeProcess(configuration, from: invocation.configPath, allowsRebuild: allowsRebuild, hooks).run()
+        if let problem = unfinished.take() { throw invocation.failure(problem) }
+        return code
     }
 
     private static func claim(_ configuration: Configuration, _ invocation: Invocation, hasExports: Bool) throws
@@ -95,14 +102,18 @@ enum ServeCommand {
         return imported.importer
     }
 
+    /// Returns false after printing a failure. The services go on.
     private static func send(
         _ importer: Importer, _ invocation: Invocation, _ configuration: Configuration, _ failures: [String: String]
-    ) {
+    ) -> Bool {
         do throws(TextFailure) {
             if failures["daemon"] != nil { throw TextFailure(text: "the daemon is not running") }
             try ImportSender(configuration.withEdits(), invocation).send(importer, report: printOut)
-            awaitImportedOrders(configuration)
-        } catch { printError("rfmd serve: the files were not imported: \(error.text)\n") }
+            return true
+        } catch {
+            printError("rfmd serve: the files were not imported: \(error.text)\n")
+            return false
+        }
     }
 
     /// Waits a while for the intake, so that the link does not open an empty cockpit.
