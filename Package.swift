@@ -142,7 +142,7 @@ let package = Package(
                 "Model", "Rules", "Engine", "Codec", "Intake", "Import", "Worker", "KafkaTransport", "LocalLog",
                 "SnapshotStore",
                 "Telemetry", "HTTPServer", "HTTPClient", "History", "Cockpit", "Settings", "Options", "Demo", "Bench",
-                "Analysis", "Delivery", "TextIO", "Config", "Offline", "Daemon", "Backup", "Disk",
+                "Analysis", "Delivery", "Feed", "TextIO", "Config", "Offline", "Daemon", "Backup", "Disk",
             ]),
         executable("App/rfmd", ["Commands"]),
 

@@ -76,6 +76,7 @@ private func run(_ invocation: Invocation) throws -> Int32 {
     case "demo": try DemoCommand.run(invocation)
     case "import": try ImportCommand.run(invocation)
     case "replay": try ReplayCommand.run(invocation)
+    case "topic": try TopicCommand.run(invocation)
     case "dlq": try DLQCommand.run(invocation)
     case "backup": try BackupCommand.run(invocation)
     case "edits": try EditsCommand.run(invocation)

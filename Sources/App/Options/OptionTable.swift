@@ -268,6 +268,7 @@ package enum OptionTable {
                         "after the last event, advance the clock to this RFC 3339 time, or to the end of this date (default with --topic: now, unless time.clock is event)"
                 ),
             ], operands: "[FILE...|-]", operandCount: 0...10_000),
+        topic,
         cockpit,
         CommandSpec("receive", "verify a shop's webhooks and write them to Kafka", group: .service, options: [config]),
         CommandSpec(

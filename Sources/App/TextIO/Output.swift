@@ -29,14 +29,22 @@ package final class Output {
             if count > 0 {
                 written += count
             } else if errno == EPIPE {
-                // The reader closed the pipe, as `head` does once it has enough lines.
-                (failure, isBrokenPipe) = ("\(name) was closed by its reader", true)
+                setBrokenPipe()
             } else if errno != EINTR {
                 failure = "cannot write to \(name): \(String(cString: strerror(errno)))"
             }
         }
         buffer.removeAll()
     }
+
+    /// Notices a closed pipe without writing to it, for a command that may have nothing to write for a long time.
+    package func checkReader() {
+        var status = pollfd(fd: descriptor, events: 0, revents: 0)
+        if poll(&status, 1, 0) > 0 && status.revents & Int16(POLLERR) != 0 { setBrokenPipe() }
+    }
+
+    /// The reader closed the pipe, as `head` does once it has enough lines.
+    private func setBrokenPipe() { (failure, isBrokenPipe) = ("\(name) was closed by its reader", true) }
 }
 
 package func printError(_ text: String) {

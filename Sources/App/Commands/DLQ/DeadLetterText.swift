@@ -68,33 +68,12 @@ package enum DeadLetterText {
         buffer.appendJSON(deadLetter.message)
         buffer.append(text: ",\"truncated\":\(deadLetter.isTruncated),\"replayed\":\(deadLetter.isReplayed)")
         buffer.append(text: ",\"superseded\":\(deadLetter.supersededBy != nil)")
-        append("key", deadLetter.record.key, to: buffer)
+        buffer.appendMember("key", deadLetter.record.key)
         if includesContents {
-            buffer.append(contentsOf: ",\"headers\":[")
-            for (number, header) in deadLetter.originalHeaders.enumerated() {
-                buffer.append(contentsOf: number == 0 ? "{\"name\":" : ",{\"name\":")
-                buffer.appendJSON(header.name)
-                append("value", header.value, to: buffer)
-                buffer.append(contentsOf: "}")
-            }
-            buffer.append(contentsOf: "]")
-            append("value", deadLetter.record.value, to: buffer)
+            buffer.appendMember(headers: deadLetter.originalHeaders)
+            buffer.appendMember("value", deadLetter.record.value)
         }
         buffer.append(contentsOf: "}\n")
-    }
-
-    /// Appends a JSON member. Valid UTF-8 becomes a string, and other bytes are written in hexadecimal under the key
-    /// `NAME_hex`.
-    private static func append(_ name: String, _ bytes: [UInt8]?, to buffer: ByteBuffer) {
-        guard let bytes else { return buffer.append(text: ",\"\(name)\":null") }
-        if let text = String(validating: bytes, as: UTF8.self) {
-            buffer.append(text: ",\"\(name)\":")
-            buffer.appendJSON(text)
-        } else {
-            buffer.append(text: ",\"\(name)_hex\":\"")
-            for byte in bytes { buffer.appendHexadecimal(byte) }
-            buffer.append(contentsOf: "\"")
-        }
     }
 
     private static func text(_ bytes: [UInt8]) -> String { ShellText.escaped(String(decoding: bytes, as: UTF8.self)) }

@@ -74,11 +74,12 @@ struct ImportSender {
         let joinReport = try scan.reconcile()
         // The intake repartitions requests itself, so any partitioner will do.
         let found =
-            configuration.settings.routesCustomers ? KeyPartitioner.allCases.first : scan.partitioner(among: partitions)
+            configuration.settings.routesCustomers
+            ? KeyPartitioner.allCases.first : scan.keys.partitioner(among: partitions)
         guard let partitioner = found else {
             throw TextFailure(
                 text:
-                    "nothing was sent: the producers of the inputs use a partitioner that rfmd does not recognise. Write the "
+                    "nothing was sent: \(KeySample.unknownPartitioner). Write the "
                     + "events to a file (--output), and produce them with the same partitioner and the header rfm-backfill"
             )
         }

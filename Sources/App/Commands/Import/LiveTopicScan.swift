@@ -19,12 +19,10 @@ final class LiveTopicScan {
     private let records: LiveRecords
     private let movesOrders: Bool
     private var truncatedTopics: Set<String> = []
-    private var keys: [(id: [UInt8], partition: Int32)] = []
+    private(set) var keys = KeySample()
     /// The live orders that are not in the files. Maps each purchase to one of its order ids.
     private var liveOnlyOrders: [Purchase: String] = [:]
 
-    /// The number of keys to sample per partition, which is enough to detect the producers' partitioner.
-    private static let maxKeysPerPartition = 1_000
     private static let maxLiveOnlyOrders = 100_000
 
     init(_ importer: Importer, _ money: MoneyRules, movesOrders: Bool) {
@@ -38,16 +36,11 @@ final class LiveTopicScan {
     {
         let decoder = RecordDecoder(mapping, money: money)
         var count = 0
-        var (partition, sampled) = (Int32(-1), 0)
         try live.forEachRecord(of: topic) { record, index in
             count += 1
             if count % 10_000 == 0 { progress(count) }
             guard let key = record.key, ControlRecord(record.value) == nil else { return }
-            if index != partition { (partition, sampled) = (index, 0) }
-            if sampled < LiveTopicScan.maxKeysPerPartition {
-                sampled += 1
-                keys.append((Array(key), partition))
-            }
+            keys.add(key, TopicPartition(topic: topic, partition: index))
             process(record.value, String(decoding: key, as: UTF8.self), live.reader.headers(of: record), decoder)
         }
         // The first deletion may have happened during the scan.
@@ -151,15 +144,5 @@ final class LiveTopicScan {
         return
             "the order '\(example.0)' in the files has the id '\(example.1)' in the live records, so it would count twice. Map the live input to the same "
             + "order ids as the files (order_id, docs/mapping.md), and rebuild the state (rfmd recount)"
-    }
-
-    /// Returns the partitioner that matches all sampled keys, or nil if none does. An existing customer must stay on
-    /// the partition that holds their state.
-    func partitioner(among partitions: Int32) -> KeyPartitioner? {
-        KeyPartitioner.allCases.first { partitioner in
-            keys.allSatisfy { key in
-                key.id.withUnsafeBytes { partitioner.partition(of: $0, among: partitions) } == key.partition
-            }
-        }
     }
 }

@@ -7,7 +7,7 @@ import Worker
 
 extension FeedPorts {
     /// A destination checks its ranges regularly, so it keeps their connections. They end at the last stable offset.
-    init(_ client: any Brokers, destination: String) {
+    package init(_ client: any Brokers, destination: String) {
         let (clock, counter) = (TrustedClock(), TopicPartitionCounter(client))
         let reader = ReconnectingReader { () throws(TransportFailure) in
             try client.reader("\(destination)-ranges", endsAtLastStableOffset: true)

@@ -35,14 +35,8 @@ package final class LiveTopics {
         counts[outputs.intake] == nil ? [] : try brokers.ask(IntakeStateSearch.aliases(in: outputs.intake, reader))
     }
 
-    /// Returns the first offset and the end offset of each partition.
-    package func ranges(of topic: String) throws(TextFailure) -> [(first: Int64, end: Int64)] {
-        try brokers.ask(counts.partitions(of: topic).map(reader.range))
-    }
-
-    /// Returns one reader per partition. `limit` is divided evenly among the partitions. Each reader returns the first
-    /// records of its partition.
-    package func records(of topic: String, limit: Int = .max) throws(TextFailure) -> [PartitionRecords] {
+    /// Throws if the topic does not exist.
+    package func partitionCount(of topic: String) throws(TextFailure) -> Int32 {
         guard let count = counts[topic] else {
             let others = counts.keys.filter { !$0.hasPrefix("__") }.sorted()
             let hint = Spelling.nearest(topic, among: others).map { "; did you mean '\($0)'?" } ?? ""
@@ -51,6 +45,18 @@ package final class LiveTopics {
                     "there is no topic '\(topic)' at \(brokers.address), or this user is not authorised to see it\(hint)"
             )
         }
+        return count
+    }
+
+    /// Returns the first offset and the end offset of each partition.
+    package func ranges(of topic: String) throws(TextFailure) -> [(first: Int64, end: Int64)] {
+        try brokers.ask(counts.partitions(of: topic).map(reader.range))
+    }
+
+    /// Returns one reader per partition. `limit` is divided evenly among the partitions. Each reader returns the first
+    /// records of its partition.
+    package func records(of topic: String, limit: Int = .max) throws(TextFailure) -> [PartitionRecords] {
+        let count = try partitionCount(of: topic)
         let perPartition = max(1, limit / Int(max(1, count)))
         return zip(counts.partitions(of: topic), try ranges(of: topic)).map { partition, range in
             let all = range.first..<max(range.first, range.end)

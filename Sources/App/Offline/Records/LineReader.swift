@@ -2,7 +2,7 @@
 import Glibc
 import Model
 
-final class LineReader {
+package final class LineReader {
     private let descriptor: Int32
     private let path: String
     private let command: String
@@ -13,18 +13,20 @@ final class LineReader {
     /// The range of `bytes` that has been read from the file but not yet returned.
     private var unread = 0..<0
     private var isAtEnd = false
-    /// `hasStarted` is set by the first read. `hasText` is set once a non-empty line has been returned.
+    /// `hasStarted` is set by the first read. `hasText` is set once a line that is not blank has been returned.
     private var (hasStarted, hasText) = (false, false)
     /// The transcoder, if the file is in UTF-16.
     private var utf16: UTF16Text?
     /// The 1-based number of the last line returned.
-    private(set) var number = 0
+    package private(set) var number = 0
+    /// Called before each read, which may block.
+    package var beforeReading: (() throws(TextFailure) -> Void)?
 
     private static let chunkBytes = 1 << 18
 
     /// Opens a file, or standard input if `path` is `-`. If the file is in the wrong format, the error message suggests
     /// converting it and piping the result to `command`. `config` is the configuration path to use in that suggestion.
-    init(_ path: String, allowsArrays: Bool, command: String, config: String?) throws(TextFailure) {
+    package init(_ path: String, allowsArrays: Bool, command: String, config: String?) throws(TextFailure) {
         (self.path, self.allowsArrays, self.command, self.config) = (path, allowsArrays, command, config)
         descriptor = path == "-" ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC)
         guard descriptor >= 0 else {
@@ -40,7 +42,7 @@ final class LineReader {
 
     /// Returns the next line without its terminator, or nil at the end of the file. The bytes are valid until the next
     /// call.
-    func next() throws(TextFailure) -> UnsafeRawBufferPointer? {
+    package func next() throws(TextFailure) -> UnsafeRawBufferPointer? {
         var searched = 0
         while true {
             let rest = UnsafeRawBufferPointer(rebasing: bytes[unread])
@@ -81,7 +83,7 @@ final class LineReader {
         number += 1
         var line = UnsafeRawBufferPointer(rebasing: rest[..<length])
         line = cleaned(line)
-        if !hasText && !line.isEmpty {
+        if !hasText && !line.isBlankLine {
             hasText = true
             try checkFormat(line)
         }
@@ -153,6 +155,7 @@ final class LineReader {
 
     /// Leaves part of `free` unused, because converting UTF-16 to UTF-8 can make the text 50% longer.
     private func read(into free: UnsafeMutableRawBufferPointer) throws(TextFailure) -> Int {
+        try beforeReading?()
         let limit = min(free.count, LineReader.chunkBytes / 2)
         var count = Glibc.read(descriptor, free.baseAddress, limit)
         while count < 0 && errno == EINTR { count = Glibc.read(descriptor, free.baseAddress, limit) }
@@ -176,4 +179,8 @@ final class LineReader {
         bytes = target
         unread = 0..<rest.count
     }
+}
+
+extension UnsafeRawBufferPointer {
+    package var isBlankLine: Bool { allSatisfy { $0 == 0x20 || $0 == 0x09 } }
 }
