@@ -9,7 +9,7 @@ const measure = x => (x === null ? '–' : x.toFixed(3));
 const small = words => h('p', { class: 'small' }, words);
 const plain = (caption, columns, rows) => table(columns, rows, { caption, kind: 'plain' });
 const estimate = ({ estimated }) =>
-  estimated.length ? [' ', h('span', { class: 'tag' }, t('backtest.estimate'))] : null;
+  estimated.length ? [' ', h('span', { class: 'tag' }, t('origin.estimated'))] : null;
 
 // Plots the share of customers who churned against their predicted risk. A dot's area grows with its customers.
 function calibration(x) {
@@ -50,7 +50,7 @@ function calibration(x) {
   const columns = [
     { head: t('backtest.predicted'), cell: bin => pct(bin.predicted) },
     { head: t('backtest.observed'), num: true, cell: bin => pct(bin.observed) },
-    { head: t('backtest.customers'), num: true, cell: bin => num(bin.customers) },
+    { head: t('nav.customers'), num: true, cell: bin => num(bin.customers) },
   ];
   return [
     h('h3', {}, title, estimate(x)),
@@ -83,7 +83,7 @@ function verdict(x) {
 function warnings({ warnings: rows, any_warning: all }) {
   if (!rows.length) return null;
   const columns = [
-    { head: t('backtest.warning'), cell: row => [warningName(row.name), estimate(row)] },
+    { head: t('warning'), cell: row => [warningName(row.name), estimate(row)] },
     { head: t('backtest.raised'), num: true, cell: row => num(row.raised) },
     { head: t('backtest.right'), num: true, cell: row => share(row.precision) },
     { head: t('backtest.baseline'), num: true, cell: row => share(row.baseline) },
@@ -113,7 +113,7 @@ function warningNotes({ warning_period: period, any_warning: all, horizon }) {
 function separation(ladder) {
   const columns = [
     { head: ladderName(ladder.name), cell: row => rung(ladder.name, row.name) },
-    { head: t('backtest.customers'), num: true, cell: row => share(row.customer_share) },
+    { head: t('nav.customers'), num: true, cell: row => share(row.customer_share) },
     { head: t('backtest.revenue'), num: true, cell: row => share(row.revenue_share) },
   ];
   const title = t('backtest.separation', { name: ladderName(ladder.name), x: measure(ladder.separation) });

@@ -1,6 +1,6 @@
 // Charts as plain SVG. What can be opened in them is a link for the mouse; the table beside each chart has the same for the keyboard.
 import { behind } from './api.js';
-import { h, s, t, icon, num, pct, dated, monthName, rungName, ordered, colour, mark, tip, DAY } from './ui.js';
+import { h, s, t, icon, num, dated, monthName, rungName, ordered, colour, mark, tip, DAY } from './ui.js';
 import { originOf, originTag } from './reconstruction.js';
 
 // Drawn for the width that it has, and anew when that changes. `label` is the chart in a sentence.

@@ -266,7 +266,7 @@ export default {
                   cell: r => h('b', {}, money(r.spend[`${w}d`])),
                 },
                 {
-                  head: t('spend.total'),
+                  head: t('feature.spend_total'),
                   num: true,
                   sort: '-spend_total',
                   class: 'hide-s hide-m',

@@ -208,7 +208,7 @@ function tabs(x, q) {
 function nobody({ reason }) {
   if (reason === 'done') return t('done.none');
   if (!reason) return t('follow.nobody');
-  return [t('follow.none'), ' ', h('a', { class: 'text', href: href('follow-up') }, t('follow.whole'))];
+  return [t('customers.none'), ' ', h('a', { class: 'text', href: href('follow-up') }, t('follow.whole'))];
 }
 
 function risingCard(rising, q) {

@@ -1,6 +1,6 @@
 // Is it well, and if not, what do I do?
 import { ask, isDemo, isFiles } from './api.js';
-import { h, t, icon, card, copier, table, num, pct, clock, day, dayNumber, moment, ownName } from './ui.js';
+import { h, t, icon, card, copier, table, num, pct, clock, day, moment, ownName } from './ui.js';
 import { minutes } from './charts.js';
 import { fileReport } from './source.js';
 

@@ -167,7 +167,7 @@ export function regionsCard({ regions: report, attributes, days, comparison }, l
     h(
       'div',
       { class: 'period-controls' },
-      choices(t('regions.measure'), byMeasure),
+      choices(t('segment.figure'), byMeasure),
       texts.length > 1 ? choices(t('regions.by'), byAttribute) : null,
     ),
     regions.length

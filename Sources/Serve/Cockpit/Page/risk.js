@@ -22,7 +22,7 @@ function curve({ first_day: firstDay, past, future }, label, now) {
     today = past.length - 1,
     date = i => Date.parse(firstDay) + i * DAY,
     present = isPresent(now) ? 'day.today' : 'risk.latest',
-    kind = i => t(i < today ? 'risk.past' : i > today ? 'risk.future' : present),
+    kind = i => t(i < today ? 'origin.reconstructed' : i > today ? 'risk.future' : present),
     caption = i => `${dated(date(i), true)} · ${kind(i)}`;
   const chart = plot(190, label, width => {
     const [left, top, bottom] = [40, 22, 166],

@@ -139,7 +139,7 @@ export function tierBreakdown({ by_rung: rungs }, owner) {
       .flatMap(each => each.arms.map(arm => ({ ...arm, rung: each.rung, baseline: each.baseline }))),
     share = group => orDash(group?.conversion ?? null, x => pct(x, 1));
   const columns = [
-    { head: t('breakdown.tier'), cell: row => (row.rung === null ? t('breakdown.unknown') : rung(ladder, row.rung)) },
+    { head: t('breakdown.tier'), cell: row => (row.rung === null ? t('unknown') : rung(ladder, row.rung)) },
     { head: t('group.name'), cell: row => h('bdi', {}, armName(row.name)) },
     { head: t('group.measured'), num: true, cell: row => num(row.measured) },
     { head: t('group.conversion'), num: true, cell: share },
