@@ -232,7 +232,7 @@ install:
 	    $(DESTDIR)$(PREFIX)/share/bash-completion/completions $(DESTDIR)$(PREFIX)/share/zsh/site-functions \
 	    $(DESTDIR)$(PREFIX)/share/fish/vendor_completions.d
 	umask 022; for unit in rfmd.service rfmd-cockpit.service rfmd-deliver.service rfmd-list@.service rfmd-list@.timer rfmd-fit.service rfmd-fit.timer \
-	    rfmd-receive.service rfmd-report.service rfmd-report.timer rfmd-backup.service rfmd-backup.timer; do \
+	    rfmd-receive.service rfmd-serve.service rfmd-report.service rfmd-report.timer rfmd-backup.service rfmd-backup.timer; do \
 	    sed 's|/usr/bin/rfmd|$(PREFIX)/bin/rfmd|' systemd/$$unit > $(DESTDIR)$(PREFIX)/lib/systemd/system/$$unit; done
 	install -D -m 644 systemd/rfmd.service.d/credentials.conf $(DESTDIR)$(PREFIX)/lib/systemd/system/rfmd.service.d/credentials.conf
 	install -D -m 644 -t $(DESTDIR)$(PREFIX)/share/rfmd docs/alerts/rfmd.rules.yml docs/alerts/rfmd.json Config/rfmd.schema.json
@@ -253,6 +253,7 @@ uninstall:
 	    $(DESTDIR)$(PREFIX)/lib/systemd/system/rfmd-report.service $(DESTDIR)$(PREFIX)/lib/systemd/system/rfmd-report.timer \
 	    $(DESTDIR)$(PREFIX)/lib/systemd/system/rfmd-backup.service $(DESTDIR)$(PREFIX)/lib/systemd/system/rfmd-backup.timer \
 	    $(DESTDIR)$(PREFIX)/lib/systemd/system/rfmd.service.d/credentials.conf $(DESTDIR)$(PREFIX)/lib/systemd/system/rfmd-receive.service \
+	    $(DESTDIR)$(PREFIX)/lib/systemd/system/rfmd-serve.service \
 	    $(DESTDIR)$(PREFIX)/lib/sysusers.d/rfmd.conf $(DESTDIR)$(PREFIX)/share/man/man8/rfmd.8 \
 	    $(DESTDIR)$(PREFIX)/share/bash-completion/completions/rfmd $(DESTDIR)$(PREFIX)/share/zsh/site-functions/_rfmd \
 	    $(DESTDIR)$(PREFIX)/share/fish/vendor_completions.d/rfmd.fish \
@@ -265,7 +266,8 @@ deb: $(if $(filter file,$(origin BINARY)),build)
 	@$(call packages,$(DEB_PACKAGES))
 	BINARY=$(abspath $(BINARY)) debian/build.sh
 
-# Installs, runs, upgrades and purges the package in a fresh Debian 12, which it boots in a container. It needs root and KAFKA_HOME.
+# Installs, runs, upgrades and purges the package in a fresh Debian 12, which it boots in a container. It needs root.
+# Without KAFKA_HOME, it tests only rfmd-serve.service.
 deb-test:
 	@$(call packages,$(DEB_TEST_PACKAGES) $(JAVA_PACKAGES))
 	debian/test.sh

@@ -1,26 +1,16 @@
 #!/bin/bash
 # Runs as root in the container that test.sh boots, and uses the package as an operator does. The container shares the
 # network of its host, so no service here may use a well-known port.
-set -euo pipefail
-export DEBIAN_FRONTEND=noninteractive LC_ALL=C.UTF-8
-now="the beginning"
-trap 'echo "FAILED: $now (line $LINENO)"; journalctl --no-pager --lines=60 --unit="rfmd*"; exit 1' ERR
-ok() { echo "ok: $now"; }
-not() { if "$@"; then return 1; fi; }
-is() { [ "$1" = "$2" ] || { echo "'$1' is not '$2'"; return 1; }; }
+# shellcheck source=debian/test-common.sh
+. /test/common.sh
 property() { systemctl show --property="$1" --value rfmd; }
-within() { for _ in {1..300}; do if "$@"; then return 0; fi; sleep 0.2; done; echo "not within a minute: $*"; return 1; }
-# Between the old process and the new one there is none.
-isnew() { local pid; pid="$(systemctl show --property=MainPID --value "$1")"; [ "$pid" != 0 ] && [ "$pid" != "$2" ]; }
 waits() { isnew rfmd "$1" && [ -n "$(property StatusText)" ]; }
 # Prints the first code block in the manual's page on security that contains a text.
 manual() { awk -v text="$1" '/^ *```/ { if (inside && index(block, text)) { printf "%s", block; exit } inside = !inside; block = ""; next }
     { sub(/^   /, ""); block = block $0 "\n" }' /usr/share/doc/rfmd/tasks/secure.md; }
 answers() { curl --silent --fail --output /dev/null --unix-socket /run/rfmd-cockpit/socket "http://localhost$1"; }
 counts() { [ "$(rfmd query --count 2>&1)" = "$1" ]; }
-logged() { journalctl --no-pager --quiet --unit="$1" --grep="$2" > /dev/null; }
 fits() { systemctl start rfmd-fit.service && logged rfmd-fit "Published the fit"; }
-install() { apt-get install -y -q --no-install-recommends -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold "$@" > /test/apt.log 2>&1 || { cat /test/apt.log; return 1; }; }
 
 now="it installs, with what it needs, where there is no Swift"
 not command -v swift
@@ -36,7 +26,7 @@ is "$(systemctl is-active rfmd || true)" inactive
 ok
 
 now="the unit verifies"
-is "$(systemd-analyze verify rfmd.service rfmd-cockpit.service rfmd-deliver.service rfmd-receive.service 'rfmd-list@a.service' 'rfmd-list@a.timer' rfmd-fit.service rfmd-fit.timer rfmd-report.service rfmd-report.timer rfmd-backup.service rfmd-backup.timer 2>&1)" ""
+is "$(systemd-analyze verify rfmd.service rfmd-serve.service rfmd-cockpit.service rfmd-deliver.service rfmd-receive.service 'rfmd-list@a.service' 'rfmd-list@a.timer' rfmd-fit.service rfmd-fit.timer rfmd-report.service rfmd-report.timer rfmd-backup.service rfmd-backup.timer 2>&1)" ""
 ok
 
 now="without a daemon, a scheduled fit is skipped and does not fail"
@@ -92,6 +82,7 @@ within isnew rfmd-cockpit "$cockpit"
 journalctl --no-pager --unit=rfmd --grep="Stopped rfmd.service"
 is "$(tail -n 1 /etc/rfmd/rfmd.yaml)" "instance: mine"
 is "$(cat /var/lib/rfmd/snapshots/kept)" "a customer"
+is "$(systemctl is-active rfmd-serve || true)" inactive
 ok
 
 now="a reload comes to the daemon, whose refusal ends it"
@@ -263,5 +254,3 @@ not ls /var/lib/rfmd 2> /dev/null
 not ls /var/lib/rfmd-cockpit 2> /dev/null
 not ls /var/lib/rfmd-deliver 2> /dev/null
 ok
-
-echo "all is as it should be"

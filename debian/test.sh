@@ -1,11 +1,11 @@
 #!/bin/bash
-# What ./rfmd_*.deb does on a fresh Debian 12 without Swift, which is booted in a container: `make deb-test`. test-inside.sh says what is checked.
+# What ./rfmd_*.deb does on a fresh Debian 12 without Swift, which is booted in a container: `make deb-test`.
+# test-serve.sh says what is checked without a broker, and test-inside.sh what is checked with one, if KAFKA_HOME is set.
 # Packages come from where this machine's apt has them from. The container shares this machine's network, so it reaches
 # the broker that this script starts from KAFKA_HOME on loopback.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 [ "$(id -u)" -eq 0 ] || { echo "a container needs root: sudo make deb-test KAFKA_HOME=…" >&2; exit 1; }
-[ -n "${KAFKA_HOME:-}" ] || { echo "deb-test needs a broker: set KAFKA_HOME to a Kafka distribution" >&2; exit 1; }
 package="$(ls rfmd_*.deb 2>/dev/null)" || { echo "there is no package: run 'make deb' first" >&2; exit 1; }
 
 lintian --allow-root --fail-on error,warning "$package"
@@ -23,7 +23,7 @@ debootstrap --variant=minbase --include=systemd,systemd-sysv,dbus,man-db bookwor
 
 mkdir "$root/test"
 cp "$package" "$root/test/rfmd.deb"
-cp debian/test-inside.sh "$root/test/inside.sh"
+for script in common serve inside; do cp "debian/test-$script.sh" "$root/test/$script.sh"; done
 # The next version, with another example configuration.
 dpkg-deb --raw-extract "$package" "$work/next"
 sed -i 's/^Version: .*/&.next/' "$work/next/DEBIAN/control"
@@ -32,13 +32,19 @@ dpkg-deb --root-owner-group --build "$work/next" "$root/test/next.deb" > /dev/nu
 
 # shellcheck source=debian/test-broker.sh
 . debian/test-broker.sh
-start_broker "$work/broker" "$root/test"
-echo "ok: a broker that demands TLS and a password is running"
+if [ -n "${KAFKA_HOME:-}" ]; then
+    start_broker "$work/broker" "$root/test"
+    echo "ok: a broker that demands TLS and a password is running"
+else
+    echo "skipped: the separate services, which need KAFKA_HOME"
+    : > "$root/test/inside.sh"
+fi
+free_ports > "$root/test/ports"
 
 cat > "$root/etc/systemd/system/test.service" <<'UNIT'
 [Service]
 Type=oneshot
-ExecStart=/bin/bash /test/inside.sh
+ExecStart=/bin/bash -ec 'bash /test/serve.sh; bash /test/inside.sh; echo "all is as it should be"'
 ExecStopPost=/bin/systemctl --no-block poweroff
 StandardOutput=file:/test/output
 StandardError=file:/test/output

@@ -1,10 +1,10 @@
-// Uses systemd's own tools to check that the units of `rfmd deliver` and `rfmd receive` are valid and hardened.
+// Uses systemd's own tools to check that the units of `rfmd deliver`, `receive` and `serve` are valid and hardened.
 import Foundation
 import TestSupport
 import Testing
 
 @Suite struct DeliverUnitTests {
-    @Test(arguments: ["rfmd-deliver.service", "rfmd-receive.service"])
+    @Test(arguments: ["rfmd-deliver.service", "rfmd-receive.service", "rfmd-serve.service"])
     func unitVerifiesAndIsHardened(name: String) throws {
         let folder = try TemporaryFolder()
         let unit = try Repository.text("systemd/\(name)")

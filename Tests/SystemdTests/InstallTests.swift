@@ -31,6 +31,7 @@ import Testing
                 "opt/rfmd/lib/systemd/system/rfmd-cockpit.service": 0o644,
                 "opt/rfmd/lib/systemd/system/rfmd-deliver.service": 0o644,
                 "opt/rfmd/lib/systemd/system/rfmd-receive.service": 0o644,
+                "opt/rfmd/lib/systemd/system/rfmd-serve.service": 0o644,
                 "opt/rfmd/lib/systemd/system/rfmd-list@.service": 0o644,
                 "opt/rfmd/lib/systemd/system/rfmd-list@.timer": 0o644,
                 "opt/rfmd/lib/systemd/system/rfmd-fit.service": 0o644,
