@@ -30,6 +30,7 @@ import see_portraits
 import see_risks
 import see_rules
 import see_segments
+import see_serve
 import see_sources
 import server
 from visit import Failed, Place, Visit, expect
@@ -81,7 +82,7 @@ def all_looks(isOwn: bool) -> Looks:  # pylint: disable=invalid-name
         for device, theme in zip(WIDTHS, (themes[0], themes[1], themes[0])):
             found[f"see_all-{language}-{theme}-{device}"] = functools.partial(all_views, language, theme, device)
     modules = (see_backtest, see_frame, see_lists, see_figures, see_rules, see_risks, see_periods, see_sources)
-    for module in (*modules, see_calls, see_campaigns, see_destinations, see_portraits, see_segments):
+    for module in (*modules, see_calls, see_campaigns, see_destinations, see_portraits, see_segments, see_serve):
         for name, item in vars(module).items():
             if name.startswith(("see_", "own_", "demo_")):
                 found |= item if isinstance(item, dict) else {name: item}

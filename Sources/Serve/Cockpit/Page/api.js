@@ -82,6 +82,11 @@ export const may = what => session.may.includes(what);
 export const isFiles = () => session.source?.kind === 'files';
 export const isDemo = () => session.source?.kind === 'demo';
 
+// Command lines for the server. `rfmd serve` supplies its own.
+export const rfmd = words => `${session.commands?.program ?? 'rfmd'} ${words}${session.commands?.options ?? ''}`;
+export const service = (verb, unit = 'rfmd') =>
+  session.commands?.[verb] ?? (verb === 'log' ? `journalctl -u ${unit} -n 50` : `systemctl ${verb} ${unit}`);
+
 // What the configuration calls things: once per visit, and anew when the rules change.
 export let names = {
   ladders: [],

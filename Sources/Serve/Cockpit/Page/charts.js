@@ -3,6 +3,8 @@ import { behind } from './api.js';
 import { h, s, t, icon, num, dated, monthName, rungName, ordered, colour, mark, tip, DAY } from './ui.js';
 import { originOf, originTag } from './reconstruction.js';
 
+export const sum = (rows, key) => rows.reduce((all, row) => all + (row[key] ?? 0), 0);
+
 // Drawn for the width that it has, and anew when that changes. `label` is the chart in a sentence.
 export function plot(height, label, draw) {
   const canvas = h('div', { style: { height: `${height}px` } });

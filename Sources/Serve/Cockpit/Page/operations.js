@@ -1,5 +1,5 @@
 // Is it well, and if not, what do I do?
-import { ask, isDemo, isFiles } from './api.js';
+import { ask, isDemo, isFiles, rfmd, service, session } from './api.js';
 import { h, t, icon, card, copier, table, num, pct, clock, day, moment, ownName } from './ui.js';
 import { minutes } from './charts.js';
 import { fileReport } from './source.js';
@@ -38,20 +38,15 @@ function troubles(x) {
     orphaned = x.delivery?.orphaned ?? [],
     full = d?.memory_limit_bytes && d.memory_bytes / d.memory_limit_bytes;
   return [
-    d && !d.is_ready && ['unready', d.problems.join('; '), 'journalctl -u rfmd -n 50', {}],
-    !d && ['silent', x.daemon_problem, 'systemctl status rfmd', {}],
-    x.problem && ['cockpit', x.problem, 'journalctl -u rfmd-cockpit -n 50', {}],
-    away.length && [
-      'away',
-      away[0].reason,
-      'journalctl -u rfmd-cockpit -n 50',
-      { n: away.length, all: x.parts.length },
-    ],
-    x.delivery?.problem && ['sender', x.delivery.problem, 'systemctl status rfmd-deliver', {}],
+    d && !d.is_ready && ['unready', d.problems.join('; '), service('log'), {}],
+    !d && ['silent', x.daemon_problem, service('status'), {}],
+    x.problem && ['cockpit', x.problem, service('log', 'rfmd-cockpit'), {}],
+    away.length && ['away', away[0].reason, service('log', 'rfmd-cockpit'), {}],
+    x.delivery?.problem && ['sender', x.delivery.problem, service('status', 'rfmd-deliver'), {}],
     d?.lag_seconds >= LATE && [
       'late',
       t('trouble.late.why', { n: d.lag_records }),
-      'rfmd top',
+      rfmd('top'),
       { x: span(d.lag_seconds) },
     ],
     full >= FULL && [
@@ -67,7 +62,7 @@ function troubles(x) {
       null,
       { n: orphaned.reduce((sum, each) => sum + each.messages, 0) },
     ],
-    isQuiet(x.minutes) && ['quiet', t('trouble.quiet.why'), 'rfmd status', {}],
+    isQuiet(x.minutes) && ['quiet', t('trouble.quiet.why'), rfmd('status'), {}],
     lost && ['rejected', t(isDemo() ? 'rejected.demo' : 'trouble.rejected.why'), null, { n: lost }],
   ].filter(Boolean);
 }
@@ -157,7 +152,7 @@ const rejected = x =>
             {
               head: t('commands'),
               class: 'm-c',
-              cell: r => [`rfmd dlq list --reason ${r.reason}`, `rfmd dlq replay --reason ${r.reason}`].map(command),
+              cell: r => ['list', 'replay'].map(verb => command(rfmd(`dlq ${verb} --reason ${r.reason}`))),
             },
           ],
           x.rejected,
@@ -169,10 +164,10 @@ const rejected = x =>
 // Returns what to do about a destination, as pairs of a catalog key and an optional command.
 const remedies = ({ name, state, counts, is_full }) => {
   // A name may begin with a hyphen, which a command would take for an option.
-  const run = verb => `rfmd deliver ${verb} ${name.startsWith('-') ? '-- ' : ''}${name}`,
-    commands = { failing: run('test'), gone: run('retry'), stalled: 'journalctl -u rfmd-deliver -n 50' };
+  const run = verb => `${rfmd(`deliver ${verb}`)} ${name.startsWith('-') ? '-- ' : ''}${name}`,
+    commands = { failing: run('test'), gone: run('retry'), stalled: service('log', 'rfmd-deliver') };
   return [
-    state !== 'ok' && [state, state === 'misconfigured' ? 'systemctl reload rfmd-deliver' : commands[state]],
+    state !== 'ok' && [state, state === 'misconfigured' ? service('reload', 'rfmd-deliver') : commands[state]],
     is_full && ['full'],
     counts.refused + counts.in_doubt > 0 && ['review', run('list')],
     counts.lost > 0 && ['lost'],
@@ -228,8 +223,8 @@ function orphan({ name, messages, actions, first_expires_at: expiry, moves_to: s
     ),
     successor
       ? remedy(t('remedy.moving', { name: successor }), null)
-      : remedy(t('remedy.move'), `rfmd deliver move ${name} NEW_NAME`),
-    remedy(t('remedy.discard'), `rfmd deliver discard ${name} --orphaned`),
+      : remedy(t('remedy.move'), rfmd(`deliver move ${name} NEW_NAME`)),
+    remedy(t('remedy.discard'), rfmd(`deliver discard ${name} --orphaned`)),
   );
 }
 
@@ -294,6 +289,7 @@ export default {
       [worst] = all,
       isGrave = all.some(([name]) => !['quiet', 'rejected'].includes(name)),
       charts = [hour(x, 'lag_seconds', t('lag'), span), hour(x, 'records_per_second', t('pace'), n => num(n))],
+      sent = x.outputs.length ? outputs(x) : null,
       delay = x.daemon?.lag_seconds ?? null;
     return h(
       'div',
@@ -317,7 +313,7 @@ export default {
       charts.some(Boolean) ? h('div', { class: 'columns half' }, charts) : null,
       x.delivery ? destinations(x.delivery) : null,
       rejected(x),
-      h('div', { class: 'columns' }, shards(x), x.outputs.length ? outputs(x) : null),
+      session.embedded ? sent : h('div', { class: 'columns' }, shards(x), sent),
     );
   },
 };

@@ -20,7 +20,7 @@ import {
   day,
   dated,
 } from './ui.js';
-import { amount, spark, trend } from './charts.js';
+import { amount, spark, sum, trend } from './charts.js';
 import { begun, changes } from './changes.js';
 import { reason, stake } from './follow-up.js';
 import { during, period, periodBar, periodName } from './periods.js';
@@ -31,7 +31,6 @@ import { ring } from './ring.js';
 
 const worth = (x, unit) =>
   x === null ? '–' : unit === 'money' ? shortMoney(x) : unit === 'share' ? pct(x, 1) : num(x);
-const sum = (rows, key) => rows.reduce((all, row) => all + (row[key] ?? 0), 0);
 
 // Against another time: an arrow tells the direction, its colour whether that is good.
 function change({ value, previous, unit, better }) {

@@ -17,7 +17,7 @@ import {
   pct,
   money,
 } from './ui.js';
-import { arrowKeys, explain, folded, scrolling } from './charts.js';
+import { arrowKeys, explain, folded, scrolling, sum } from './charts.js';
 import { moved, selectionChips } from './customers.js';
 import { groupingName, groupName, hourName, weekdayName } from './labels.js';
 import { changeFrom, dateRange } from './periods.js';
@@ -40,7 +40,6 @@ dimensions: [category, product, channel]
 tags:
   - { name: night_owl, when: "orders(90d, hour >= 22) >= 2" }`;
 
-const sum = (rows, key) => rows.reduce((all, row) => all + row[key], 0);
 
 /** @type {(query: Object<string, string>) => Links} */
 function linksOf(query) {

@@ -19,7 +19,7 @@ const PHRASES = {
   missing: /(?:there is no|unknown) (?:ladder|rung|warning|tag|feature|attribute|dimension|action) '(?<name>[^']+)'/,
   nobody: /would have no recipients/,
   model: /needs a fit/,
-  unconfirmed: /Kafka has not confirmed/,
+  unconfirmed: /is not confirmed yet/,
 };
 const STATUSES = { 401: 'session', 403: 'role', 404: 'stale', 413: 'size' };
 

@@ -1,5 +1,5 @@
 // What stands in a view's place when there are no figures, or none yet.
-import { address, href, isDemo, isFiles, unscoped } from './api.js';
+import { address, href, isDemo, isFiles, rfmd, service, session, unscoped } from './api.js';
 import { h, t, icon } from './ui.js';
 import { form } from './entry.js';
 
@@ -33,7 +33,16 @@ const EVENT = `{"type":"purchase","event_id":"e1",
 export const empty = () =>
   isFiles()
     ? notice('', 'file', t('empty.files'), h('a', { class: 'text', href: href('operations') }, t('report')))
-    : notice('', 'wait', t('empty.title'), t('empty.text'), commands(EVENT));
+    : notice(
+        '',
+        'wait',
+        t('empty.title'),
+        t('empty.text'),
+        commands(rfmd('import orders.csv --send --fit')),
+        h('p', {}, t('empty.connect')),
+        commands(EVENT),
+        session.commands?.input && commands(`${rfmd(`topic append ${session.commands.input}`)} < events.ndjson`),
+      );
 export function refused(error, again) {
   const { restored, customers: all } = error.problem ?? {};
   if (error.status === 401 && error.problem.people) return form(again);
@@ -73,7 +82,7 @@ export function refused(error, again) {
     'alert',
     t('error.title'),
     isService ? t('error.text') : t('error.command', { command: isDemo() ? 'rfmd demo' : 'rfmd explore' }),
-    isService ? commands('systemctl status rfmd\njournalctl -u rfmd -n 50') : null,
+    isService ? commands([...new Set([service('status'), service('log')])].join('\n')) : null,
     h('button', { type: 'button', class: 'primary', onclick: again }, t('retry')),
   );
 }

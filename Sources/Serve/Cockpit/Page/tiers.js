@@ -23,14 +23,13 @@ import {
   day,
   dated,
 } from './ui.js';
-import { asTable, flows } from './charts.js';
+import { asTable, flows, sum } from './charts.js';
 import { begun } from './changes.js';
 import { mayManage } from './edits.js';
 import { period, periodBar, periodName } from './periods.js';
 import { hasOnlyProspects, nonBuyersNote } from './prospects.js';
 import { bounds, originDetails, originOn, originTag, runningNotice } from './reconstruction.js';
 
-const sum = (rows, key) => rows.reduce((all, row) => all + (row[key] ?? 0), 0);
 const to = (link, words) => (link ? h('a', { href: link }, words) : words);
 
 // Links to those who moved in the period. The server names the days, as it counted them, in each flow.
