@@ -222,7 +222,7 @@ extension BrokerTests {
             let announced = try shop.announced()
 
             shop.features.replace("partitions: 2", with: "partitions: 1")
-            #expect(try shop.rfmd("restore", shop.backup, "--yes", status: 1).contains("Kafka cannot reduce"))
+            #expect(try shop.rfmd("restore", shop.backup, "--yes", status: 1).contains("rfmd cannot reduce"))
             shop.features.replace("partitions: 1", with: "partitions: 3")
             let regrown = try shop.rfmd("restore", shop.backup, "--yes")
             #expect(!regrown.contains(/These (will|may) be/) && regrown.contains("tokens: new tokens"), "\(regrown)")

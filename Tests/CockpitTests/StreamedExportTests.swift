@@ -105,7 +105,7 @@ import Worker
         guard case .aborted = next() else { throw CancellationError() }
     }
 
-    @Test(arguments: ["", "a shard is unavailable"])
+    @Test(arguments: ["", "some customers are unavailable"])
     func anInitialLoadOutlastsNewRulesButNotALostShard(reason: String) throws {
         let shard = Shard(try Self.shop([1, 2]), index: 0)
         let shop = try TestShop(shards: [shard]).cockpit

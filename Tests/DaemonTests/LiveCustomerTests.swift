@@ -23,6 +23,7 @@ import Testing
             try Configuration.load(text: Array(text.utf8), file: "test", origin: .operatorFile, isForKafka: false))
         #expect(LiveCustomer.find("bo", cockpit) == .absent(similar: nil))
         #expect(
-            LiveCustomer.find("ann", cockpit) == .unknown(reason: "the cockpit cannot read all shards at the moment"))
+            LiveCustomer.find("ann", cockpit) == .unknown(reason: "the cockpit cannot read all customers at the moment")
+        )
     }
 }

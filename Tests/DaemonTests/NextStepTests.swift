@@ -147,7 +147,7 @@ import Testing
     @Test func aNewcomerIsPointedToExplore() throws {
         for arguments in [[], ["help"], ["--help"]] {
             let text = try rfmd(arguments).errorText
-            #expect(text.contains(" explore FILE\n") && text.hasSuffix(" demo\n"), "\(arguments)")
+            #expect(text.contains(#/ serve FILE\n.* explore FILE\n/#) && text.hasSuffix(" demo\n"), "\(arguments)")
         }
         for (arguments, expected) in [
             (["cockpit", "my orders.csv"], "'my orders.csv'"), (["demo", "--stay", "a.csv"], "a.csv"),

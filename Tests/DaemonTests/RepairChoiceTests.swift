@@ -73,6 +73,20 @@ import Worker
                     + "env CREDENTIALS_DIRECTORY=/etc/rfmd/credentials rfmd restore; "))
     }
 
+    @Test mutating func underServeTheCommandNamesItOrItsUnit() {
+        (choice.bootstrap, choice.commands) = (nil, OperatorCommands(configPath: "/shop.yaml", isServe: true))
+        #expect(command(.unreadRecords) == "rfmd serve --rebuild --config /shop.yaml")
+        #expect(command(.committedOffsets, whole) == "rfmd restore --config /shop.yaml")
+        #expect(choice.repair(of: .topic) { whole }.cost.hasPrefix("First stop 'rfmd serve'. This restores "))
+        choice.commands.useService(units: ["rfmd-serve"], hasCredentials: false, hasEnvironmentFile: true)
+        #expect(
+            command(.topic, whole) == "systemctl reset-failed rfmd-serve; systemctl stop rfmd-serve && systemd-run "
+                + "--quiet --pty --wait --collect --same-dir -p EnvironmentFile=/etc/default/rfmd-serve "
+                + "rfmd restore --config /shop.yaml; systemctl start rfmd-serve")
+        #expect(command(.unreadRecords).contains(" >> /etc/default/rfmd-serve; "))
+        #expect(choice.repair(of: .topic) { whole }.cost.hasPrefix("This restores "))
+    }
+
     @Test mutating func theCommandFitsTheInstallation() {
         choice.commands.configPath = "/srv/my shop.yaml"
         #expect(command(.unreadRecords) == "rfmd run --rebuild --config '/srv/my shop.yaml'")

@@ -52,13 +52,22 @@ private func dispatch(_ arguments: [String]) -> Int32 {
             NextStep.explore(insteadOf: arguments)?.show()
             return ExitCode.usage
         }
-        do { return try run(invocation) } catch let exit as CommandExit {
-            return exit.code
-        } catch let problems as SettingsProblems {
-            printProblems(problems)
-            return ExitCode.configuration
-        } catch { return invocation.failure(failureText(error)).code }
+        let code = exitCode(of: invocation)
+        if code != ExitCode.success && code != ExitCode.usage { invocation.suggestServedShop() }
+        return code
     }
+}
+
+private func exitCode(of invocation: Invocation) -> Int32 {
+    do {
+        try invocation.refuseServiceAsRoot()
+        return try run(invocation)
+    } catch let exit as CommandExit {
+        return exit.code
+    } catch let problems as SettingsProblems {
+        printProblems(problems)
+        return ExitCode.configuration
+    } catch { return invocation.failure(failureText(error)).code }
 }
 
 /// A command fails by throwing a `TextFailure`, `SettingsProblems` or, if it has printed the reason, a `CommandExit`.

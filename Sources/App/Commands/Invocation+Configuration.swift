@@ -66,7 +66,10 @@ extension Invocation {
                 "--state FILE", "reads an event file, or a snapshot from 'rfmd replay --state NAME.snapshot'",
             ])
         }
-        if !hasLocalFile { choices.append(["rfmd init", "creates a configuration"]) }
+        if !hasLocalFile {
+            choices.append(["rfmd serve", "creates a configuration, and runs all of rfmd with it"])
+            choices.append(["rfmd init", "creates a configuration for Kafka"])
+        }
         choices.append(["rfmd explore FILE", "shows an order export in the cockpit, and needs no configuration"])
         printError(
             "rfmd \(command): no --config was given, and \(OptionTable.defaultConfig) does not exist\n"

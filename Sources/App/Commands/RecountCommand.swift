@@ -32,7 +32,7 @@ struct RecountCommand {
         do { try command.run() } catch {
             throw (error as? TransportFailure).map(command.client.failure) ?? TextFailure(text: failureText(error))
         }
-        NextStep("start the daemon", invocation.startCommand).show()
+        invocation.startStep(command.configuration.settings).show()
     }
 
     private init(_ configuration: Configuration, _ invocation: Invocation) {

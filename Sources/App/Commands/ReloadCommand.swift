@@ -5,6 +5,7 @@ import Daemon
 import Glibc
 import Model
 import Options
+import Settings
 import Telemetry
 import TextIO
 import Worker
@@ -62,10 +63,12 @@ enum ReloadCommand {
         let processes = RunningService.all(.daemon, reading: path).map(\.process)
         let all = processes + [.sender, .receiver].flatMap { RunningService.all($0, reading: path) }.map(\.process)
         guard !all.isEmpty else {
+            let settings = try? Configuration.load(path, isForKafka: false).settings
+            let unit = invocation.installation(settings).isServe ? ServeUnit.name : "rfmd"
             let exit = invocation.failure(
                 "found no daemon on this machine running with \(path). If another user runs it, reload it as that user "
-                    + "or as root. For the systemd service, run 'systemctl reload rfmd'")
-            NextStep("if no daemon is running, start one", invocation.startCommand).show()
+                    + "or as root. For the systemd service, run 'systemctl reload \(unit)'")
+            NextStep("if no daemon is running, start one", invocation.startCommand(settings)).show()
             throw exit
         }
         if processes.count > 1 {

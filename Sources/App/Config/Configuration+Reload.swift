@@ -17,6 +17,9 @@ extension Configuration {
         let advice =
             "these keys are only read at start-up: \(keys.joined(separator: ", ")). Restart rfmd, or revert them"
         if settings.address == running.settings.address { return [advice] }
+        if settings.data != nil || running.settings.data != nil {
+            return ["\(advice). To take the state along, follow docs/tasks/move.md instead"]
+        }
         return ["\(advice). If the new brokers are another cluster, follow docs/tasks/move.md instead"]
     }
 

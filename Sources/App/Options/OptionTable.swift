@@ -106,7 +106,7 @@ package enum OptionTable {
                 Without PID, it reloads the local daemon, sender and receiver that use this configuration file.
                 """, options: [config], operands: "[PID]", operandCount: 0...1),
         CommandSpec(
-            "status", "show the running daemon's lag, records, snapshots, shards and problems", group: .operations,
+            "status", "show the running daemon's customers, lag, records, snapshots and problems", group: .operations,
             details: """
                 Connects to the address in the configuration's 'http.listen'. Exits with 1 if no daemon responds there.
                 """,
@@ -131,7 +131,7 @@ package enum OptionTable {
                 listen, input,
             ] + exportOptions, operands: "[FILE...|-]", operandCount: 0...10_000),
         CommandSpec(
-            "init", "write a commented configuration for your brokers and your topic", group: .data,
+            "init", "write a commented configuration for Kafka", group: .data,
             details: """
                 With --brokers, it reads the topic's latest records, and picks the built-in format that matches them. \
                 Without --brokers, it does not connect to Kafka. Unless FILE is in /etc/rfmd, rfmd will keep its state \
@@ -270,7 +270,8 @@ package enum OptionTable {
             ], operands: "[FILE...|-]", operandCount: 0...10_000),
         topic,
         cockpit,
-        CommandSpec("receive", "verify a shop's webhooks and write them to Kafka", group: .service, options: [config]),
+        CommandSpec(
+            "receive", "verify a shop's webhooks and write them to the inputs", group: .service, options: [config]),
         CommandSpec(
             "deliver", "send events to webhooks, chats and marketing systems", group: .service,
             details: """

@@ -27,6 +27,9 @@ package final class Cockpit: Sendable {
         /// The URL at which users open the cockpit, for the links in the monthly report.
         package var publicURL: String?
         package var source = DataSource.daemon
+        /// Whether the topics are in the embedded log. The page then does not list the shards.
+        package var isEmbedded = false
+        package var commands: ServerCommands?
         /// Nil unless `cockpit.editing` is on.
         package var editor: (any RuleEditor)?
         package var version: String

@@ -31,7 +31,7 @@ package enum DeliveryEvent: Sendable {
     /// A message was refused without being sent, because of the result of its contact lookup.
     case setAside(reason: String)
     case contactsUnavailable(String)
-    /// Kafka cannot be read, or the queue cannot be written. The destination tries again.
+    /// the topics cannot be read, or the queue cannot be written. The destination tries again.
     case stalled(String)
 }
 
@@ -54,7 +54,7 @@ package final class RunningDestination: DestinationRunner {
         package var lostAt: Int64?
         /// The consumer lag in offsets, or nil until the feed has connected to the topics.
         package var lag: Int64?
-        /// Why Kafka cannot be read.
+        /// Why the topics cannot be read.
         package var readingProblem: String?
         /// Why the queue cannot be used.
         package var queueProblem: String?
@@ -136,7 +136,7 @@ package final class RunningDestination: DestinationRunner {
             }
         } catch {
             let queueProblem = (error as? DatabaseFailure).map { "the queue cannot be written: \($0.text)" }
-            let text = queueProblem ?? "Kafka cannot be read: \(failureText(error))"
+            let text = queueProblem ?? "the topics cannot be read: \(failureText(error))"
             state.withLock { $0.readingProblem = text }
             if feedThread.shouldRun { report(.stalled(text)) }
         }

@@ -210,7 +210,7 @@ enum BackupCommand {
                 try client.consumer(name: "backup", prefetch: PrefetchLimits(followedPartitions: 2), clock: clock)
             }, executors: ThreadExecutorFactory(), clock: clock,
             progress: {
-                line.show("reading shard \(writer.manifest.partitions + 1) of \(options.shards)")
+                line.show("reading part \(writer.manifest.partitions + 1) of \(options.shards)")
             })
         try BackupCut(options, reader, clock, writer) { line.show("reading \($0)") }.run(shards)
     }

@@ -49,9 +49,9 @@ enum RestoreCommand {
             RestorePlanText(restore: restore, source: source, files: files, ports: ports, keepsAccess: keepsAccess).text
         )
         if invocation.flags.contains("dry-run") {
-            return printOut(
-                "This was a dry run: nothing was changed. Stop every daemon, the cockpit and the sender before the restore.\n"
-            )
+            let isServe = invocation.installation(configuration.settings).isServe
+            let services = isServe ? "rfmd" : "every daemon, the cockpit and the sender"
+            return printOut("This was a dry run: nothing was changed. Stop \(services) before the restore.\n")
         }
         try restore.checkLosses()
         try files.checkServicesAreStopped()
@@ -81,7 +81,7 @@ enum RestoreCommand {
             printOut("Actions and marketing destinations stay paused until 'rfmd resume'.\n")
         }
         printUnconfirmedAccess(files, invocation)
-        NextStep("start the daemon", invocation.startCommand).show()
+        invocation.startStep(configuration.settings).show()
     }
 
     private static func printUnconfirmedAccess(_ files: ServiceFileRestore, _ invocation: Invocation) {

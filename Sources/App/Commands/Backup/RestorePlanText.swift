@@ -51,7 +51,7 @@ struct RestorePlanText {
         let client = ports.deletion.client
         var steps = [
             "\(plan.replacesState ? "REPLACE the" : "Create the") state of the group '\(client.group)' at \(client.address)"
-                + (isElsewhere ? ", which is another cluster." : "."),
+                + (isElsewhere ? ", which is not where the backup was made." : "."),
             "Put the customers into \(plan.partitions.counted("partition")), with snapshots in \(ports.folder).",
         ]
         steps += source.steps
@@ -79,7 +79,7 @@ struct RestorePlanText {
             doubts.append("Actions that wait in the sender's queues expire, because their withdrawals may be lost.")
         }
         if isElsewhere && plan.originOffsets.isEmpty {
-            doubts.append("If the former cluster still runs, add --old-config.")
+            doubts.append("If the former topics still exist, add --old-config.")
         }
         return doubts
     }

@@ -107,7 +107,8 @@ struct DLQCommand {
         do throws(TransportFailure) {
             let topics = try client.topics()
             guard topics[topic] != nil else {
-                throw .fatal("there is no topic '\(topic)': 'rfmd run' creates it (outputs.topics.dead_letters)")
+                throw .fatal(
+                    "there is no topic '\(topic)': rfmd creates it when it starts (outputs.topics.dead_letters)")
             }
             let queue = try DeadLetterQueue(client, configuration.outputs, topics: topics) {
                 printError("rfmd dlq: \($0)\n")

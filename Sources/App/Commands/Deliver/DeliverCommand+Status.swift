@@ -48,7 +48,9 @@ extension DeliverCommand {
         for line in TextTable.lines([header] + rows) { printOut(line + "\n") }
         for status in statuses {
             if let reason = status.reason { printOut("\(status.name): \(ShellText.escaped(reason))\n") }
-            if status.isFull { printOut("\(status.name): the queue is full, so newer events are waiting in Kafka\n") }
+            if status.isFull {
+                printOut("\(status.name): the queue is full, so newer events are waiting in their topics\n")
+            }
         }
         printOut(orphanLines)
         if let orphan = orphans.first {

@@ -47,21 +47,42 @@ enum ExploreCommand {
     }
 
     private static func nextStep(_ invocation: Invocation, _ files: ExploredFiles) -> String {
-        let version = files.configuration.version
-        let config = "--config \(ShellText.word(invocation.value("config") ?? "rfmd.yaml"))"
+        let settings = files.configuration.settings
+        let config = "--config \(ShellText.word(invocation.value("config") ?? OptionTable.defaultServeConfig))"
         var commands: [String] = []
-        if invocation.value("config") == nil {
-            let zone = files.locale.isZoneChosen ? " --zone \(ShellText.word(version.zone.name))" : ""
-            commands.append(
-                "\(NextStep.program) init --brokers localhost:9092 --topic shop.events --create-topic "
-                    + "--currency \(version.money.currency)\(zone)"
-                    + files.portraitExports.map { " --export \(ShellText.word($0))" }.joined())
-        }
-        if !files.locale.rates.isEmpty {
+        // Without a configuration, `rfmd serve` asks for the rates itself.
+        if invocation.value("config") != nil && !files.locale.rates.isEmpty {
             let rates = files.locale.rates.map { "\($0): \"\($1)\"" }.joined(separator: ", ")
             commands.append("# In the configuration's money section, add: rates: { \(rates) }")
         }
-        commands.append("\(NextStep.program) run \(config)    # keeps running: continue in another terminal")
+        if invocation.value("config") != nil && settings.address.isEmpty {
+            commands.append("# In the configuration, set data and inputs (docs/configuration.md).")
+        }
+        commands +=
+            settings.kafka.bootstrap.isEmpty ? serveCommands(invocation, files, config) : kafkaCommands(files, config)
+        return "keep these customers up to date, and receive their events:\n"
+            + commands.map { "  \($0)" }.joined(separator: "\n")
+    }
+
+    private static func serveCommands(_ invocation: Invocation, _ files: ExploredFiles, _ config: String) -> [String] {
+        let (version, isNewShop) = (files.configuration.version, invocation.value("config") == nil)
+        var words = [NextStep.program, "serve"] + (isNewShop ? [] : [config])
+        if let arguments = files.importArguments {
+            words.append(arguments)
+        } else if isNewShop {
+            words.append("--currency \(version.money.currency)")
+            if files.locale.isZoneChosen { words.append("--zone \(ShellText.word(version.zone.name))") }
+        }
+        let serve = words.joined(separator: " ")
+        guard files.hasEventFiles else { return [serve] }
+        return [
+            "\(serve)    \(keepsRunning)",
+            "\(NextStep.program) topic append \(isNewShop ? ShopSetup.input : "INPUT") \(config) < EVENT_FILE",
+        ]
+    }
+
+    private static func kafkaCommands(_ files: ExploredFiles, _ config: String) -> [String] {
+        var commands = ["\(NextStep.program) run \(config)    \(keepsRunning)"]
         if files.hasEventFiles {
             commands.append(
                 "# Produce the event files to the topic, keyed by customer id (docs/tasks/connect-a-shop.md).")
@@ -69,8 +90,8 @@ enum ExploreCommand {
         if let arguments = files.importArguments {
             commands.append("\(NextStep.program) import \(arguments) \(config) --send --fit")
         }
-        commands.append("\(NextStep.program) cockpit \(config)")
-        return "to keep these customers up to date and receive their events, run rfmd with Kafka:\n"
-            + commands.map { "  \($0)" }.joined(separator: "\n")
+        return commands + ["\(NextStep.program) cockpit \(config)"]
     }
+
+    private static let keepsRunning = "# keeps running: continue in another terminal"
 }

@@ -26,9 +26,6 @@ struct ExploredFiles {
     private(set) var end: Int64 = 0
     /// The arguments that make `rfmd import` read the same exports, or nil if there are only event files.
     private(set) var importArguments: String?
-    /// The exports to pass to `rfmd init` so that it finds the same portrait data: customer attributes and order
-    /// dimensions.
-    private(set) var portraitExports: [String] = []
     private var events = EventLog()
 
     init(_ invocation: Invocation, asking terminal: Prompt?) throws {
@@ -63,9 +60,6 @@ struct ExploredFiles {
             }
             importArguments = (paths.map(ShellText.word) + [ImportedFiles.commandLine(imported.options)])
                 .filter { !$0.isEmpty }.joined(separator: " ")
-            if !imported.importer.schema.isEmpty {
-                portraitExports = (paths + customers).filter { $0 != "-" }
-            }
             var log = takeEvents()
             imported.importer.forEachLink { log.merge(Array($0.utf8), into: Array($1.utf8)) }
             events = log

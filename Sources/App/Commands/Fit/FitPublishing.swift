@@ -55,7 +55,7 @@ struct FitPublishing {
             let reason = "there is no topic '\(configuration.outputs.versions)' yet: start rfmd to create it"
             guard action == "scheduled" else { throw TextFailure(text: reason) }
             printNothingToDo(reason)
-            return NextStep("start the daemon", invocation.startCommand)
+            return invocation.startStep(configuration.settings)
         }
         let publishing = FitPublishing(configuration: configuration, topic: topic)
         if action == "list" {

@@ -28,7 +28,7 @@ struct LiveCustomer: Equatable {
             // If the customer could be in a shard that did not respond, the problem has a detail that says so.
             let detail: String? = Document.reading(response.body) { $0["detail"] ?? "" }
             if response.status == 404 && detail == "" { return .absent(similar: nil) }
-            return .unknown(reason: "the cockpit cannot read all shards at the moment")
+            return .unknown(reason: "the cockpit cannot read all customers at the moment")
         } catch { return .unknown(reason: error.text) }
     }
 

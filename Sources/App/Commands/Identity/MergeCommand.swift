@@ -91,7 +91,7 @@ struct MergeCommand {
             if TrustedClock.monotonic() > deadline {
                 throw TextFailure(
                     text:
-                        "the merge has started, and will finish automatically once the old id's shard has caught up (see 'rfmd status')"
+                        "the merge has started, and will finish automatically once the daemon has caught up (see 'rfmd status')"
                 )
             }
             usleep(500_000)

@@ -92,7 +92,8 @@ enum ImportCommand {
             try ImportSender(configuration, invocation).send(importer, report: printReport)
             // The orders have been sent, so do not fail if this user lacks permission to read the published fits (churn
             // models).
-            return next.printAfterSending(isFitMissing: (try? ImportFitter(configuration).isFitMissing()) == true)
+            let isFitMissing = (try? ImportFitter(configuration).isFitMissing()) == true
+            return next.printAfterSending(to: configuration.settings, isFitMissing: isFitMissing)
         }
         if target == nil { printReport("Nothing was written: add --output FILE or --send\n") }
         next.printAfterReading()

@@ -25,13 +25,13 @@ struct ImportFitter {
     /// activated the fit. `input` is the topic from which the daemon's workers will read the events. Status messages
     /// are passed to `report`.
     func activateFitIfMissing(
-        _ importer: Importer, input: String, configOption: String, report: (String) -> Void
+        _ importer: Importer, input: String, startCommand: String, report: (String) -> Void
     ) throws(TextFailure) {
         guard configuration.rules.needsFit else { return report("The rules do not need a fit\n") }
         guard let topic = try VersionsTopic(configuration) else {
             throw TextFailure(
                 text:
-                    "nothing was sent: there is no topic '\(configuration.outputs.versions)' for the fit yet. Start `rfmd run\(configOption)` first to create it"
+                    "nothing was sent: there is no topic '\(configuration.outputs.versions)' for the fit yet. Start `\(startCommand)` first to create it"
             )
         }
         if let existing = try topic.read().fits.inForce(for: configuration.compiled) {

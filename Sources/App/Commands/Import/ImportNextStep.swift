@@ -1,6 +1,7 @@
 // Suggests the command to run after `rfmd import`, with the user's own files and options.
 import Import
 import Options
+import Settings
 
 extension Invocation {
     /// The --config option as the user gave it, with a leading space. Empty if the default file is used.
@@ -40,12 +41,17 @@ struct ImportNextStep {
         if invocation.writesEventsToStandardOutput { NextStep.printAtTerminal(text) } else { NextStep.print(text) }
     }
 
-    func printAfterSending(isFitMissing: Bool) {
+    func printAfterSending(to settings: Settings, isFitMissing: Bool) {
         let config = invocation.configOption
         if isFitMissing {
             NextStep.print(
                 "the rules need a fit and have none. Once rfmd has read enough orders, publish a fit (this emits the resulting tier changes): "
                     + "rfmd fit --apply\(config)")
+        }
+        if invocation.installation(settings).isServe {
+            let link = NextStep("see these customers in the cockpit", invocation.suggestedCommand(["cockpit", "link"]))
+            let isRunning = !RunningService.all(.daemon, reading: invocation.configPath).isEmpty
+            return (isRunning ? link : invocation.startStep(settings)).show()
         }
         NextStep.print("with `rfmd run\(config)` running, see these customers in the cockpit: rfmd cockpit\(config)")
     }

@@ -21,6 +21,11 @@ struct ImportSender {
 
     private var hasIntake: Bool { !configuration.sources.isEmpty }
 
+    private var startCommand: String {
+        invocation.installation(configuration.settings).isServe
+            ? invocation.startCommand(configuration.settings) : "rfmd run\(invocation.configOption)"
+    }
+
     init(_ configuration: Configuration, _ invocation: Invocation) {
         (self.configuration, self.invocation) = (configuration, invocation)
         client = configuration.brokers(instance: "import")
@@ -93,7 +98,7 @@ struct ImportSender {
         if invocation.flags.contains("fit") {
             try ImportFitter(configuration).activateFitIfMissing(
                 importer, input: hasIntake ? configuration.outputs.events : topic,
-                configOption: invocation.configOption, report: report)
+                startCommand: startCommand, report: report)
         }
         do throws(TransportFailure) {
             // Register the customers before sending the orders. Otherwise an order that the shop updates in between
@@ -151,7 +156,7 @@ struct ImportSender {
     /// Returns advice on how to create a missing topic. The daemon creates the intake's topics, but never an input that
     /// it reads directly.
     private func advice(onMissing topic: String, _ live: LiveTopics) -> String {
-        if hasIntake { return "Start `rfmd run\(invocation.configOption)` first to create it" }
+        if hasIntake || client.isEmbedded { return "Start `\(startCommand)` first to create it" }
         // All inputs must have the same number of partitions.
         let partitions = configuration.version.mappings.compactMap { live.counts[$0.topic] }.first
         return

@@ -53,9 +53,12 @@ struct CockpitClient {
 
     func send(_ request: HTTPRequest, to sink: Sink? = nil) throws(TextFailure) -> Response {
         guard isReachable else {
+            let commands =
+                configuration.settings.data == nil
+                ? "systemctl start rfmd-cockpit, or rfmd cockpit" : "systemctl start \(ServeUnit.name), or rfmd serve"
             throw TextFailure(
                 text:
-                    "cannot reach the cockpit at \(socket): start it (systemctl start rfmd-cockpit, or rfmd cockpit), or run this command as a user with permission to open the socket"
+                    "cannot reach the cockpit at \(socket): start it (\(commands)), or run this command as a user with permission to open the socket"
             )
         }
         var options = WebClient.Options(maxResponseBytes: CockpitClient.maxResponseBytes)

@@ -83,7 +83,7 @@ final class CustomerQueryRunner {
             var part = next()
             while case .bytes(let bytes) = part, receive(bytes) { part = next() }
             if case .aborted = part {
-                throw TextFailure(text: "a shard became unavailable or the rules changed: try again")
+                throw TextFailure(text: "some customers became unavailable or the rules changed: try again")
             }
         }
         return result
@@ -135,7 +135,7 @@ final class CustomerQueryRunner {
             }
             if TrustedClock.monotonic() < nextProgressAt { continue }
             nextProgressAt = TrustedClock.monotonic() + CustomerQueryRunner.progressIntervalMilliseconds
-            printError("\(shards.statusLine)\n")
+            printError("\(shards.progressLine)\n")
         }
         return cockpit
     }

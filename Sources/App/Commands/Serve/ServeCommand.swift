@@ -44,6 +44,7 @@ enum ServeCommand {
         for service in [ServiceFile.Service.cockpit, .sender] { invocation.warnOfLostFiles(of: service, configuration) }
         let hooks = ServeProcess.Hooks(
             findRepair: { [invocation] in RepairChoice.finder($0, invocation) },
+            pageCommands: { [invocation] in invocation.serverCommands($0) },
             afterStart: { [invocation] failures in
                 if let importer = pending.take()?.importer, send(importer, invocation, configuration, failures) {
                     _ = unfinished.take()
@@ -140,6 +141,9 @@ enum ServeCommand {
             "  \(newLink)", "Other commands find this shop through that --config option, as in:",
             "  \(invocation.suggestedCommand(["status"]))",
         ]
+        if invocation.isForServeUnit && !ProcessSetup.isSystemdService {
+            lines += ["To keep it running, press Ctrl-C, and run:", "  systemctl enable --now \(ServeUnit.name)"]
+        }
         printError("\n" + lines.map { "\($0)\n" }.joined())
     }
 }

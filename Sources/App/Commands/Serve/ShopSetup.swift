@@ -19,6 +19,7 @@ struct ShopSetup {
     /// The daemon's port. The cockpit, the sender and the receiver have the four after it.
     var firstPort = ShopSetup.defaultPort
 
+    static let input = "shop.events"
     private static let defaultPort = 9469
 
     /// Asks for what neither the options nor the exports say, and adds the answers about the exports to `invocation`.
@@ -69,7 +70,7 @@ struct ShopSetup {
             "money: { currency: \(YAMLText.quoted(currency))\(rates.isEmpty ? "" : ", rates: { \(rateList) }") }",
             "time: { zone: \(YAMLText.quoted(zone)) }",
             "", "# Where orders arrive. docs/receive.md connects Shopify, WooCommerce, Stripe and others.",
-            "inputs:", "  - topic: shop.events",
+            "inputs:", "  - topic: \(Self.input)",
             "", "# These tiers and warnings are fitted to your customers. 'rfmd presets' lists others.",
             "preset: adaptive",
             "", "identity: {}               # a guest keeps their history when they register (docs/identity.md)",

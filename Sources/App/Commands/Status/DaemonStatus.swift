@@ -17,12 +17,23 @@ struct DaemonStatus {
     /// The failed /readyz checks, which explain why records are not being processed. The list is empty if the daemon is
     /// ready.
     var failedChecks: [String]
+    /// On the embedded log, one process holds all shards, so the text does not mention them.
+    private let isEmbedded: Bool
 
     /// `readiness` is the body of /readyz?verbose, which has one line per check.
-    init(scrapedAt: Double, metrics: String, readiness: String) {
+    init(scrapedAt: Double, metrics: String, readiness: String, isEmbedded: Bool = false) {
         (self.scrapedAt, scraped) = (scrapedAt, ScrapedMetrics(metrics))
         failedChecks = readiness.split(separator: "\n").filter { $0.hasPrefix("[-]") }.map { String($0.dropFirst(3)) }
+        self.isEmbedded = isEmbedded || scraped["log_bytes"] != nil
     }
+
+    /// Splits a failed check of `rfmd serve` that is about one of its services.
+    private static func stoppedService(in check: String) -> (name: Substring, reason: Substring)? {
+        check.wholeMatch(of: /(daemon|cockpit|sender|receiver) failed: (.*)/).map { ($0.1, $0.2) }
+    }
+
+    var hasStoppedService: Bool { failedChecks.contains { Self.stoppedService(in: $0) != nil } }
+    var isDaemonStopped: Bool { failedChecks.contains { Self.stoppedService(in: $0)?.name == "daemon" } }
 
     /// Whether a worker or the intake has written a dead letter since the daemon started.
     var hasDeadLetters: Bool {
@@ -37,7 +48,11 @@ struct DaemonStatus {
     /// Renders the status as text that lists at most `rows` shards. Rates per second are computed against `previous`,
     /// an earlier status.
     func text(at address: String, since previous: DaemonStatus? = nil, rows: Int = 12) -> String {
-        let state = failedChecks.isEmpty ? "ready" : "not ready: \(failedChecks.joined(separator: "; "))"
+        let problems = failedChecks.map { check in
+            Self.stoppedService(in: check).map { "the \($0.name) is not running: \($0.reason)" } ?? check
+        }
+        let state = problems.isEmpty ? "ready" : "not ready: \(problems.joined(separator: "; "))"
+        if isDaemonStopped { return "rfmd at \(address)\n\(state)\n" }
         let up =
             scraped.process("start_time_seconds").map { ", up \(DaemonStatus.formatDuration(nowSeconds - $0))" } ?? ""
         var lines = ["rfmd \(scraped.version) at \(address)\(up)", state]
@@ -49,7 +64,7 @@ struct DaemonStatus {
         }
         lines.append("")
         lines += TextTable.lines(summary(since: previous))
-        let shards = shardRows(limit: rows)
+        let shards = isEmbedded ? [] : shardRows(limit: rows)
         if !shards.isEmpty { lines += [""] + TextTable.lines(shards) }
         return lines.joined(separator: "\n") + "\n"
     }
@@ -65,12 +80,14 @@ struct DaemonStatus {
         let workerDeadLetters = scraped.sum("dead_letters_total")
         let deadLetters = DaemonStatus.counted(
             workerDeadLetters.map { $0 + (scraped.sum("intake_records_rejected_total") ?? 0) }, "dead letter")
+        let inShards = isEmbedded ? "" : " in \(counted("shards", "shard"))"
+        let isUnassigned = scraped["shards"] == 0 && !isEmbedded
         var rows = [
             [
                 "customers",
-                "\(number("customers")) in \(counted("shards", "shard")), \(DaemonStatus.formatBytes(scraped.sum("state_bytes")))",
+                "\(number("customers"))\(inShards), \(DaemonStatus.formatBytes(scraped.sum("state_bytes")))",
             ],
-            ["lag", scraped["shards"] == 0 ? "none: this process has no shards" : lag("lag_records", "lag_seconds")],
+            ["lag", isUnassigned ? "none: this process has no shards" : lag("lag_records", "lag_seconds")],
             [
                 "records",
                 "\(number("records_total"))\(rate("records_total", since: previous)): "
@@ -103,9 +120,14 @@ struct DaemonStatus {
                 "\(DaemonStatus.formatBytes(scraped.process("resident_memory_bytes"))) of \(DaemonStatus.formatBytes(scraped["memory_limit_bytes"]))",
             ],
         ]
+        if let bytes = scraped["log_bytes"] {
+            let free = scraped["log_free_disk_bytes"].map { ", \(DaemonStatus.formatBytes($0)) free on its disk" }
+            rows.append(["log", DaemonStatus.formatBytes(bytes) + (free ?? "")])
+        }
         if let time = scraped["backup_last_success_timestamp_seconds"] {
             let age = DaemonStatus.formatDuration(nowSeconds - time)
-            rows.append(["backup", time > 0 ? "\(age) old" : "none yet: 'systemctl start rfmd-backup' makes one"])
+            let command = isEmbedded ? "rfmd backup" : "systemctl start rfmd-backup"
+            rows.append(["backup", time > 0 ? "\(age) old" : "none yet: '\(command)' makes one"])
         }
         if scraped["edits_in_force"] ?? 0 > 0 {
             rows.append(["rules", "the file's, with \(counted("edits_in_force", "edit")); see 'rfmd edits'"])
@@ -123,7 +145,10 @@ struct DaemonStatus {
                 "intake",
                 runsHere == 1
                     ? intakeSummary
-                    : failedChecks.isEmpty ? "running in another process of the group" : "not running in this process",
+                    : isEmbedded
+                        ? "starting"
+                        : failedChecks.isEmpty
+                            ? "running in another process of the group" : "not running in this process",
             ])
         }
         if let open = scraped["identity_open_merges"] {
@@ -158,7 +183,7 @@ struct DaemonStatus {
 
     private func lag(_ records: String, _ seconds: String) -> String {
         guard let lag = scraped.sum(records) else {
-            return "unknown: no broker has reported the end offsets of the inputs"
+            return isEmbedded ? "not known yet" : "unknown: no broker has reported the end offsets of the inputs"
         }
         let age =
             scraped.maximum(seconds).flatMap { $0 > 0 ? ", the oldest \(DaemonStatus.formatDuration($0)) old" : nil }
@@ -183,7 +208,7 @@ struct DaemonStatus {
 
     private var snapshots: String {
         guard let oldest = scraped.all("snapshot_last_success_timestamp_seconds").map(\.value).min() else {
-            return "none yet for the assigned shards"
+            return isEmbedded ? "none yet" : "none yet for the assigned shards"
         }
         let failures = scraped["snapshot_failures_total"] ?? 0
         return

@@ -11,7 +11,7 @@ import Worker
 extension RepairChoice {
     /// Returns the function that names the repair of a loss. It may read the whole state, and changes nothing.
     static func finder(_ configuration: Configuration, _ invocation: Invocation) -> RepairSearch.Finder {
-        let commands = OperatorCommands(invocation)
+        let commands = OperatorCommands(invocation, configuration.settings)
         return { loss, rehearses in
             RepairChoice(configuration, commands).repair(of: loss) {
                 rehearses ? rehearse(configuration) : .failed("it has not finished reading that state")
@@ -22,7 +22,8 @@ extension RepairChoice {
     private init(_ configuration: Configuration, _ commands: OperatorCommands) {
         let (kafka, folder) = (configuration.settings.kafka, BackupFolder(configuration.settings))
         self.init(
-            commands: commands, bootstrap: kafka.bootstrap, group: kafka.group,
+            commands: commands, bootstrap: configuration.settings.data == nil ? kafka.bootstrap : nil,
+            group: kafka.group,
             sessionSeconds: configuration.sessionTimeoutMilliseconds / 1_000 + 1)
         (hasBackupFolder, hasBackup) = (folder.path != nil, folder.newest != nil)
         hasSnapshots = SnapshotFolders(configuration.settings).current != nil

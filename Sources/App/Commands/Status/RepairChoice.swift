@@ -16,7 +16,8 @@ struct RepairChoice: Sendable {
     }
 
     var commands: OperatorCommands
-    var bootstrap: String
+    /// Nil on the embedded log.
+    var bootstrap: String?
     var group: String
     /// How long a stopped instance stays in the group.
     var sessionSeconds: Int64
@@ -30,8 +31,15 @@ struct RepairChoice: Sendable {
 
     /// `rehearse` reads the whole state, so it is called only if a restore may be the answer.
     func repair(of loss: Loss, rehearse: () -> Rehearsal) -> Repair {
+        let repair = choose(for: loss, rehearse)
+        return Repair(command: repair.command, cost: commands.precondition + repair.cost)
+    }
+
+    private func choose(for loss: Loss, _ rehearse: () -> Rehearsal) -> Repair {
         switch loss {
-        case .committedOffsets: return forgetOffsets
+        case .committedOffsets:
+            // No tool edits the offsets in the embedded log, but a restore sets them anew.
+            return bootstrap.map(forgetOffsets) ?? restore(rehearse()) ?? recount
         case .partitioning: return move
         case .unreadRecords: return rebuild(losing: "only the records that were deleted before rfmd had read them")
         case .shard:
@@ -50,7 +58,7 @@ struct RepairChoice: Sendable {
         "rfmd found no intact backup in backup.folder: if you keep one elsewhere, run 'rfmd restore FILE' instead"
 
     /// Without committed offsets, every shard continues from its journal. A reset would take one command a partition.
-    private var forgetOffsets: Repair {
+    private func forgetOffsets(at bootstrap: String) -> Repair {
         let deletion = ["kafka-consumer-groups.sh", "--bootstrap-server", bootstrap, "--delete", "--group", group]
         return Repair(
             command: commands.whileStopped(["sleep \(sessionSeconds)", ShellText.line(deletion)]),

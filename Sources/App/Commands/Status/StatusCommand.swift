@@ -13,6 +13,8 @@ import Worker
 
 struct StatusCommand {
     private let address: ListenAddress
+    private let settings: Settings
+    private let installation: Installation
     private var url: String { "http://\(address.text(port: address.port))" }
 
     static func run(_ invocation: Invocation) throws {
@@ -21,13 +23,14 @@ struct StatusCommand {
         let note = RefusalNote(configuration.settings).text
         // A daemon that systemd keeps restarting responds for a moment, and then refuses again.
         defer { printError(note ?? "") }
-        do throws(TextFailure) { try show(configuration, invocation) } catch {
-            if note == nil { throw error }
-            throw CommandExit(code: ExitCode.failure)
-        }
+        do throws(TextFailure) {
+            if try show(configuration, invocation) { return }
+        } catch { if note == nil { throw error } }
+        throw CommandExit(code: ExitCode.failure)
     }
 
-    private static func show(_ configuration: Configuration, _ invocation: Invocation) throws(TextFailure) {
+    /// Returns whether the daemon is running.
+    private static func show(_ configuration: Configuration, _ invocation: Invocation) throws(TextFailure) -> Bool {
         let path = invocation.configPath
         guard let listen = configuration.settings.listen, let address = ListenAddress(listen.value) else {
             throw TextFailure(
@@ -41,21 +44,32 @@ struct StatusCommand {
                     "http.listen uses port 0, so the port changes on every start. Set a fixed port such as 9469, and restart rfmd"
             )
         }
-        let command = StatusCommand(address: address)
-        if invocation.command == "top" { return try command.top() }
+        let command = StatusCommand(
+            address: address, settings: configuration.settings,
+            installation: invocation.installation(configuration.settings))
+        if invocation.command == "top" {
+            try command.top()
+            return true
+        }
         let status = try command.fetch()
         let isJSON = invocation.flags.contains("json")
         printOut(isJSON ? status.json : status.text(at: command.url, rows: .max))
         configuration.printOrphanWarnings()
-        nextStep(status, invocation).show(afterMachineOutput: isJSON)
+        // The note that follows names the repair, if there is one.
+        if status.isDaemonStopped && RefusalNote(configuration.settings).text != nil { return false }
+        command.nextStep(status, invocation).show(afterMachineOutput: isJSON)
+        return !status.isDaemonStopped
     }
 
-    private static func nextStep(_ status: DaemonStatus, _ invocation: Invocation) -> NextStep {
+    private func nextStep(_ status: DaemonStatus, _ invocation: Invocation) -> NextStep {
         if status.lacksTopic {
             // Only a start checks the topics, and looks for what has survived.
             return NextStep(
                 "a topic is missing: stop the daemon and start it again, and it names the repair",
-                invocation.isForService ? "systemctl restart rfmd" : invocation.startCommand)
+                invocation.startCommand(settings, verb: "restart"))
+        }
+        if status.hasStoppedService {
+            return NextStep("fix the cause, and start the service again", invocation.suggestedCommand(["reload"]))
         }
         return status.hasDeadLetters
             ? NextStep("see why records were rejected", invocation.suggestedCommand(["dlq", "list"]))
@@ -69,16 +83,19 @@ struct StatusCommand {
     private func fetch() throws(TextFailure) -> DaemonStatus {
         do throws(TextFailure) {
             let metrics = try fetch("/metrics")
-            guard metrics.contains("rfmd_build_info") else {
+            let status = DaemonStatus(
+                scrapedAt: Double(TrustedClock.monotonic()) / 1_000, metrics: metrics,
+                readiness: try fetch("/readyz?verbose"), isEmbedded: settings.data != nil)
+            // While its daemon is not running, `rfmd serve` answers without metrics.
+            guard metrics.contains("rfmd_build_info") || status.hasStoppedService else {
                 throw TextFailure(text: "the server at this address is not rfmd")
             }
-            return DaemonStatus(
-                scrapedAt: Double(TrustedClock.monotonic()) / 1_000, metrics: metrics,
-                readiness: try fetch("/readyz?verbose"))
+            return status
         } catch {
+            let check = installation == .serve ? "rfmd serve" : "systemctl status \(installation.unit ?? "rfmd")"
             throw TextFailure(
                 text:
-                    "cannot reach the daemon at \(url): \(error.text). Is it running (systemctl status rfmd), and was it restarted after "
+                    "cannot reach the daemon at \(url): \(error.text). Is it running (\(check)), and was it restarted after "
                     + "http.listen was set? If it has refused to start, root or its own user sees the reason here")
         }
     }

@@ -1,6 +1,5 @@
 // Builds the command lines that rfmd suggests as the user's next step. Each suggestion repeats the user's options, so
 // that it works as printed.
-import Glibc
 import Options
 import TextIO
 
@@ -14,15 +13,6 @@ extension Invocation {
         let separator = operands.contains { $0.hasPrefix("-") && $0 != "-" } ? ["--"] : []
         return "\(NextStep.program) \(ShellText.line(words + kept + separator + operands))"
     }
-
-    /// Whether the machine runs systemd, and the configuration is the service's. Its unit sets `RFMD_CONFIG`.
-    var isForService: Bool {
-        let servicePath = getenv("RFMD_CONFIG").map { String(cString: $0) } ?? OptionTable.defaultConfig
-        return configPath == servicePath && access("/run/systemd/system", F_OK) == 0
-    }
-
-    /// The command that starts the daemon.
-    var startCommand: String { isForService ? "systemctl start rfmd" : suggestedCommand(["run"]) }
 
     var topCustomersStep: NextStep {
         NextStep(

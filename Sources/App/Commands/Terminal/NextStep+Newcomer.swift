@@ -1,4 +1,4 @@
-// Suggests `rfmd explore` to a new user who wants to view their own order files.
+// Suggests the first commands to a new user who has their own order files.
 import Glibc
 import Options
 import TextIO
@@ -8,7 +8,8 @@ extension NextStep {
     static func printFirstSteps() {
         NextStep.print(
             """
-            see your own orders in the cockpit, or a simulated shop. Neither needs Kafka:
+            go live with an export of your orders, only look at one, or see a simulated shop:
+              \(program) serve FILE
               \(program) explore FILE
               \(program) demo
             """)

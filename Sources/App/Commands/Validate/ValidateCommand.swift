@@ -51,19 +51,14 @@ struct ValidateCommand {
         configuration.printAdvice(configuration.advice)
         if sample == nil && topic == nil {
             let canDeliver = report(
-                configuration.destinationProblems(), note: "could not be checked, but 'rfmd deliver' needs it")
-            let canReceive = report(configuration.receiveProblems(), note: "matters only to 'rfmd receive'")
+                configuration.destinationProblems(), note: "could not be checked, but the sender needs it")
+            let canReceive = report(configuration.receiveProblems(), note: "matters only to the receiver")
             guard canDeliver && canReceive else { return ExitCode.configuration }
             configuration.printOrphanWarnings()
             guard let edits = checkBrokers(configuration, invocation) else { return ExitCode.failure }
-            // Scripts read the topics and ACLs from standard output. At a terminal they would bury the verdict.
-            let showsRequirements = invocation.flags.contains("acls") || isatty(STDOUT_FILENO) != 1
-            let requirements =
-                showsRequirements
-                ? KafkaRequirements(configuration).text
-                : "\nAdd --acls to list the topics that rfmd creates and the ACLs that it needs.\n"
+            let requirements = requirements(configuration, areWanted: invocation.flags.contains("acls"))
             printOut("\(path): ok\n\(changeNote(configuration))\(edits)\(fitNote(configuration))\(requirements)")
-            daemonStep(invocation).show()
+            daemonStep(configuration, invocation).show()
             return ExitCode.success
         }
         let topics = configuration.inputTopics
@@ -78,7 +73,7 @@ struct ValidateCommand {
         }
         let validate = ValidateCommand(path: path, configuration: configuration, input: input)
         if let sample { try validate.inspect(file: sample) } else { try validate.inspect(topic: topic ?? name) }
-        var step = daemonStep(invocation)
+        var step = daemonStep(configuration, invocation)
         if let sample, sample != "-" {
             let command = invocation.suggestedCommand(
                 ["explore"], keeping: ["config", "input"], operands: [sample])
@@ -86,6 +81,16 @@ struct ValidateCommand {
         }
         NextStep("if the records are read as you expect, \(step.purpose)", step.command).show()
         return ExitCode.success
+    }
+
+    private static func requirements(_ configuration: Configuration, areWanted: Bool) -> String {
+        if configuration.settings.data != nil {
+            return areWanted ? "\nWith 'data', rfmd creates all topics itself, and needs no ACLs.\n" : ""
+        }
+        // Scripts read the topics and ACLs from standard output. At a terminal they would bury the verdict.
+        return areWanted || isatty(STDOUT_FILENO) != 1
+            ? KafkaRequirements(configuration).text
+            : "\nAdd --acls to list the topics that rfmd creates and the ACLs that it needs.\n"
     }
 
     /// Returns a paragraph on the cockpit's edits, which may be empty. Returns nil if the daemon would refuse to start
@@ -138,9 +143,9 @@ struct ValidateCommand {
     }
 
     /// Returns the suggested next step for a valid configuration.
-    private static func daemonStep(_ invocation: Invocation) -> NextStep {
+    private static func daemonStep(_ configuration: Configuration, _ invocation: Invocation) -> NextStep {
         if RunningService.all(.daemon, reading: invocation.configPath).isEmpty {
-            return NextStep("start the daemon", invocation.startCommand)
+            return invocation.startStep(configuration.settings)
         }
         return NextStep(
             "preview what a reload of the running daemon would change",
@@ -278,7 +283,7 @@ struct ValidateCommand {
             let text =
                 "\(reason) Such records need the intake. Add this line to the input (\(path):\(location?.line ?? 1)):"
             printOut("\n\(TextTable.wrapped(ShellText.escaped(text), indent: 0))\n\n    intake: true\n")
-        } else if inspector.unknownKeys > 0 {
+        } else if inspector.unknownKeys > 0 && configuration.settings.data == nil {
             let text =
                 "The file has no record keys. In Kafka, each record's key must be its customer id; use --topic to check. If the keys differ, add this line to the input: intake: true"
             printOut("\n\(TextTable.wrapped(text, indent: 0))\n")

@@ -118,7 +118,8 @@ package final class ServiceFileRestore {
 
     package func checkServicesAreStopped() throws(TextFailure) {
         guard let file = files.first(where: { SenderLock.isHeld(in: $0.folder) }) else { return }
-        throw TextFailure(text: "\(file.folder) is in use: stop the cockpit and the sender before a restore")
+        let services = configuration.settings.data == nil ? "the cockpit and the sender" : "rfmd"
+        throw TextFailure(text: "\(file.folder) is in use: stop \(services) before a restore")
     }
 
     /// A damaged file without a copy is left to its service, which reports it.

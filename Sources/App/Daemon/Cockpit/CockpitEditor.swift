@@ -45,7 +45,7 @@ final class CockpitEditor: RuleEditor {
             if hasWon { logger.notice(.rulesEdited, "rules edited", fields) }
             return hasWon
         } catch {
-            logger.warning(.editUnconfirmed, "Kafka has not confirmed an edit", fields + [("reason", error.text)])
+            logger.warning(.editUnconfirmed, "an edit is not confirmed yet", fields + [("reason", error.text)])
             throw error
         }
     }

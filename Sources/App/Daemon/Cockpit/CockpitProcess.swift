@@ -1,5 +1,6 @@
 // `rfmd cockpit` runs the cockpit: a separate process that serves a web page and a query API from a read-only copy of
 // the daemon's customer state.
+import Cockpit
 import Config
 import HTTPServer
 import Model
@@ -28,7 +29,7 @@ package struct CockpitProcess {
         return ExitCode.failure
     }
 
-    package func run(configPath: String, printLink: ((String) -> Void)?) -> Int32 {
+    package func run(configPath: String, commands: ServerCommands? = nil, printLink: ((String) -> Void)?) -> Int32 {
         logger.notice(
             .cockpitStarting, "the cockpit is starting",
             [("version", programVersion), ("group", configuration.settings.kafka.group)])
@@ -41,7 +42,7 @@ package struct CockpitProcess {
         let service: CockpitService
         do throws(TextFailure) {
             service = try CockpitService(
-                configuration, monitor, logger, senderStatus: SenderMonitor.fetcher(configuration))
+                configuration, monitor, logger, commands: commands, senderStatus: SenderMonitor.fetcher(configuration))
         } catch {
             defer { pathAdvice.map(printError) }
             return fail(error.text)

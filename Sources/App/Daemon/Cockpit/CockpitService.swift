@@ -43,13 +43,15 @@ package final class CockpitService {
     /// through it instead of on the configured address and socket.
     package init(
         _ configuration: Configuration, _ monitor: DaemonMonitor, _ logger: Logger, source: DataSource = .daemon,
-        page: ((Cockpit) -> Void)? = nil, senderStatus: Cockpit.Options.SenderStatusFetcher? = nil
+        commands: ServerCommands? = nil, page: ((Cockpit) -> Void)? = nil,
+        senderStatus: Cockpit.Options.SenderStatusFetcher? = nil
     ) throws(TextFailure) {
         let settings = configuration.settings.cockpit
         self.monitor = monitor
         stores = try CockpitStores(settings, configuration.campaigns, logger)
         var options = Cockpit.Options(configuration)
         options.source = source
+        options.commands = commands
         options.daemonReport = { monitor.report }
         options.senderStatus = senderStatus
         let fits = FitCatalog()

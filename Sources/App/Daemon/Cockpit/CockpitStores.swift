@@ -93,7 +93,7 @@ struct CockpitStores {
         } catch {
             let advice =
                 ". It holds the campaign results: restore it from a backup, or add .aside to its name to keep only "
-                + "what Kafka still has (docs/tasks/back-up.md)"
+                + "what the topics still have (docs/tasks/back-up.md)"
             throw TextFailure(text: "\(path): \(error.text)\(error.isCorrupt ? advice : "")")
         }
     }
@@ -114,7 +114,7 @@ struct CockpitStores {
 
     private static func logHistoryDamage(_ reason: String, _ store: HistoryStore, _ logger: Logger) {
         logger.warning(
-            .historyDamaged, "the history was damaged: rebuilding it from Kafka",
+            .historyDamaged, "the history was damaged: rebuilding it from the topics",
             [("reason", reason), ("moved_to", store.damagedPath)])
     }
 }

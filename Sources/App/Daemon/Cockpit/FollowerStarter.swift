@@ -33,10 +33,10 @@ package final class FollowerStarter {
                     shards.start(followers)
                     (hasStarted, partitions) = (true, partitionCounts)
                 } else {
-                    shards.wait(for: "there is no journal '\(journal)' yet: start rfmd run")
+                    shards.wait(for: "there is no journal '\(journal)' yet: start the daemon")
                 }
             } catch { shards.wait(for: error.text) }
-        } catch { shards.wait(for: "no response from the brokers: \(error.text)") }
+        } catch { shards.wait(for: (setup.client.isEmbedded ? "" : "no response from the brokers: ") + error.text) }
         nextAttemptAt = TrustedClock.monotonic() + FollowerStarter.retryIntervalMilliseconds
     }
 }

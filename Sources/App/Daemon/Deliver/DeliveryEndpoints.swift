@@ -18,7 +18,7 @@ struct DeliveryEndpoints {
                 200, DestinationStatus.json(statuses, orphans: orphans) + "\n", type: "application/json")
         case "/readyz", "/-/ready":
             let offsets = HealthCheck(
-                "offsets", hasStartingOffsets ? nil : "the starting offsets have not been fetched from Kafka yet")
+                "offsets", hasStartingOffsets ? nil : "the starting offsets have not been fetched yet")
             return HealthCheck.response(
                 [offsets] + statuses.map { HealthCheck("destination \($0.name)", $0.problem) }, request)
         default: return HTTPResponse(404, "not found: the endpoints are /metrics, /readyz and /status\n")

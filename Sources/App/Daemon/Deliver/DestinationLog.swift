@@ -24,7 +24,7 @@ final class DestinationLog: Sendable {
                 [destination, ("topic", topic), ("from", atEnd ? "end" : "beginning")])
         case .lost(let partition, let count):
             logger.log(
-                .error, .deliveryEventsLost, "Kafka deleted events before they were read",
+                .error, .deliveryEventsLost, "events were deleted before they were read",
                 [destination, ("partition", "\(partition)"), ("offsets", String(count))], id: "lost \(name)")
         case .topicReplaced(let partition):
             logger.log(

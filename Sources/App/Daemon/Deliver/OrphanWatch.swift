@@ -79,7 +79,8 @@ final class OrphanWatch: Sendable {
             while thread.shouldRun && access(path, F_OK) == 0 { try feed.step(running: running.withLock { $0 }) }
         } catch {
             let problem =
-                (error as? DatabaseFailure)?.advice(forQueueAt: path) ?? "Kafka cannot be read: \(failureText(error))"
+                (error as? DatabaseFailure)?.advice(forQueueAt: path)
+                ?? "the topics cannot be read: \(failureText(error))"
             if thread.shouldRun { log.record(.stalled(problem)) }
         }
     }

@@ -41,7 +41,7 @@ struct FitStatus {
                     ("reason", reason ?? "no fit for these rules has been published"),
                     (
                         "remedy",
-                        "rfmd-fit.timer creates a fit once there is enough data; run 'rfmd fit --apply' to try now, or 'rfmd import --send --fit' to fit the model to an export"
+                        "the nightly refit creates a fit once there is enough data; run 'rfmd fit --apply' to try now, or 'rfmd import --send --fit' to fit the model to an export"
                     ),
                 ])
         }

@@ -83,7 +83,9 @@ package final class HealthEndpoints: Sendable {
             .init("recovered", otherPhases.isEmpty ? nil : otherPhases.joined(separator: ", ")),
         ]
         let catchingUp = workers.flatMap(\.shards).count(where: \.isCatchingUp)
-        if catchingUp > 0 { checks.append(.init("restore", "\(catchingUp.counted("shard")) catching up")) }
+        if catchingUp > 0 {
+            checks.append(.init("restore", isEmbedded ? "catching up" : "\(catchingUp.counted("shard")) catching up"))
+        }
         if let intake = service.intake?.status {
             let isRunning = intake.phase == .running
             checks.append(.init("intake", isRunning ? intake.intake?.problem : intake.phase.rawValue))

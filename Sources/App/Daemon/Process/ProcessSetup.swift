@@ -5,7 +5,7 @@ import Model
 
 package enum ProcessSetup {
     /// Whether systemd started this process.
-    static var isSystemdService: Bool {
+    package static var isSystemdService: Bool {
         getenv("NOTIFY_SOCKET") != nil || getenv("SYSTEMD_EXEC_PID").map { atoi($0) == getpid() } ?? false
     }
 

@@ -179,6 +179,6 @@ package final class ReceiverProcess {
     }
 
     private func logUnconfirmed(_ reason: String) {
-        logger.log(.error, .receiverUnavailable, "Kafka did not confirm a webhook", [("reason", reason)], id: reason)
+        logger.log(.error, .receiverUnavailable, "a webhook could not be stored", [("reason", reason)], id: reason)
     }
 }

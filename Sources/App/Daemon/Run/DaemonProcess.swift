@@ -268,8 +268,11 @@ package final class DaemonProcess {
             if TrustedClock.monotonic() >= nextNotifyAt {
                 nextNotifyAt = TrustedClock.monotonic() + notifyIntervalMilliseconds
                 if isAlive { notifier.watchdog() }
-                notifier.status(StatusLine.text(service.workers.map(\.status), intake: service.intake?.status))
-                let fits = service.fitStatus
+                let (workers, isEmbedded) = (service.workers.map(\.status), configuration.settings.data != nil)
+                notifier.status(StatusLine.text(workers, intake: service.intake?.status, isEmbedded: isEmbedded))
+                // A new shop cannot have a fit before it has customers, and an import brings both.
+                let isNewShop = isEmbedded && workers.allSatisfy { $0.shards.allSatisfy { $0.customers == 0 } }
+                let fits = service.fitStatus.flatMap { isNewShop && $0.inForce == nil ? nil : $0 }
                 fits?.log(after: loggedFits, to: logger)
                 loggedFits = fits
                 let edits = service.editStatus

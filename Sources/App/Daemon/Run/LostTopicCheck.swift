@@ -47,8 +47,12 @@ struct LostTopicCheck: Sendable {
         if SnapshotFolders(configuration.settings).current != nil, try isEmpty(outputs.versions),
             try !hasJournal()
         {
+            let cause =
+                client.isEmbedded
+                ? "so the log is lost, unless 'data' or outputs.topics is wrong"
+                : "so the cluster is lost, unless kafka.bootstrap or outputs.topics is wrong"
             return "there is no journal, but snapshots: \(client.address) has no record in '\(outputs.journal)' or "
-                + "'\(outputs.versions)', so the cluster is lost, unless kafka.bootstrap or outputs.topics is wrong"
+                + "'\(outputs.versions)', \(cause)"
         }
         if BackupFolder(configuration.settings).onlyState != nil, try !hasJournal() {
             return "there is no journal and no snapshot, but a backup"

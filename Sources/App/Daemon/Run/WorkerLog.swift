@@ -2,6 +2,7 @@
 // processes a set of shards, and each shard holds one partition's customer state. A shard is recovered by replaying its
 // journal of committed batches, starting from memory, a snapshot or its genesis (the initial empty state).
 import Codec
+import LocalLog
 import Model
 import Telemetry
 import Worker
@@ -100,8 +101,10 @@ struct WorkerLog: WorkerObserver {
                 .brokersUnreachable, "no broker can be reached: waiting", [workerField, ("problem", problem)])
         case .connection(nil): logger.notice(.brokersReconnected, "brokers can be reached again", [workerField])
         case .reset(let reason, let delay):
-            logger.warning(
-                .workerRestarting, "restarting the worker from its last commit",
+            // The embedded log has one daemon, so only a command can fence its intake. An import does so on purpose.
+            let isFault = worker >= 0 || !reason.hasPrefix(LocalLog.takeoverReason)
+            logger.log(
+                isFault ? .warning : .debug, .workerRestarting, "restarting the worker from its last commit",
                 [workerField, ("reason", reason), ("in_ms", String(delay))])
         case .rejected(let reasons):
             let counts = reasons.map { ($0.key.name, String($0.value)) }.sorted { $0.0 < $1.0 }
@@ -120,7 +123,7 @@ struct WorkerLog: WorkerObserver {
         case .limitReached(let reason, let shards):
             logger.log(
                 .error, .stateLimitReached,
-                "state limit reached: records that would grow these shards go to the dead-letter topic",
+                "state limit reached: records that would grow the state go to the dead-letter topic",
                 [
                     workerField, ("limit", reason.name), ("shards", shards.map { String($0) }.joined(separator: ",")),
                     ("meaning", reason.message),
@@ -166,7 +169,7 @@ struct WorkerLog: WorkerObserver {
         case .mergesStalled(let count, let milliseconds):
             logger.log(
                 .warning, .mergesStalled,
-                "merges are waiting for a shard, and no events are emitted for their customers in the meantime",
+                "merges are stalled, and no events are emitted for their customers in the meantime",
                 [("merges", String(count)), ("seconds", String(milliseconds / 1_000))], id: "merges")
         case .linkStopped(let partition, let offset):
             logger.log(

@@ -56,6 +56,7 @@ final class HostedService: Sendable {
     }
 
     private func end(with code: Int32) {
+        logger.flush()
         let (unanswered, status) = state.withLock { state in
             state.phase = code == ExitCode.success ? .off : .failed(reason: state.status)
             if code != ExitCode.success {

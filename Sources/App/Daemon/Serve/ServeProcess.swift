@@ -1,5 +1,6 @@
 // `rfmd serve` runs the daemon, the cockpit, the sender and the receiver in one process, and their nightly jobs. The main
 // thread only supervises: it owns the signals, reports to the service manager, and restarts a service that has failed.
+import Cockpit
 import Config
 import HTTPServer
 import Model
@@ -12,13 +13,15 @@ package final class ServeProcess {
     /// The parts of a start that belong to the command line.
     package struct Hooks: Sendable {
         package var findRepair: @Sendable (Configuration) -> RepairSearch.Finder
+        package var pageCommands: @Sendable (Configuration) -> ServerCommands
         /// Runs once, on its own thread, when every service is ready or has failed. It gets the reasons of the latter.
         package var afterStart: @Sendable (_ failures: [String: String]) -> Void
 
         package init(
             findRepair: @escaping @Sendable (Configuration) -> RepairSearch.Finder,
+            pageCommands: @escaping @Sendable (Configuration) -> ServerCommands,
             afterStart: @escaping @Sendable ([String: String]) -> Void
-        ) { (self.findRepair, self.afterStart) = (findRepair, afterStart) }
+        ) { (self.findRepair, self.pageCommands, self.afterStart) = (findRepair, pageCommands, afterStart) }
     }
 
     private let path: String
@@ -41,10 +44,11 @@ package final class ServeProcess {
 
     package init(_ configuration: Configuration, from path: String, allowsRebuild: Bool, _ hooks: Hooks) {
         (self.configuration, self.path, self.allowsRebuild, self.hooks) = (configuration, path, allowsRebuild, hooks)
-        let logger = Logger(demoting: configuration.settings.data == nil ? [] : LogCode.clusterRoutine)
+        let routine = configuration.settings.data == nil ? [] : LogCode.clusterRoutine
+        let (logger, quietLogger) = (Logger(demoting: routine), Logger(demoting: routine.union(LogCode.saidByDaemon)))
         host = ProcessHost(logger)
-        (daemon, cockpit) = (HostedService("daemon", logger), HostedService("cockpit", logger))
-        (sender, receiver) = (HostedService("sender", logger), HostedService("receiver", logger))
+        (daemon, cockpit) = (HostedService("daemon", logger), HostedService("cockpit", quietLogger))
+        (sender, receiver) = (HostedService("sender", quietLogger), HostedService("receiver", quietLogger))
         jobs = NightlyJobs(configPath: path, logger)
     }
 
@@ -82,7 +86,9 @@ package final class ServeProcess {
         }
         startDaemonIfDue()
         if daemon.phase == .starting && TrustedClock.monotonic() - startedAt < Self.headStartMilliseconds { return }
-        startIfDue(cockpit) { [path] in CockpitProcess($0, on: $1).run(configPath: path, printLink: nil) }
+        startIfDue(cockpit) { [path, hooks] in
+            CockpitProcess($0, on: $1).run(configPath: path, commands: hooks.pageCommands($0), printLink: nil)
+        }
         startIfDue(sender) { [path] in SenderProcess(configPath: path, on: $1).run($0) }
     }
 
@@ -217,6 +223,12 @@ extension LogCode {
     /// What a daemon reports about its place in a cluster. With one process on the embedded log, nothing of it is news.
     fileprivate static let clusterRoutine: Set<LogCode> = [
         .shardsAssigned, .shardRecovered, .shardCaughtUp, .intakeStarted, .stateUnbounded, .followerStarted,
-        .rulesVersionActivated,
+        .rulesVersionActivated, .restoreCaughtUp,
+    ]
+
+    /// The daemon reports a start, a reload and a stop for the whole process. The other services only say where they
+    /// listen, and an idle sender is normal.
+    fileprivate static let saidByDaemon: Set<LogCode> = [
+        .cockpitStarting, .senderStarting, .noDestinations, .configReloaded, .stopped,
     ]
 }

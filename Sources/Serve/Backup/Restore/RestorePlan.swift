@@ -81,7 +81,7 @@ package struct RestorePlan {
         let larger = options.ownTopics.map(\.topic).filter { counts[$0] ?? 0 > partitions }
         try require(
             larger.allSatisfy(recreatedTopics.contains),
-            "Kafka cannot reduce \(larger.joined(separator: ", ")) to \(partitions.counted("partition")): give them new names in "
+            "rfmd cannot reduce \(larger.joined(separator: ", ")) to \(partitions.counted("partition")): give them new names in "
                 + "outputs.topics, and delete the old topics only after the restore")
         var owners: [String] = []
         for partition in try cluster.partitions(of: topics.journal).prefix(1) {

@@ -30,6 +30,8 @@ extension Cockpit {
             json.bool("history", history != nil)
             json.bool("segments", options.segments != nil)
             options.source.write(to: json)
+            if options.isEmbedded { json.bool("embedded", true) }
+            options.commands?.write(to: json)
         }
     }
 

@@ -69,6 +69,6 @@ extension QueryMetadata {
     /// Throws if a shard is unavailable or lagging, because that shard may not have applied the latest opt-outs.
     func requireCurrentConsents() throws(Problem) {
         if respondingShards == shardCount && staleShards.isEmpty { return }
-        throw Problem(503, "the customers are not up to date", "a shard is unavailable or catching up: try again")
+        throw Problem(503, "the customers are not up to date", "some are unavailable or catching up: try again")
     }
 }

@@ -90,7 +90,8 @@ extension Cockpit {
 }
 
 extension Problem {
-    static let incompleteExport = Problem(503, "the export would be incomplete", "a shard is unavailable: try again")
+    static let incompleteExport = Problem(
+        503, "the export would be incomplete", "some customers are unavailable: try again")
 
     static func temporaryFile(_ failure: DatabaseFailure) -> Problem {
         Problem(503, "the export cannot be stored", failure.temporaryFileText)

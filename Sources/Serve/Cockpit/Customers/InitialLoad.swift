@@ -78,9 +78,9 @@ struct InitialLoad {
             }
             guard let lagging else { return }
             if isDisconnected() || clock.elapsed() >= deadline {
+                let shard = journal.count > 1 ? "shard \(lagging.index): " : ""
                 throw Problem(
-                    503, "not all shards have caught up yet",
-                    "shard \(lagging.index): \(lagging.problem ?? "it is behind the daemon")")
+                    503, "the cockpit has not caught up yet", shard + (lagging.problem ?? "it is behind the daemon"))
             }
             clock.sleep(InitialLoad.pollInterval)
         }

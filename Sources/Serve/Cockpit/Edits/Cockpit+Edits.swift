@@ -22,7 +22,7 @@ extension Cockpit {
             throw Problem(409, "editing is turned off", "set 'cockpit.editing: true', and restart rfmd's services")
         }
         guard let published = editor.published else {
-            throw Problem(503, "the edits have not been read from Kafka yet", shards.problem)
+            throw Problem(503, "the edits have not been read yet", shards.problem)
         }
         return EditState(editor, published)
     }
@@ -77,7 +77,7 @@ extension Cockpit {
             do {
                 if try state.editor.publish(plan.revision, after: plan.newFit) { return plan.revision.number }
             } catch {
-                throw Problem(503, "Kafka has not confirmed the change", "\(error.text); it may still take effect")
+                throw Problem(503, "the change is not confirmed yet", "\(error.text); it may still take effect")
             }
         }
         throw Problem(503, "too many changes are being made at once", "try again")

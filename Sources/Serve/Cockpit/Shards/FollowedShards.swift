@@ -168,11 +168,16 @@ extension FollowedShards {
     package var statusLine: String {
         if let problem, status.isEmpty { return problem }
         let shards = status.flatMap(\.shards)
-        let available = shards.filter { $0.problem == nil }
+        return "following \(shards.count { $0.problem == nil }) of \(shards.count.counted("shard")), \(progressLine)"
+    }
+
+    /// How far loading has come, for a person who waits for it.
+    package var progressLine: String {
+        if let problem, status.isEmpty { return problem }
+        let available = status.flatMap(\.shards).filter { $0.problem == nil }
         let customers = available.reduce(0) { $0 + $1.customers }
         let lagSeconds = (available.compactMap(\.lagMilliseconds).max() ?? 0) / 1_000
-        let line =
-            "following \(available.count) of \(shards.count.counted("shard")), \(customers.counted("customer")), \(lagSeconds) s behind"
+        let line = "\(customers.counted("customer")), \(lagSeconds) s behind"
         return line + (problem.map { ": \($0)" } ?? "")
     }
 }

@@ -60,7 +60,7 @@ package final class RunningTable: DestinationRunner {
                 var pause = error as? Pause
                 // A restore or recount deletes the topic for a while.
                 if case TransportFailure.missing(let text) = error { pause = .failing(text) }
-                let problem = pause == nil ? "Kafka cannot be read: \(failureText(error))" : nil
+                let problem = pause == nil ? "the topics cannot be read: \(failureText(error))" : nil
                 state.withLock { ($0.pause, $0.readingProblem, $0.lag) = (pause, problem, nil) }
                 if thread.shouldRun { report(pause.map { .paused($0) } ?? .stalled(problem ?? "")) }
             }

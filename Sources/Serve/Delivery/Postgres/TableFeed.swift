@@ -79,7 +79,9 @@ final class TableFeed {
 
     /// Describes the topic by its log start offsets, which change with the partition count and when records are deleted.
     private static func source(_ ranges: FeedPorts.Ranges, of topic: String) throws(TransportFailure) -> String {
-        if ranges.isEmpty { throw .missing("\(topic) is not visible: start the daemon, or check this user's ACLs") }
+        if ranges.isEmpty {
+            throw .missing("\(topic) is not visible: start the daemon, or check that this user may read it")
+        }
         return "\(topic) \(ranges.sorted { $0.key.partition < $1.key.partition }.map(\.value.first))"
     }
 

@@ -1,0 +1,119 @@
+// Uses `rfmd serve` on the embedded log as a shop does, and checks that nothing speaks of Kafka or of its services.
+import Foundation
+import TestSupport
+import Testing
+
+@testable import Commands
+
+@Suite struct EverydayWordsTests {
+    private let folder: TemporaryFolder
+    private let export: String
+    private var config: String { folder.url("rfmd.yaml").path }
+    private var log: String { (try? String(contentsOf: folder.url("log"), encoding: .utf8)) ?? "" }
+
+    init() throws {
+        folder = try TemporaryFolder()
+        // A fit needs this many customers.
+        let rows = (1...900).map { "o\($0),c\($0 % 400),2020-0\($0 % 9 + 1)-15,\($0).50\n" }
+        export = try folder.write("order_id,customer_id,date,total\n" + rows.joined(), to: "orders.csv")
+    }
+
+    private func expectPlain(_ text: String, sourceLocation: SourceLocation = #_sourceLocation) {
+        let foreign =
+            /(?i)kafka|broker|shard|\bacls?\b|\.timer|rfmd run|rfmd cockpit --|rfmd-(cockpit|deliver|backup)\b/
+        let found = text.matches(of: foreign).map(\.0)
+        #expect(found.isEmpty, "\(text)", sourceLocation: sourceLocation)
+    }
+
+    /// Runs a command on the shop, and returns all that it prints.
+    @discardableResult
+    private func rfmd(_ words: String..., status: Int32 = 0) throws -> String {
+        let result = try Command.run(try Repository.binary(), words + ["--config", config])
+        let text = result.outputText + result.errorText
+        #expect(result.status == status, "\(words): \(text)")
+        expectPlain(text)
+        return text
+    }
+
+    private func writeConfiguration() throws {
+        let setup = ShopSetup(
+            currency: "EUR", zone: "UTC", stem: folder.url("rfmd").path, firstPort: try StatusCommandTests.freePort())
+        // Only the daemon's port must be known.
+        var text = setup.text
+        for offset in 1...4 { text.replace(":\(setup.firstPort + offset)\"", with: ":0\"") }
+        _ = try folder.write(text, to: "rfmd.yaml")
+    }
+
+    private func serve(_ operands: String...) throws -> BackgroundProcess {
+        _ = try folder.write("", to: "log")
+        let process = try BackgroundProcess(
+            try Repository.binary(), ["serve", "--config", config] + operands, environment: [:], log: folder.url("log"))
+        try wait(for: "the welcome", context: log) { log.contains("For a link to the cockpit") }
+        return process
+    }
+
+    private func stop(_ process: BackgroundProcess) throws {
+        process.signal(SIGTERM)
+        _ = try process.waitForExit { log }
+        expectPlain(log)
+    }
+
+    @Test func aShopsCommandsAndItsLogSpeakOnlyOfWhatItHas() throws {
+        try writeConfiguration()
+        #expect(try rfmd("validate").contains(" serve --config "))
+        let process = try serve(export)
+        try wait(for: "the customers", context: log) { try rfmd("status").contains(#/\ncustomers +400, /#) }
+        #expect(try rfmd("status").contains(/\nlog +[\d.]+ [KM]iB, [\d.]+ [MGT]iB free on its disk\n/))
+        #expect(try rfmd("import", export, "--send").contains(" cockpit link --config "))
+        for command in ["validate", "backup", "reload", "edits", "resume"] { try rfmd(command) }
+        try rfmd("dlq", "list")
+        try rfmd("deliver", "status")
+        try rfmd("fit", "--list")
+        try rfmd("erase", "c7", "--yes")
+        try rfmd("restore", "--dry-run")
+        #expect(try rfmd("restore", "--yes", status: 1).contains("stop rfmd"))
+        try stop(process)
+        #expect(!log.contains(#/ (WARN|ERROR) /#), "\(log)")
+        for code in ["starting", "config_reloaded", "stopped"] {
+            #expect(log.components(separatedBy: "code=").count { $0.prefix { !$0.isWhitespace }.hasSuffix(code) } == 1)
+        }
+
+        #expect(try rfmd("status", status: 1).contains("rfmd serve"))
+        #expect(try rfmd("cockpit", "link", status: 1).contains("rfmd serve"))
+        #expect(try rfmd("reload", status: 1).contains(" serve --config "))
+        #expect(try rfmd("recount", "--keep-orders", "--accept-loss").contains(" serve --config "))
+        #expect(try rfmd("restore", "--yes", "--accept-loss").contains(" serve --config "))
+    }
+
+    @Test func theStatusNamesAServiceThatIsNotRunning() throws {
+        try writeConfiguration()
+        // A file is in the way of the sender's folder.
+        try FileManager.default.createDirectory(at: folder.url("rfmd-data"), withIntermediateDirectories: false)
+        _ = try folder.write("", to: "rfmd-data/deliver")
+        let process = try serve()
+        let status = try rfmd("status")
+        #expect(status.contains("\nnot ready: the sender is not running: ") && status.contains(" reload --config "))
+        try stop(process)
+    }
+
+    @Test func theRepairOfALostLogStopsServeAndRestores() throws {
+        try writeConfiguration()
+        try stop(try serve(export))
+        for suffix in ["", "-wal", "-shm"] { unlink(folder.url("rfmd-data/log.db\(suffix)").path) }
+        let process = try serve()
+        let status = try rfmd("status", status: 1)
+        #expect(status.contains("the daemon is not running: there is no journal"), "\(status)")
+        #expect(
+            status.contains(#/rfmd restore .*--config /#) && status.contains("First stop 'rfmd serve'."), "\(status)")
+        try stop(process)
+    }
+
+    @Test func exploreLeadsToServe() throws {
+        let arguments = ["explore", export, "--currency", "EUR", "--zone", "UTC", "--listen", "127.0.0.1:0"]
+        let process = try BackgroundProcess(
+            try Repository.binary(), arguments, environment: [:], log: folder.url("log"))
+        try wait(for: "the next step", context: log) { log.contains(/Next: .*\n.*\n/) }
+        #expect(log.contains(" serve \(export) --") && log.contains("--currency EUR"), "\(log)")
+        try stop(process)
+    }
+}
