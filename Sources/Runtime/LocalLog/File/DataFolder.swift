@@ -27,6 +27,7 @@ struct DataFolder: Sendable {
             guard mkdir(folder, end == path.endIndex ? 0o700 : 0o755) == 0 || errno == EEXIST,
                 FileReplacement.syncFolder("\(folder)/..")
             else { throw unusable(String(cString: strerror(errno))) }
+            FileOwner.handOver(folder, in: "\(folder)/..")
         }
         try requireLocalFileSystem()
     }
