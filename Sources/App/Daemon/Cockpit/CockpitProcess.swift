@@ -54,7 +54,7 @@ package struct CockpitProcess {
         let linkDueAt = TrustedClock.monotonic() + 5_000
         var nextNotifyAt: Int64 = 0
         var watcher = ConfigurationWatcher(configPath)
-        while !host.wait(milliseconds: 200) {
+        while !host.wait(milliseconds: service.hasLoadedState ? restMilliseconds : 200) {
             service.poll()
             if shouldPrintLink, service.hasLoadedState || TrustedClock.monotonic() >= linkDueAt, let link = service.link
             {

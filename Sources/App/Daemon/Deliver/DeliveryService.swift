@@ -218,6 +218,9 @@ package final class DeliveryService: Sendable {
         }
     }
 
+    /// Whether no destination waits to be started or replaced.
+    var isSettled: Bool { slots.withLock { $0.allSatisfy { $0.running != nil && !$0.isStopping } } }
+
     /// Whether every destination with an open queue has stored its starting offsets.
     var hasStartingOffsets: Bool {
         slots.withLock { $0 }.allSatisfy {

@@ -59,7 +59,7 @@ package final class SenderProcess {
     private func serve(_ service: DeliveryService, at address: String) {
         let startup = StartupNotifier(notifier)
         var (isReady, nextNotifyAt) = (false, Int64(0))
-        while !host.wait(milliseconds: 100) {
+        while !host.wait(milliseconds: isReady && service.isSettled ? restMilliseconds : 100) {
             service.poll()
             let now = TrustedClock.monotonic()
             if !isReady {

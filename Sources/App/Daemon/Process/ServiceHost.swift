@@ -3,6 +3,9 @@
 import Glibc
 import Telemetry
 
+/// How long a service's loop waits while nothing is changing. Each wake-up adds to what an idle process costs.
+let restMilliseconds = 500
+
 /// Only the service's own thread may use its host.
 package protocol ServiceHost: AnyObject {
     var logger: Logger { get }

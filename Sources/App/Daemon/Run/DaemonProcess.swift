@@ -246,7 +246,8 @@ package final class DaemonProcess {
         var loggedEdits: EditStatus?
         var wasPaused = false
         while true {
-            if host.wait(milliseconds: 200) {
+            let isResting = hasWorked && !isStopping && !reload.isUnderWay
+            if host.wait(milliseconds: isResting ? min(restMilliseconds, Int(notifyIntervalMilliseconds)) : 200) {
                 if stopRequested {
                     logger.warning(.stopForced, DaemonProcess.forcedStopMessage)
                     return ExitCode.failure

@@ -51,6 +51,8 @@ final class Reload {
         (self.logger, self.notifier, self.startup) = (logger, notifier, startup)
     }
 
+    var isUnderWay: Bool { attempt != nil }
+
     func attach(_ service: Service, _ health: HealthEndpoints) { target = (service, health) }
 
     func request(_ request: ReloadRequest) {
