@@ -27,9 +27,8 @@ const notice = (kind, name, title, text, ...more) =>
     more,
   );
 const commands = text => h('pre', { tabindex: 0 }, text);
-const EVENT = `{"type":"purchase","event_id":"e1",
- "customer_id":"c7","amount":"123.45",
- "occurred_at":"2026-12-20T14:30:00+08:00"}`;
+const EVENT =
+  '{"type":"purchase", "event_id":"e1", "customer_id":"c7", "amount":"123.45", "occurred_at":"2026-12-20T14:30:00+08:00"}';
 export const empty = () =>
   isFiles()
     ? notice('', 'file', t('empty.files'), h('a', { class: 'text', href: href('operations') }, t('report')))
