@@ -24,6 +24,8 @@ final class LogFile: Sendable {
     private let writing: Mutex<Connection>
     /// The folder itself is the write lock.
     private let folderDescriptor: Int32
+    /// SQLite holds no lock on the write-ahead log, so closing this descriptor releases none.
+    private let walDescriptor: Int32
     /// Identifies the files that were opened.
     private let inodes: [ino_t?]
     private let firstDamage = Mutex<String?>(nil)
@@ -103,13 +105,14 @@ final class LogFile: Sendable {
         writing = Mutex(writer)
         inodes = Self.inodes(in: folder)
         // A writer that was killed may have left a commit unsynced, which SQLite has just recovered from the page cache.
-        // SQLite holds no lock on this file, so closing the descriptor releases none.
-        let wal = Glibc.open(folder.walPath, O_RDONLY | O_CLOEXEC)
-        fsync(wal)
-        close(wal)
+        walDescriptor = Glibc.open(folder.walPath, O_RDONLY | O_CLOEXEC)
+        fsync(walDescriptor)
     }
 
-    deinit { close(folderDescriptor) }
+    deinit {
+        close(folderDescriptor)
+        close(walDescriptor)
+    }
 
     private static func inodes(in folder: DataFolder) -> [ino_t?] {
         [folder.logPath, folder.walPath].map { path in
@@ -161,10 +164,21 @@ final class LogFile: Sendable {
                     guard Self.inodes(in: folder) == inodes else {
                         throw DatabaseFailure(text: "it was moved or deleted while rfmd ran", isCorrupt: true)
                     }
-                    return try body(writing.database)
+                    let walBytes = lseek(walDescriptor, 0, SEEK_END)
+                    let result = try body(writing.database)
+                    if lseek(walDescriptor, 0, SEEK_END) > walBytes { try requireWALHeader() }
+                    return result
                 }
             }
         }
+    }
+
+    /// If someone empties the write-ahead log to free space, SQLite goes on writing at its old position. No recovery
+    /// would find those commits.
+    private func requireWALHeader() throws(DatabaseFailure) {
+        var magic: UInt32 = 0
+        guard pread(walDescriptor, &magic, 4, 0) == 4, magic == 0 else { return }
+        throw DatabaseFailure(text: "log.db-wal was emptied while rfmd ran", isCorrupt: true)
     }
 
     private static func withWriteLock<Result, Failure>(_ descriptor: Int32, _ body: () throws(Failure) -> Result)
