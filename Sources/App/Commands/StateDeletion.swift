@@ -2,6 +2,7 @@
 import Config
 import Daemon
 import Glibc
+import LocalLog
 import Model
 import Offline
 import Settings
@@ -27,7 +28,7 @@ struct StateDeletion {
         let until = TrustedClock.monotonic() + configuration.sessionTimeoutMilliseconds + 15_000
         var hasReportedWait = false
         for group in [client, client.ofIntake] {
-            while try isInUse(group) {
+            while try isInUse(group) || (client as? LocalLog)?.isServed == true {
                 if client.isEmbedded {
                     throw .fatal("rfmd is running on \(client.address): stop it, and run this command again")
                 }

@@ -59,6 +59,9 @@ package struct LocalLog: Brokers {
 
     package func groupHasMembers() -> Bool { FileLock.isHeld("\(folder)/\(DataFolder.daemonLock)") }
 
+    /// Whether `rfmd serve` is running. If its daemon is not, that may start again at any moment.
+    package var isServed: Bool { FileLock.isHeld("\(folder)/\(DataFolder.serveLock)") }
+
     /// Creates the topics that are missing, and gives the others these settings in place of their own. A topic keeps
     /// its partition count.
     package func declare(_ topics: [TopicSpecification]) throws(TransportFailure) {
