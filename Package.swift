@@ -260,6 +260,7 @@ let package = Package(
         tests("OptionsTests", ["Options", "TestSupport"]),
         tests("TidyTests", ["Config", "Settings", "Codec", "Rules", "Model", "TestSupport"]),
         tests("OracleTests", ["TestSupport"]),
+        tests("ServeTests", ["TestSupport"]),
         tests(
             "SimulatorTests",
             [

@@ -39,7 +39,7 @@ SLOW = {
     "IntakePipeline", "IdentityCommands", "DeliverFaults", "IdentityKills", "BrokerOutages", "OrderImport", "ContactLedgerRecovery",
     "WallClockTime", "TransactionFailures", "StartupErrors", "RandomKills", "Tutorial", "Repairs",
     "RecountCommand", "RestoreCommand", "RulesChanges",
-    "DaemonTests", "CockpitTests", "OracleTests", "DemoTests", "EngineTests", "SimulatorTests",
+    "ServeTests", "DaemonTests", "CockpitTests", "OracleTests", "DemoTests", "EngineTests", "SimulatorTests",
 }
 # These run one at a time, after all others: they list everything on the broker, measure speed, or need the whole machine.
 ALONE = {"ValidateAndReplay", "EndToEndBench", "Chaos"}

@@ -1,0 +1,150 @@
+"""Starts `rfmd serve` in a folder without a configuration, as a new user does."""
+
+import contextlib
+import http.client
+import json
+import os
+import pty
+import re
+import shlex
+import signal
+import socket
+import subprocess
+import threading
+import urllib.parse
+from collections.abc import Iterator
+
+from processes import PR_SET_PDEATHSIG, PRCTL, TIMEOUT, request, wait_for
+from served_shop import RFMD, WELCOME, Shop, expect, expect_words
+
+LINK = re.compile(r"http://\S+\?\S+")
+EXPORT = """\
+order_id,customer_id,date,amount
+1001,ann,2024-03-01,12.50
+1002,bob,2024-03-02,99.00
+1003,ann,2024-04-20,7.25
+"""
+EXPORT_TOTALS = {"ann": (2, 1_975), "bob": (1, 9_900)}
+
+
+class Terminal:
+    def __init__(self, descriptor: int) -> None:
+        self.descriptor, self.bytes = descriptor, b""
+        threading.Thread(target=self.read, daemon=True).start()
+
+    def read(self) -> None:
+        with contextlib.suppress(OSError):
+            while chunk := os.read(self.descriptor, 4096):
+                self.bytes += chunk
+
+    @property
+    def text(self) -> str:
+        return self.bytes.decode(errors="replace")
+
+    def await_text(self, phrase: str) -> None:
+        try:
+            wait_for(f"{phrase!r} on the terminal", lambda: phrase in self.text)
+        except TimeoutError as error:
+            raise TimeoutError(f"{error}, which shows:\n{self.text}") from None
+
+    def answer(self, question: str, answer: str) -> None:
+        self.await_text(question)
+        os.write(self.descriptor, f"{answer}\n".encode())
+
+
+@contextlib.contextmanager
+def serving_at_terminal(shop: Shop, **environment: str) -> Iterator[Terminal]:
+    """Ends with Ctrl-C."""
+    ours, theirs = pty.openpty()
+
+    def prepare() -> None:
+        os.login_tty(theirs)
+        signal.signal(signal.SIGINT, signal.SIG_DFL)
+        PRCTL(PR_SET_PDEATHSIG, signal.SIGKILL)
+
+    process = subprocess.Popen([RFMD, "serve"], cwd=shop.folder, env=shop.environment | environment, preexec_fn=prepare)
+    os.close(theirs)
+    try:
+        yield Terminal(ours)
+        os.write(ours, b"\x03")
+        expect(process.wait(TIMEOUT), 0)
+    finally:
+        process.kill()
+
+
+def get(link: urllib.parse.ParseResult, path: str, cookie: str = "") -> tuple[http.client.HTTPResponse, bytes]:
+    with contextlib.closing(http.client.HTTPConnection(link.netloc, timeout=TIMEOUT)) as connection:
+        connection.request("GET", path, headers={"Cookie": cookie})
+        response = connection.getresponse()
+        return response, response.read()
+
+
+def answer_the_questions_and_sign_in(shop: Shop) -> None:
+    with serving_at_terminal(shop) as terminal:
+        terminal.answer("currency", "GBP")
+        terminal.answer("zone", "Europe/London")
+        terminal.await_text(WELCOME)
+        expect_words(shop.config.read_text(), 'currency: "GBP"', 'zone: "Europe/London"')
+        links = LINK.findall(terminal.text)
+        expect(len(links), 1)
+        link = urllib.parse.urlparse(links[0])
+        expect(get(link, "/v1/operations")[0].status, 401)
+        cookie = get(link, f"{link.path}?{link.query}")[0].getheader("Set-Cookie").split(";")[0]
+        expect(json.loads(get(link, "/v1/session", cookie)[1])["can_manage"], True)
+        expect(get(link, "/v1/operations", cookie)[0].status, 200)
+
+
+def import_twice(shop: Shop) -> None:
+    (shop.folder / "orders.csv").write_text(EXPORT)
+    shop.data = shop.folder / "rfmd-data"
+    for _ in range(2):
+        shop.launch("orders.csv --currency EUR --zone Europe/Berlin")
+        shop.await_log(WELCOME)
+        assert "not imported" not in shop.log and not LINK.search(shop.log)
+        # The commands in the welcome work from any folder.
+        commands = re.findall(rf"^  ({re.escape(shlex.quote(RFMD))} .*)$", shop.log.split("For a link")[1], re.M)
+        shop.wait_for("readiness", lambda commands=commands: "\nready\n" in shop.shell(commands[1]))
+        assert LINK.search(shop.shell(commands[0]))
+        shop.wait_for("the import", lambda: "ann" in shop.totals() and "bob" in shop.totals())
+        shop.wait_for("the lag", lambda: re.search(r"\nlag +0 .*\nintake +lag 0 ", shop.rfmd("status"), re.S))
+        shop.stop()
+        # Without a cockpit, the query rebuilds the state from all that was committed.
+        rows = [json.loads(line) for line in shop.rfmd("query --json").splitlines() if line.startswith("{")]
+        found = {row["customer_id"]: (row["orders_total"], round(float(row["spend_total"]) * 100)) for row in rows}
+        expect(found, EXPORT_TOTALS)
+    text = shop.config.read_text()
+    expect_words(text, 'currency: "EUR"', 'zone: "Europe/Berlin"', "identity:", "erasure:", "editing: true", "backup:")
+    assert "kafka" not in text.lower() and len(text.splitlines()) < 45
+    expect(shop.data.stat().st_mode & 0o777, 0o700)
+    expect_words(shop.rfmd("serve --currency USD", status=64), "--currency differs from money.currency")
+
+
+def test_a_new_shop_is_set_up(shop: Shop) -> None:
+    """rfmd chooses the ports of a new shop itself, so two such scenarios must not run at once."""
+    (shop.folder / "second").mkdir()
+    second = Shop(shop.folder / "second")
+    # If one of the default ports is taken, rfmd leaves all five alone. Other tests rely on that here.
+    with socket.socket() as squatter:
+        with contextlib.suppress(OSError):
+            squatter.bind(("127.0.0.1", 9473))
+        answer_the_questions_and_sign_in(shop)
+        assert ":9469" not in shop.config.read_text()
+        try:
+            import_twice(second)
+        except Exception as error:
+            raise AssertionError(f"the second shop has printed:\n{second.log}") from error
+        finally:
+            second.kill()
+
+
+def test_a_script_must_name_the_currency(shop: Shop) -> None:
+    expect_words(shop.rfmd("serve", status=64), "does not exist yet", "--currency")
+    assert not shop.config.exists()
+
+
+def test_a_unit_with_a_terminal_gets_no_link(shop: Shop) -> None:
+    shop.configure()
+    with serving_at_terminal(shop, NOTIFY_SOCKET=str(shop.folder / "notify")) as terminal:
+        terminal.await_text(WELCOME)
+        expect(request(shop.ports["daemon"], "/livez")[0], 200)
+        expect(LINK.findall(terminal.text), [])

@@ -1,0 +1,55 @@
+"""What `rfmd serve` does by itself in time. Each scenario mostly waits, for up to a minute."""
+
+import pathlib
+import time
+
+from ledger import now
+from served_shop import Shop, expect, expect_words
+
+ID, EMAIL = "person-7f3a9c51e2", "erika.mustermann@example.org"
+
+
+def test_an_overdue_backup_is_made_after_the_start(shop: Shop) -> None:
+    backups = shop.folder / "backups"
+    shop.start(backup={"folder": str(backups)})
+    shop.check()
+    shop.await_log("code=job_done job=backup")
+    (backup,) = backups.glob("*.rfmbackup")
+    shop.rfmd(f"backup --verify {backup}")
+    expect(shop.rfmd(f"query --count --state {backup}").split()[0], str(len(shop.ledger.totals())))
+
+
+def files_naming_the_person(folder: pathlib.Path) -> list[str]:
+    found = []
+    for path in folder.rglob("*"):
+        try:
+            if path.is_file() and any(word.encode() in path.read_bytes() for word in (ID, EMAIL)):
+                found.append(str(path))
+        except FileNotFoundError:
+            pass
+    return found
+
+
+def test_an_erased_person_leaves_every_file_in_time(shop: Shop) -> None:
+    shop.start(
+        erasure={"within": "1m"}, snapshots={"every": "1s"}, outputs={"profiles": True},
+        attributes={"email": "contact"})
+    shop.sell(10)
+    person = {"customer_id": ID, "occurred_at": now()}
+    expect(shop.post(person | {"type": "purchase", "event_id": "e1", "amount": "49.90"}), 200)
+    expect(shop.post(person | {"type": "profile", "event_id": "e2", "attributes": {"email": EMAIL}}), 200)
+    shop.sell(10)
+    shop.wait_for("the person's event", lambda: (ID, "first") in shop.crm.moves())
+    assert files_naming_the_person(shop.data)
+    expect_words(shop.rfmd(f"erase --verify {ID}", status=1), "shop.events")
+
+    expect(shop.post({"type": "erase", "event_id": "e3", "customer_id": ID, "occurred_at": now()}), 200)
+    # The shop is now quiet, so no new record overwrites the old ones by chance.
+    deadline = time.monotonic() + 60
+    while files := files_naming_the_person(shop.data):
+        assert time.monotonic() < deadline, f"these files still name the person: {files}"
+        time.sleep(1)
+    shop.rfmd(f"erase --verify {ID}")
+    shop.check_totals()
+    shop.stop()
+    expect(files_naming_the_person(shop.data), [])

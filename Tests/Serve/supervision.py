@@ -1,0 +1,188 @@
+"""How `rfmd serve` looks after its services: failed starts, reloads, systemd's notifications and the stop."""
+
+import json
+import re
+import signal
+import socket
+import threading
+
+from ledger import Destination
+from processes import request
+from served_shop import WELCOME, Shop, expect, expect_words
+
+
+def start_without(shop: Shop, service: str, reason: str) -> None:
+    shop.configure()
+    shop.launch()
+    shop.await_log(WELCOME)
+    expect_words(shop.log, f"The {service} is not running", reason)
+    assert re.search(rf"\[-\]{service} .*{re.escape(reason)}", shop.await_problem(reason)), shop.readiness()
+    expect(request(shop.ports["daemon"], "/livez")[0], 200)
+    status = shop.rfmd("status", status=None)
+    expect_words(status, reason)
+    assert "cannot reach" not in status, status
+
+
+def test_the_cockpit_starts_once_its_port_is_free(shop: Shop) -> None:
+    with socket.create_server(("127.0.0.1", shop.ports["cockpit"])):
+        start_without(shop, "cockpit", "Address already in use")
+        shop.sell(5)
+        shop.wait_for("the events", lambda: shop.crm.moves() == shop.ledger.moves())
+    shop.await_ready()
+    shop.check()
+
+
+def test_the_daemon_starts_once_its_port_is_free(shop: Shop) -> None:
+    # By default, what has arrived before the daemon's first start is history, and causes no events.
+    shop.configure(emit_from="earliest")
+    # Unlike a listening socket, this one refuses the connections of `rfmd status` at once.
+    with socket.socket() as squatter:
+        squatter.bind(("127.0.0.1", shop.ports["daemon"]))
+        shop.launch()
+        shop.await_log("Address already in use")
+        shop.sell(5)
+        expect_words(shop.rfmd("status", status=1), "http.listen", "Address already in use")
+    shop.await_ready()
+    shop.check()
+    assert "Address already in use" not in shop.rfmd("status")
+
+
+def test_a_recount_waits_for_a_stop_although_the_daemon_has_failed(shop: Shop) -> None:
+    """Otherwise the daemon could start again in the middle of it."""
+    shop.start()
+    shop.check()
+    shop.stop()
+    with socket.create_server(("127.0.0.1", shop.ports["daemon"])):
+        shop.launch()
+        shop.await_log("The daemon is not running")
+        expect_words(shop.rfmd("recount", status=1), f"rfmd is running on {shop.data}: stop it")
+
+
+def test_the_receiver_starts_once_its_secret_is_private(shop: Shop) -> None:
+    (shop.folder / "token").chmod(0o644)
+    start_without(shop, "receiver", str(shop.folder / "token"))
+    expect(request(shop.ports["cockpit"], "/")[0], 200)
+    (shop.folder / "token").chmod(0o600)
+    shop.rfmd("reload")
+    shop.await_ready()
+    shop.check()
+
+
+def test_the_sender_starts_once_its_secret_exists(shop: Shop) -> None:
+    (shop.folder / "key").rename(shop.folder / "elsewhere")
+    shop.settings["destinations"][0]["start"] = "earliest"
+    start_without(shop, "sender", str(shop.folder / "key"))
+    shop.check_totals()
+    (shop.folder / "elsewhere").rename(shop.folder / "key")
+    shop.rfmd("reload")
+    shop.await_ready()
+    shop.check()
+
+
+def test_webhooks_are_stored_while_the_daemon_refuses_its_state(shop: Shop) -> None:
+    shop.start()
+    shop.check()
+    shop.stop()
+    shop.settings["money"] = {"currency": "USD"}
+    start_without(shop, "daemon", "currency")
+    shop.sell(5)
+    shop.configure(money={"currency": "EUR"})
+    shop.rfmd("reload")
+    shop.await_ready()
+    shop.check()
+
+
+def test_a_reload_reaches_every_service(shop: Shop) -> None:
+    receive, destinations = shop.settings["receive"], shop.settings["destinations"]
+    shop.start(receive=receive | {"routes": []}, destinations=[])
+    expect(shop.send(), 0)
+    shop.configure(receive=receive, destinations=destinations)
+    shop.rfmd("reload")
+    shop.await_log("code=destination_begins_topic")
+    shop.check()
+
+    second, tag = Destination(), {"name": "buyer", "when": "orders_total >= 1"}
+    shop.configure(
+        receive=receive | {"routes": [shop.route | {"path": "/new"}]}, tags=[tag],
+        destinations=destinations + [shop.destination("second", second, start="earliest")])
+    shop.service.process.send_signal(signal.SIGHUP)
+    shop.wait_for("the old route to go", lambda: shop.post({}) == 404)
+    order = shop.ledger.new_order()
+    expect(shop.post(order.event, "/new"), 200)
+    shop.ledger.acknowledged.add(order)
+    shop.wait_for("the new destination", lambda: second.moves() == shop.ledger.moves())
+    socket_path = shop.data / "cockpit.socket"
+    shop.wait_for("the new tag", lambda: '"buyer"' in request(socket_path, f"/v1/customers/{order.customer}")[1])
+
+    # No service applies a file that the daemon rejects.
+    shop.configure(receive=receive, money={"currency": "USD"})
+    expect_words(shop.rfmd("reload", status=None), "currency")
+    expect(shop.post({}), 404)
+
+    shop.configure(receive=receive | {"routes": []}, money={"currency": "EUR"})
+    shop.rfmd("reload")
+    shop.wait_for("the receiver to stop", lambda: shop.post({}) == 0)
+    shop.await_ready()
+
+
+def test_systemd_hears_of_the_whole_process(shop: Shop) -> None:
+    manager, heard = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM), []
+    manager.bind(str(shop.folder / "notify"))
+
+    def listen() -> None:
+        while True:
+            heard.extend(manager.recv(8192).decode().splitlines())
+
+    def status() -> str:
+        return ([""] + [line for line in heard if line.startswith("STATUS=")])[-1]
+
+    threading.Thread(target=listen, daemon=True).start()
+    shop.environment |= {"NOTIFY_SOCKET": str(shop.folder / "notify"), "WATCHDOG_USEC": "30000000"}
+    with socket.create_server(("127.0.0.1", shop.ports["sender"])):
+        shop.configure()
+        shop.launch()
+        shop.wait_for("READY", lambda: "READY=1" in heard)
+        expect(shop.send(), 200)
+        shop.wait_for("the reason", lambda: re.search("the sender is not running: .*already in use", status()))
+    shop.wait_for("a good status", lambda: "not running" not in status() and "1 customer" in status())
+    count = heard.count("WATCHDOG=1")
+    shop.wait_for("the watchdog", lambda: heard.count("WATCHDOG=1") >= count + 2)
+    # A service that fails or starts again is not the process.
+    expect((heard.count("READY=1"), heard.count("STOPPING=1")), (1, 0))
+    shop.stop()
+    expect(heard.count("STOPPING=1"), 1)
+
+
+def test_a_stop_under_traffic_is_clean(shop: Shop) -> None:
+    shop.start()
+    with shop.traffic():
+        shop.await_acknowledgements(20)
+        shop.stop()
+    assert " WARN " not in shop.log and " ERROR " not in shop.log
+    # The main file alone holds everything, for whoever copies only that.
+    for name in "log.db-wal", "log.db-shm":
+        (shop.data / name).unlink(missing_ok=True)
+    shop.start()
+    shop.check()
+
+
+def test_commands_work_from_another_folder(shop: Shop) -> None:
+    shop.start(backup={"folder": str(shop.folder / "backups")})
+    shop.sell(5)
+    shop.check()
+    expect(shop.post({"type": "purchase", "customer_id": "nobody"}), 200)
+    shop.wait_for("the dead letter", lambda: "shop.events" in shop.rfmd("dlq list"))
+    expect(shop.rfmd("query --count").split()[0], str(len(shop.ledger.totals())))
+    expect_words(shop.rfmd("explain customer-00000"), "third")
+    expect(json.JSONDecoder().raw_decode(shop.rfmd("deliver status --json"))[0]["destinations"][0]["name"], "crm")
+    for command in "validate --connect", "backup", "cockpit token create bi", "restore --dry-run":
+        shop.rfmd(command)
+    files = sorted(path.name for path in (shop.data / "snapshots").iterdir())
+    for command in "recount", "restore --yes":
+        assert re.search(r"running.*stop", shop.rfmd(command, status=1), re.IGNORECASE)
+    expect(sorted(path.name for path in (shop.data / "snapshots").iterdir()), files)
+    shop.check()
+    shop.stop()
+    shop.rfmd("recount")
+    shop.start()
+    shop.check()

@@ -1,0 +1,22 @@
+// Runs the scenarios in Tests/Serve, which test the real `rfmd serve` on the embedded log from the outside.
+import Foundation
+import TestSupport
+import Testing
+
+@Suite struct ServeTests {
+    private func run(_ modules: String...) throws {
+        let disk = PreloadLibrary("Tests/Serve/disk.c")
+        defer { withExtendedLifetime(disk) {} }
+        let variables = ["RFMD_BINARY=\(try Repository.binary())", "RFMD_DISK_LIBRARY=\(try disk.path())"]
+        let script = Repository.root.appending(path: "Tests/Serve/scenarios.py").path
+        let run = try Command.run("env", variables + ["python3", "-B", script] + modules)
+        #expect(run.status == 0, "\(run.outputText)\(run.errorText)")
+    }
+
+    @Test func powerCutsLoseNothingAndAMissingSyncIsFound() throws { try run("power_cuts") }
+    @Test func fullDiskLosesNothingAndNeedsNoRestart() throws { try run("full_disk") }
+    @Test func damagedFileNamesARestoreThatWorks() throws { try run("damage") }
+
+    /// The schedules only wait, so the other scenarios run meanwhile.
+    @Test func serveSetsUpAndSupervisesAShop() throws { try run("schedules", "first_start", "supervision") }
+}
