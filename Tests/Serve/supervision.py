@@ -178,8 +178,8 @@ def test_commands_work_from_another_folder(shop: Shop) -> None:
     for command in "validate --connect", "backup", "cockpit token create bi", "restore --dry-run":
         shop.rfmd(command)
     files = sorted(path.name for path in (shop.data / "snapshots").iterdir())
-    for command in "recount", "restore --yes":
-        assert re.search(r"running.*stop", shop.rfmd(command, status=1), re.IGNORECASE)
+    expect_words(shop.rfmd("recount", status=1), f"rfmd is running on {shop.data}: stop it")
+    expect_words(shop.rfmd("restore --yes", status=1), "stop rfmd before a restore")
     expect(sorted(path.name for path in (shop.data / "snapshots").iterdir()), files)
     shop.check()
     shop.stop()
