@@ -118,7 +118,7 @@ import Testing
         #expect(try explorer.process.waitForExit() == 0)
         for line in [
             "\(orders.count) orders of 400 customers", "Showing 400 customers as of 2024-06-30, in EUR",
-            "rfmd import orders.csv --currency eur --config rfmd.yaml --send --fit\n",
+            "rfmd serve orders.csv --currency eur\n",
         ] { #expect(explorer.log.contains(line), "\(explorer.log)") }
         #expect(try FileManager.default.contentsOfDirectory(atPath: folder.url.path) == ["orders.csv"])
     }

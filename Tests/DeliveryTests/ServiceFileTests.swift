@@ -202,7 +202,7 @@ import Worker
     @Test func everyStoreOfTheCockpitIsOnTheListThatBackupsUse() throws {
         var opened: Set<String> = []
         for file in try Repository.files("Sources/App/Daemon/Cockpit", suffixes: [".swift"]) {
-            let paths = try Repository.text(file).matches(of: /"\\\([\w.]*folder[\w.]*\)\/([\w.]+)"/)
+            let paths = try Repository.text(file).matches(of: /"\\\([\w.]*folder[\w.]*\)\/(\w[\w.]*)"/)
             opened.formUnion(paths.map { String($0.1) })
         }
         #expect(opened.subtracting(["lock"]) == Set(ServiceFile.cockpitStores.map(\.key)))
