@@ -53,7 +53,8 @@ func tests(_ name: String, _ dependencies: [Target.Dependency]) -> Target {
 
 // Folders of test data, read by path and not compiled.
 let fixtures: [String: [String]] = [
-    "BrokerTests": ["Preload", "Support/openapi.py"], "DaemonTests": ["Preload"], "EngineTests": ["Scripts"],
+    "BrokerTests": ["Preload", "Support/openapi.py"], "DaemonTests": ["Preload"],
+    "EngineTests": ["Scripts"],
     "IntakeTests": ["Topics"], "KafkaTransportTests": ["Plugin"],
     "DeliveryTests": ["pool_server.py"],
     "ImportTests": ["Histories", "Workbooks"],
@@ -185,8 +186,8 @@ let package = Package(
             linkerSettings: [.linkedLibrary("simdjson")]),
 
         .target(name: "TestSupport", dependencies: ["Model"], path: "Tests/TestSupport", swiftSettings: strict),
-        // The contract that both the real and the simulated ports must fulfil. Ports are a worker's interfaces to Kafka
-        // and to disk.
+        // The contract that Kafka, the embedded log and the simulated ports must all fulfil. Ports are a worker's
+        // interfaces to its topics and to disk.
         .target(
             name: "PortContract", dependencies: ["Model", "Worker"], path: "Tests/PortContract", swiftSettings: strict),
         // A slow and obviously correct reference implementation of the rules.
@@ -224,6 +225,7 @@ let package = Package(
         tests("SystemdTests", ["TestSupport"]),
         tests("DemoTests", ["CRDKafka", "Demo", "TestSupport"]),
         tests("KafkaTransportTests", ["CRDKafka", "KafkaTransport", "Worker", "TestSupport"]),
+        tests("LocalLogTests", ["LocalLog", "Disk", "Model", "SQLite", "Worker", "PortContract", "TestSupport"]),
         tests("SchemaTests", ["Codec", "TestSupport"]),
         tests("RegistryTests", ["Registry", "Intake", "TestSupport"]),
         tests("RulesTests", ["Rules", "Model", "SlowRules", "TestSupport"]),

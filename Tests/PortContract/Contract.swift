@@ -1,5 +1,5 @@
-// The contract of each port, written as clauses that both the simulated and the real implementations must satisfy. A
-// port is a protocol through which a worker reaches the outside world, such as Kafka or the disk.
+// The contract of each port, written as clauses that Kafka, the embedded log and the simulator must all satisfy. A port
+// is a protocol through which a worker reaches the outside world, such as its topics or the disk.
 import Worker
 
 /// An error thrown when a clause is violated.
@@ -9,17 +9,33 @@ package struct ContractViolation: Error, CustomStringConvertible {
     package init(_ description: String) { self.description = description }
 }
 
+/// What a clause may need that the embedded log does not have.
+package enum ContractFeature: Sendable {
+    /// Records reach their partitions before their transaction ends.
+    case openTransactions
+    /// Members of a group come and go, and take partitions from each other.
+    case severalMembers
+}
+
 /// One guarantee of a port, together with the code that tests it.
 package struct Clause<Harness>: Sendable, CustomStringConvertible {
     package var guarantee: String
     package var description: String { guarantee }
+    package var needs: ContractFeature?
     package var run: @Sendable (Harness) throws -> Void
 
-    init(_ guarantee: String, _ run: @escaping @Sendable (Harness) throws -> Void) {
+    init(_ guarantee: String, needs: ContractFeature? = nil, _ run: @escaping @Sendable (Harness) throws -> Void) {
         self.guarantee = guarantee
+        self.needs = needs
         self.run = run
     }
 }
+
+/// The clauses that need only a worker's ports, which the simulator has too.
+package let workerContract = sourceContract + readerContract + sinkContract + intakeContract
+
+/// The clauses that need all of `Brokers`.
+package let clusterContract = adminContract + producerContract
 
 /// A record that a clause produces.
 package struct ContractRecord: Equatable, Sendable {
@@ -42,7 +58,7 @@ package struct ContractRecord: Equatable, Sendable {
 /// The outcome of an upstream producer's transaction.
 package enum ContractOutcome: Sendable { case committed, aborted }
 
-/// A test environment that gives one clause an empty Kafka cluster.
+/// A test environment that gives one clause empty topics.
 package protocol BrokerHarness: AnyObject {
     /// The name of the input topic, which has two partitions.
     var input: String { get }
@@ -52,6 +68,8 @@ package protocol BrokerHarness: AnyObject {
     var sizeLimited: String { get }
     /// The current time in ms, on the record sources' clock.
     var clock: Int64 { get }
+    /// Whether the marker that ends a transaction takes an offset in each of its partitions, as do aborted records.
+    var hasTransactionMarkers: Bool { get }
 
     /// Creates a consumer that joins the clause's group and subscribes to `input`.
     func source(_ instance: String) throws -> any RecordSource
@@ -59,11 +77,15 @@ package protocol BrokerHarness: AnyObject {
     func reader() throws -> any LogReader
     /// Produces records without a transaction, and returns once they are acknowledged.
     func send(_ records: [ContractRecord], to partition: TopicPartition) throws
-    /// Produces records in a transaction, and returns once the broker has them. The transaction stays open until the
-    /// returned closure is called.
+    /// Produces records in a transaction, and returns once a broker has them, if there is one. The transaction stays
+    /// open until the returned closure is called.
     func sendInOpenTransaction(_ records: [ContractRecord], to partition: TopicPartition) throws -> (ContractOutcome)
         throws -> Void
     func deleteRecords(before offset: Int64, of partition: TopicPartition) throws
+    /// Creates the intake's topics for events and for its state, and returns their names.
+    func createIntakeTopics() throws -> OutputTopics
+    /// Creates a consumer without a group that watches the intake's progress from now on.
+    func follower(watching topics: OutputTopics) throws -> any RecordSource
     /// Sleeps briefly.
     func pause()
 }
@@ -71,6 +93,12 @@ package protocol BrokerHarness: AnyObject {
 extension BrokerHarness {
     var first: TopicPartition { TopicPartition(topic: input, partition: 0) }
     var second: TopicPartition { TopicPartition(topic: input, partition: 1) }
+
+    /// The number of offsets that a transaction's marker takes in a partition.
+    var marker: Int64 { hasTransactionMarkers ? 1 : 0 }
+
+    /// The number of offsets that an aborted transaction of one record takes.
+    var abortedOffsets: Int64 { hasTransactionMarkers ? 2 : 0 }
 
     /// Polls until `condition` is true, for at most 30 seconds.
     func waitFor(_ what: String, _ condition: () throws -> Bool) throws {

@@ -1,16 +1,24 @@
 // The contract of `TransactionSink` (Sources/Runtime/Worker/Ports/Ports.swift), including how it commits group offsets.
-// Each clause tests one guarantee that both the simulated and the real implementations must provide.
+// Each clause tests one guarantee that every implementation must provide.
 import Model
 import Worker
 
 /// A transaction that a clause produces.
-struct ContractTransaction {
+package struct ContractTransaction {
     var messages: [(partition: TopicPartition, record: ContractRecord)]
-    var offsets: [(TopicPartition, Int64)] = []
+    var offsets: [(TopicPartition, Int64)]
     /// The indexes of the messages whose offsets the commit must report.
-    var tracked: [Int] = []
+    var tracked: [Int]
 
-    func commit(to sink: any TransactionSink, as membership: any Membership) throws(TransportFailure) -> CommitOutcome {
+    package init(
+        messages: [(TopicPartition, ContractRecord)], offsets: [(TopicPartition, Int64)] = [], tracked: [Int] = []
+    ) {
+        (self.messages, self.offsets, self.tracked) = (messages, offsets, tracked)
+    }
+
+    func commit(to sink: any TransactionSink, as membership: (any Membership)?) throws(TransportFailure)
+        -> CommitOutcome
+    {
         try produce(to: sink)
         return try sink.commit(InputOffsets(offsets: offsets, membership: membership))
     }
@@ -22,7 +30,7 @@ struct ContractTransaction {
 
     /// Produces each message in a separate `produce` call and then overwrites the buffer. A sink that keeps a pointer
     /// to the buffer therefore fails the clause.
-    private func produce(to sink: any TransactionSink) throws(TransportFailure) {
+    package func produce(to sink: any TransactionSink) throws(TransportFailure) {
         let buffer = ByteBuffer()
         var topics: [String] = []
         for (number, (partition, record)) in messages.enumerated() {
@@ -68,7 +76,7 @@ extension BrokerHarness {
 }
 
 /// Returns `count` pseudo-random bytes, which do not compress.
-private func incompressible(_ count: Int) -> [UInt8] {
+func incompressible(_ count: Int) -> [UInt8] {
     var state: UInt64 = 1
     return (0..<count).map { _ in
         state = state &* 6_364_136_223_846_793_005 &+ 1_442_695_040_888_963_407
@@ -76,7 +84,7 @@ private func incompressible(_ count: Int) -> [UInt8] {
     }
 }
 
-package let sinkContract: [Clause<any BrokerHarness>] = [
+let sinkContract: [Clause<any BrokerHarness>] = [
     Clause("a committed transaction is visible in full and in order, at the reported offsets") { harness in
         let (member, sink) = try harness.memberAndSink("a")
         defer { member.source.close() }
@@ -90,16 +98,14 @@ package let sinkContract: [Clause<any BrokerHarness>] = [
                 (harness.outputs[0], ContractRecord(key: [4], value: nil, timestamp: 1_700_000_000_000)),
                 (harness.outputs[1], ContractRecord(key: [], value: [])),
             ], tracked: [1, 2])
-        for iteration in 0...1 {
-            // The previous iteration left a transaction marker after its messages in each partition.
-            let before = Int64(iteration * 3)
+        // The first iteration leaves two messages in the output, one in the other topic, and a marker in both.
+        let second = 2 + harness.marker
+        for (iteration, offsets) in [[0, 1], [1 + harness.marker, second + 1]].enumerated() {
             let outcome = try transaction.commit(to: sink, as: try harness.membership(member))
-            try require(
-                outcome == .committed(offsets: [Int64(iteration * 2), before + 1]),
-                "transaction \(iteration): \(outcome)")
+            try require(outcome == .committed(offsets: offsets), "transaction \(iteration): \(outcome)")
         }
         let seen = try harness.read(harness.outputs[0])
-        try require(seen.map(\.offset) == [0, 1, 3, 4], "expected offsets 0, 1, 3 and 4, got \(seen.map(\.offset))")
+        try require(seen.map(\.offset) == [0, 1, second, second + 1], "unexpected offsets \(seen.map(\.offset))")
         try require(seen.map(\.key) == [[1], [4], [1], [4]] && seen.map(\.value) == [[2], nil, [2], nil], "\(seen)")
         try require(seen[1].timestamp == 1_700_000_000_000, "unexpected timestamp \(seen[1].timestamp ?? -1)")
         let empty = try harness.read(harness.outputs[1])
@@ -120,7 +126,7 @@ package let sinkContract: [Clause<any BrokerHarness>] = [
         let committed = try member.source.committedOffsets([harness.first, harness.second])
         try require(committed == [harness.first: 7], "expected committed offset 7, got \(committed)")
     },
-    Clause("an aborted transaction reaches the broker but is invisible, and the producer stays usable") { harness in
+    Clause("an aborted transaction is invisible, and the producer stays usable") { harness in
         let (member, sink) = try harness.memberAndSink("a")
         defer { member.source.close() }
         defer { sink.close() }
@@ -133,16 +139,18 @@ package let sinkContract: [Clause<any BrokerHarness>] = [
             offsets: [(harness.first, 7)], tracked: [0])
         try transaction.abort(on: sink, as: try harness.membership(member))
         let outcome = try transaction.commit(to: sink, as: try harness.membership(member))
-        // Offsets 0 and 1 hold the aborted message and its marker.
-        try require(outcome == .committed(offsets: [2]), "expected a commit at offset 2, got \(outcome)")
-        try require(try harness.read(harness.outputs[0]).map(\.offset) == [2], "an aborted message is visible")
+        // This offset shows that the aborted message and its marker have reached the broker, if there is one.
+        let offset = harness.abortedOffsets
+        try require(outcome == .committed(offsets: [offset]), "expected a commit at offset \(offset), got \(outcome)")
+        try require(try harness.read(harness.outputs[0]).map(\.offset) == [offset], "an aborted message is visible")
         try transaction.abort(on: sink, as: try harness.membership(member))
         try harness.waitFor("the abort marker") { try reader.openTransactions(in: harness.outputs).isEmpty }
         try require(try harness.read(harness.outputs[1]).count == 1, "an aborted message is visible")
         let committed = try member.source.committedOffsets([harness.first])
         try require(committed == [harness.first: 7], "expected committed offset 7, got \(committed)")
     },
-    Clause("offsets from an earlier generation are rejected, which fails their transaction") { harness in
+    Clause("offsets from an earlier generation are rejected, which fails their transaction", needs: .severalMembers) {
+        harness in
         let (member, sink) = try harness.memberAndSink("a")
         defer { member.source.close() }
         defer { sink.close() }

@@ -1,5 +1,5 @@
 // The contracts of `RecordSource` and `LogReader` (Sources/Runtime/Worker/Ports/Ports.swift). Each clause tests one
-// guarantee that both the simulated and the real implementations must provide.
+// guarantee that every implementation must provide.
 import Worker
 
 /// A copy of a consumed record. The copy owns its bytes.
@@ -111,8 +111,8 @@ extension BrokerHarness {
     }
 }
 
-package let sourceContract: [Clause<any BrokerHarness>] = [
-    Clause("a partition is reported as open while it has an open transaction") { harness in
+let sourceContract: [Clause<any BrokerHarness>] = [
+    Clause("a partition is reported as open while it has an open transaction", needs: .openTransactions) { harness in
         let reader = try harness.reader()
         defer { reader.close() }
         let partitions = [harness.first, harness.second]
@@ -168,11 +168,13 @@ package let sourceContract: [Clause<any BrokerHarness>] = [
         try member.awaitAssignment(of: 2)
         try member.source.assign([harness.first: 0, harness.second: 0])
         let end = try harness.range(of: harness.first).end
-        try require(end == 5, "expected end offset 5 after three records and two markers, got \(end)")
+        let expected = 2 + harness.abortedOffsets + harness.marker
+        try require(end == expected, "expected end offset \(expected), got \(end)")
         let read = try member.read(harness.first, to: end)
         try require(read.map(\.text) == ["plain", "yes"], "expected the committed records, got \(read.map(\.text))")
     },
-    Clause("an open transaction holds back the end offset, but not the high watermark") { harness in
+    Clause("an open transaction holds back the end offset, but not the high watermark", needs: .openTransactions) {
+        harness in
         try harness.send([ContractRecord("a")], to: harness.first)
         let end = try harness.sendInOpenTransaction([ContractRecord("b")], to: harness.first)
         try harness.send([ContractRecord("c")], to: harness.first)
@@ -257,7 +259,7 @@ package let sourceContract: [Clause<any BrokerHarness>] = [
         member.source.wait(timeout: 20_000)
         try require(harness.clock - before < 10_000, "wake did not interrupt a wait of \(harness.clock - before) ms")
     },
-    Clause("members share the partitions, and each is notified of revocations") { harness in
+    Clause("members share the partitions, and each is notified of revocations", needs: .severalMembers) { harness in
         let one = try Member(harness, "a", acceptsAssignments: true)
         defer { one.source.close() }
         try one.awaitAssignment(of: 2)
@@ -273,7 +275,7 @@ package let sourceContract: [Clause<any BrokerHarness>] = [
             Set(one.assigned + other.assigned) == [harness.first, harness.second],
             "both members have the same partition")
     },
-    Clause("an instance is fenced when another one replaces it") { harness in
+    Clause("an instance is fenced when another one replaces it", needs: .severalMembers) { harness in
         let old = try Member(harness, "a", acceptsAssignments: true)
         defer { old.source.close() }
         try old.awaitAssignment(of: 2)
@@ -289,7 +291,7 @@ package let sourceContract: [Clause<any BrokerHarness>] = [
     },
 ]
 
-package let readerContract: [Clause<any BrokerHarness>] = [
+let readerContract: [Clause<any BrokerHarness>] = [
     Clause("a reader sees committed records only, up to the given end offset") { harness in
         try harness.send([ContractRecord("a")], to: harness.first)
         try harness.sendInOpenTransaction([ContractRecord("no")], to: harness.first)(.aborted)
@@ -298,7 +300,7 @@ package let readerContract: [Clause<any BrokerHarness>] = [
         try require(try harness.read(harness.first, from: 1).map(\.text) == ["b"], "expected only b")
         try require(try harness.read(harness.second).isEmpty, "an empty partition holds a record")
     },
-    Clause("a reader waits for open transactions below its end offset") { harness in
+    Clause("a reader waits for open transactions below its end offset", needs: .openTransactions) { harness in
         let end = try harness.sendInOpenTransaction([ContractRecord("late")], to: harness.first)
         var isOpen = true
         let read = try harness.read(harness.first) {
@@ -314,5 +316,14 @@ package let readerContract: [Clause<any BrokerHarness>] = [
             try harness.range(of: harness.first) == (2, 4),
             "expected the range (2, 4), got \(try harness.range(of: harness.first))")
         try require(try harness.read(harness.first).map(\.offset) == [2, 3], "expected offsets 2 and 3")
+    },
+    Clause("offsets continue after all records were deleted") { harness in
+        try harness.send((0..<4).map { ContractRecord("\($0)") }, to: harness.first)
+        try harness.deleteRecords(before: 4, of: harness.first)
+        // An end offset of 0 would mean that the partition was never written.
+        try require(try harness.range(of: harness.first) == (4, 4), "the range is not (4, 4)")
+        try require(try harness.read(harness.first).isEmpty, "a deleted record is visible")
+        try harness.send([ContractRecord("next")], to: harness.first)
+        try require(try harness.read(harness.first).map(\.offset) == [4], "the next record is not at offset 4")
     },
 ]

@@ -4,7 +4,7 @@ import PortContract
 import Testing
 
 @Suite struct ContractTests {
-    @Test(arguments: sourceContract + readerContract + sinkContract)
+    @Test(arguments: workerContract)
     func brokers(clause: Clause<any BrokerHarness>) throws { try SimulatedHarness.run(clause) { $0 } }
 
     @Test(arguments: storageContract)

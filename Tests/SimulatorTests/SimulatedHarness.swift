@@ -45,6 +45,7 @@ final class SimulatedHarness: BrokerHarness, StorageHarness, @unchecked Sendable
     let input = "in.a"
     let output = "rfm.tier-changes"
     let sizeLimited = World.outputs.deadLetters
+    let hasTransactionMarkers = true
     var clock: Int64 { world.scheduler.now }
 
     func source(_ instance: String) -> any RecordSource {
@@ -84,6 +85,19 @@ final class SimulatedHarness: BrokerHarness, StorageHarness, @unchecked Sendable
 
     func deleteRecords(before offset: Int64, of partition: TopicPartition) {
         world.cluster.log(partition).delete(before: offset)
+    }
+
+    func createIntakeTopics() -> OutputTopics {
+        for topic in [World.outputs.events, World.outputs.intake] { world.cluster.create(topic, partitions: 1) }
+        return World.outputs
+    }
+
+    func follower(watching topics: OutputTopics) -> any RecordSource {
+        let process = process("follower")
+        process.watermarkReader = SimulatedWatermarkReader(world, process)
+        let source = SimulatedSource(world, process, nil, instance: "follower", topics: [])
+        world.add(source)
+        return source
     }
 
     // MARK: Disk

@@ -1,48 +1,35 @@
-// Runs the contract tests for rfmd's Kafka source, sink and reader against a real broker. Each test gets its own topics
-// and consumer group.
+// Runs the contract tests for rfmd's Kafka clients against a real broker. Each test gets its own topics and consumer
+// group.
 import Foundation
 import KafkaTransport
 import PortContract
 import Worker
 
-final class KafkaHarness: BrokerHarness {
+final class KafkaHarness: ClusterHarness {
     private let cluster: TestCluster
-    private let name: String
-    private let trustedClock = TrustedClock()
+    let name = "contract-\(UUID().uuidString.prefix(6).lowercased())"
+    let hasTransactionMarkers = true
+    let trustedClock = TrustedClock()
+    var watches: [any IntakeWatch] = []
     private var producer: TestProducer?
     private var transactions = 0
 
     init(_ cluster: TestCluster) throws {
         self.cluster = cluster
-        name = "contract-\(UUID().uuidString.prefix(6).lowercased())"
-        try cluster.create([input, output], partitions: 2)
-        try cluster.create([sizeLimited], partitions: 2, configuration: [("max.message.bytes", "2000")])
+        try createTopics()
     }
 
-    var input: String { "\(name).in" }
-    var output: String { "\(name).out" }
-    var sizeLimited: String { "\(name).size-limited" }
-    var clock: Int64 { trustedClock.now() }
+    deinit { for watch in watches { watch.stop() } }
 
-    private func options(_ instance: String) -> ClientOptions {
+    func brokers(_ instance: String) -> any Brokers {
         var options = ClientOptions(bootstrap: cluster.bootstrap, group: name, instance: instance)
-        options.properties = [
-            ("session.timeout.ms", "6000"), ("heartbeat.interval.ms", "1000"), ("transaction.timeout.ms", "10000"),
-        ]
+        options.properties = DaemonFixture.Options().properties
         return options
     }
 
-    func source(_ instance: String) throws -> any RecordSource {
-        try GroupConsumer(
-            options(instance), name: "\(instance)-0", topics: [input], prefetch: PrefetchLimits(partitions: 64),
-            now: { [trustedClock] in trustedClock.now() })
+    func create(_ topics: [String], partitions: Int32, configuration: [(String, String)]) throws {
+        try cluster.create(topics, partitions: partitions, configuration: configuration)
     }
-
-    func sink(_ instance: String) throws -> any TransactionSink {
-        try TransactionalProducer(options(instance), name: "\(instance)-0", messageBytes: 1 << 20)
-    }
-
-    func reader() throws -> any LogReader { try cluster.reader() }
 
     func send(_ records: [ContractRecord], to partition: TopicPartition) throws {
         let producer = try self.producer ?? TestProducer(cluster.bootstrap)
@@ -69,11 +56,12 @@ final class KafkaHarness: BrokerHarness {
         }
     }
 
-    func deleteRecords(before offset: Int64, of partition: TopicPartition) throws {
-        let admin = try KafkaAdmin(options("admin"))
-        defer { admin.close() }
-        try admin.deleteRecords(before: [(partition, offset)])
+    func whileDaemonRuns(_ instance: String, _ body: () throws -> Void) throws {
+        let fixture = try DaemonFixture("contract-daemon", cluster: cluster, inputs: [input], createsInputs: false)
+        let daemon = try fixture.startDaemon { ($0.instance, $0.group) = (instance, name) }.awaitReady()
+        try withExtendedLifetime(fixture) {
+            try body()
+            try daemon.stop()
+        }
     }
-
-    func pause() { usleep(15_000) }
 }
