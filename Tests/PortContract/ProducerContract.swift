@@ -74,6 +74,8 @@ let producerContract: [Clause<any ClusterHarness>] = [
         let producer = try harness.brokers("a").producer(name: "a")
         try producer.send(oversized, to: partition)
         try mustFail("flushing an oversized record", { $0.text.contains("too large") }) { try producer.flush() }
+        // Otherwise a caller that tries again would take the record for stored.
+        try mustFail("flushing again", { $0.text.contains("too large") }) { try producer.flush() }
         try require(try harness.read(partition).isEmpty, "the oversized record was stored")
     },
     Clause("a confirming producer confirms each record once, and has stored them in order by then") { harness in

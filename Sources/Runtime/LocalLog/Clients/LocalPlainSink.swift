@@ -4,6 +4,8 @@ import Worker
 final class LocalPlainSink: PlainSink {
     private let file: LogFile
     private var pending = PendingRecords()
+    /// The first failure. Its records are lost, so nothing may be stored after them or reported as stored.
+    private var failure: TransportFailure?
 
     /// The size of one transaction. A webhook may have to wait for it, and must be answered within seconds.
     private static let transactionBytes = 4 << 20
@@ -24,7 +26,11 @@ final class LocalPlainSink: PlainSink {
 
     func flush() throws(TransportFailure) {
         defer { close() }
-        try file.appendInput(pending)
+        if let failure { throw failure }
+        do { try file.appendInput(pending) } catch {
+            failure = error
+            throw error
+        }
     }
 
     func close() { pending = PendingRecords() }
