@@ -13,14 +13,14 @@ struct Compaction {
     private let sweep: Sweep
     private let maxLag: Int64
     private let tombstoneRetention: Int64
+    /// Bounds the memory of one pass.
+    var maxKeys = 500_000
 
     /// A record outlives its successor by this long, in ms, or by half of `max.compaction.lag.ms`. A reader that has
     /// fixed its end offset, as a backup has, would otherwise see neither of the two.
     private static let graceMilliseconds: Int64 = 30 * 60_000
     /// Fewer new records are not worth reading the whole partition.
     private static let minNewRecords = 10_000
-    /// Bounds the memory of one pass.
-    private static let maxKeys = 500_000
 
     init(_ partition: StoredPartition, _ settings: [String: String], _ sweep: Sweep) {
         (self.partition, self.sweep) = (partition, sweep)
@@ -46,7 +46,7 @@ struct Compaction {
         var (until, keptRecords) = (dirtyFrom, 0)
         repeat {
             var latest: [Digest: Int64] = [:]
-            while until < settled && latest.count < Self.maxKeys {
+            while until < settled && latest.count < maxKeys {
                 let page = try Page(until..<settled, of: partition, in: sweep.file)
                 for record in try page.records(in: until..<settled, of: sweep.file) {
                     if let key = record.key { latest[Digest(of: key)] = record.offset }

@@ -68,7 +68,10 @@ package final class Sweeper: Sendable {
 
     /// Does everything that is due at `now`, and returns the problems. A partition that fails does not hold up the rest.
     package func sweep(at now: Int64) -> [String] {
-        let sweep = Sweep(file: file, now: now) { self.isStopping.load(ordering: .relaxed) }
+        run(Sweep(file: file, now: now) { self.isStopping.load(ordering: .relaxed) })
+    }
+
+    func run(_ sweep: Sweep) -> [String] {
         var problems: [String] = []
         func attempt(_ step: () throws -> Void) {
             do { try step() } catch is Sweep.Stopped {} catch { problems.append(failureText(error)) }
