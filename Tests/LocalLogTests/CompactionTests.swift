@@ -75,6 +75,17 @@ import Worker
         #expect(try source.take(partition, limit: 10, into: &records) == 3 && records.isEmpty)
     }
 
+    @Test func aTombstoneAfterAGapAlsoStaysForADay() throws {
+        try log.append([("a", "1")], to: partition)
+        try log.append([("b", nil)], to: partition)
+        #expect(try offsetsAfterCompaction(at: day) == [0, 1])
+        #expect(try offsetsAfterCompaction(at: 2 * day) == [0])
+        try log.append([("a", nil)], to: partition, at: 3 * day)
+        #expect(try offsetsAfterCompaction(at: 3 * day) == [0, 2])
+        #expect(try offsetsAfterCompaction(at: 4 * day) == [2])
+        #expect(try offsetsAfterCompaction(at: 5 * day) == [])
+    }
+
     /// Appends several pages of records, and returns all of them and those that compaction must keep.
     private func appendPages() throws -> (all: [Entry], kept: [Entry]) {
         let padding = String(repeating: ".", count: 10_000)

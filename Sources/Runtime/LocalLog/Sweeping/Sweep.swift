@@ -106,7 +106,8 @@ struct Sweep {
         defer { withExtendedLifetime(page) {} }
         var changes: [(id: Int64, bytes: ByteBuffer?)] = []
         var keptCount = 0
-        for batch in page.batches {
+        // After a gap, the page may end with a batch that is too young to be compacted.
+        for batch in page.batches where batch.base < compactedUntil ?? .max {
             var (kept, hasDropped) = ([RecordBatch.Entry](), false)
             try file.translatingErrors {
                 try batch.forEachEntry { if keeps(batch, $0.record) { kept.append($0) } else { hasDropped = true } }
