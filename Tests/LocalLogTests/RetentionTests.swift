@@ -81,6 +81,20 @@ import Worker
         }
     }
 
+    /// The daemon trims the journal after each snapshot, on another thread.
+    @Test func aTrimDuringASweepIsNoProblem() throws {
+        let log = try TestLog()
+        let partition = try log.create("journal", ["retention.ms": "-1"])
+        try log.append([0, 2, 4].map { (partition, numbered($0..<$0 + 2)) })
+        try log.trim(partition, before: 2)
+        try log.sweep(at: 0) {
+            #expect(throws: Never.self) { try log.trim(partition, before: 5) }
+            return false
+        }
+        try log.sweep(at: 0)
+        #expect(try log.read(partition) == [Entry(5, nil, "record 5;")] && !log.stores("record 4;"))
+    }
+
     @Test func theRecordsOfADeletedTopicAreFreed() throws {
         let log = try TestLog()
         let before = try log.create("before")

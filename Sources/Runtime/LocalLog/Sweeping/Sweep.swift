@@ -92,8 +92,13 @@ struct Sweep {
         guard let partition = try file.catalog().partitions[name], partition.first > 0 else { return }
         try deleteBatches(of: partition.id, through: partition.first - 1)
         if partition.first == partition.next { return }
-        let page = try Page(partition.first..<partition.first + 1, of: partition, in: file)
-        try rewrite(page, of: partition) { _, record in record.offset >= partition.first }
+        do {
+            let page = try Page(partition.first..<partition.first + 1, of: partition, in: file)
+            try rewrite(page, of: partition) { _, record in record.offset >= partition.first }
+        } catch let failure as TransportFailure {
+            // The daemon may have trimmed the partition again meanwhile. The next sweep then goes on from there.
+            if try file.catalog().partitions[name]?.first == partition.first { throw failure }
+        }
     }
 
     /// Removes the records of a page that `keeps` rejects. With `compactedUntil`, it also stamps the batches that keep a
