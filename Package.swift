@@ -53,7 +53,7 @@ func tests(_ name: String, _ dependencies: [Target.Dependency]) -> Target {
 
 // Folders of test data, read by path and not compiled.
 let fixtures: [String: [String]] = [
-    "BrokerTests": ["Preload", "Support/openapi.py"], "DaemonTests": ["Preload"],
+    "BrokerTests": ["Preload", "Support/log-faults.c", "Support/openapi.py"], "DaemonTests": ["Preload"],
     "EngineTests": ["Scripts"],
     "IntakeTests": ["Topics"], "KafkaTransportTests": ["Plugin"],
     "DeliveryTests": ["pool_server.py"],

@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
 """run.py BUNDLE: runs all tests of a build side by side, and ends with a table of how long each suite took (`make test`).
 
-A lane is a process that runs one suite that needs a broker, or one target's other tests. When a lane ends, the next starts.
-The suites share one broker. They wait most of their time, so there are more lanes for them, and the tests that calculate give way to them."""
+A lane is a process that runs one suite of real daemons, or one target's other tests. When a lane ends, the next starts.
+The suites share one broker, and without it only those run that can use the embedded log. They wait most of their time, so there
+are more lanes for them, and the tests that calculate give way to them."""
 import collections
 import concurrent.futures
 import contextlib
@@ -29,7 +30,8 @@ class Share(typing.NamedTuple):
     gives_way: bool = False
 
 
-BROKER = "BrokerTests.BrokerTests/"
+# The suites in these get a lane each. The first needs a broker, and the second also runs on the embedded log.
+BROKER, TRANSPORT = "BrokerTests.BrokerTests", "BrokerTests.TransportTests"
 IS_LONG = os.environ.get("RFMD_TEST_LONG") == "1"
 # The long forms put more load on the machine.
 BROKER_LANES = 3 if IS_LONG else 6
@@ -38,7 +40,7 @@ CALCULATING_LANES = 2 if IS_LONG else 3
 SLOW = {
     "IntakePipeline", "IdentityCommands", "DeliverFaults", "IdentityKills", "BrokerOutages", "OrderImport", "ContactLedgerRecovery",
     "WallClockTime", "TransactionFailures", "StartupErrors", "RandomKills", "Tutorial", "Repairs",
-    "RecountCommand", "RestoreCommand", "RulesChanges",
+    "RecountCommand", "RestoreCommand", "RulesChanges", "CrashPoints", "BrokerContract",
     "ServeTests", "DaemonTests", "CockpitTests", "OracleTests", "DemoTests", "EngineTests", "SimulatorTests",
 }
 # These run one at a time, after all others: they list everything on the broker, measure speed, or need the whole machine.
@@ -104,7 +106,7 @@ class Lane:
             return []
         return [
             Result(
-                case.get("classname", "").removeprefix("BrokerTests.BrokerTests."), float(case.get("time", "0")),
+                case.get("classname", "").removeprefix(f"{BROKER}.").removeprefix(f"{TRANSPORT}."), float(case.get("time", "0")),
                 next((child.tag for child in case if child.tag in ("failure", "skipped")), "passed"))
             for case in report.iter("testcase")]
 
@@ -134,14 +136,16 @@ def table(results: list[Result]) -> None:
 def shares(bundle: str) -> list[Share]:
     """Divides all tests of the bundle, and puts the slow shares first."""
     tests = subprocess.check_output([bundle, "--testing-library", "swift-testing", "--list-tests"], text=True).splitlines()
+    divided = [BROKER, TRANSPORT] if os.environ.get("KAFKA_HOME") else [TRANSPORT]
+    others = f"(?!({'|'.join(map(re.escape, divided))})(/|$))"
     found = set()
     for test in tests:
-        if test.startswith(BROKER) and os.environ.get("KAFKA_HOME"):
-            suite = test.split("/")[1]
-            found.add(Share(suite, f"^{re.escape(BROKER + suite)}/"))
+        parent, _, rest = test.partition("/")
+        if parent in divided:
+            suite = rest.split("/")[0]
+            found.add(Share(suite, f"^{re.escape(parent)}/{suite}/"))
         else:
             target = test.split(".")[0]
-            others = f"(?!{re.escape(BROKER[:-1])}(/|$))" if os.environ.get("KAFKA_HOME") else ""
             found.add(Share(target, f"^{others}{target}[.]", gives_way=True))
     return sorted(found, key=lambda share: (share.name not in SLOW, share.name))
 
@@ -192,12 +196,13 @@ def run_all(bundle: str, folder: pathlib.Path, queue: list[Share]) -> list[Lane]
 
         try:
             calculating = start(CALCULATING_LANES, [share for share in queue if share.gives_way])
+            waiting = [share for share in queue if not share.gives_way and share.name not in ALONE]
             if not os.environ.get("KAFKA_HOME"):
-                return list(calculating)
+                return [*start(BROKER_LANES, waiting), *calculating]
             # The shop has a broker and five processes of its own, which would starve the suites that need a broker.
             shop = ShopLane(bundle, folder, Share("shop", "")).finish()
             stack.enter_context(shared_broker(folder))
-            together = start(BROKER_LANES, [share for share in queue if not share.gives_way and share.name not in ALONE])
+            together = start(BROKER_LANES, waiting)
             return [shop, *together, *calculating, *(run(share) for share in queue if share.name in ALONE)]
         except BaseException:
             ABORTED.set()

@@ -1,11 +1,15 @@
-// Tests that need real brokers. Most of them share one broker, and each test has its own topics and consumer group.
+// Tests of real daemons. Most of them share one broker, and each test has its own topics and consumer group.
 import Foundation
 import TestSupport
 import Testing
 import Worker
 
 /// Within one process, these tests run serially. Tests/run.py runs several suites at a time on the same broker.
-@Suite(.serialized, .enabled(if: Kafka.home != nil, Comment(rawValue: Kafka.skipReason))) struct BrokerTests {}
+@Suite(.serialized, .needsKafka) struct BrokerTests {}
+
+/// These tests also run on the embedded log, and so without a broker. To move a suite here, give each of its tests
+/// either `arguments: Transport.available`, which it passes to its `DaemonFixture`, or the trait `.needsKafka`.
+@Suite(.serialized) struct TransportTests {}
 
 /// Returns a purchase record: `{"type":"purchase",…}`.
 func purchase(_ customer: String, _ event: String, _ amount: String, _ at: String, extraFields: String = "") -> String {

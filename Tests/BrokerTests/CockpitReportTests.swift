@@ -11,7 +11,7 @@ extension BrokerTests {
         final class Shop {
             let fixture: DaemonFixture
             let folder: TemporaryFolder
-            private let producer: TestProducer
+            private let producer: any RecordProducer
             private var sent: [(day: Int, json: String)] = []
             private(set) var today = -1
 

@@ -1,16 +1,17 @@
 // Tests `kill -9` at named points: between any two calls in a batch's transaction, while Kafka requests are in flight,
-// and at every step of a snapshot.
+// at every step of a commit to the embedded log, and at every step of a snapshot.
 import Foundation
 import Model
 import TestSupport
 import Testing
 import Worker
 
-extension BrokerTests {
+extension TransportTests {
     @Suite struct CrashPoints {
-        /// The crash points. The daemon passes each point up to `maxHits` times before it crashes, so that it has work
-        /// to lose.
-        private static let points: [(point: String, maxHits: Int)] = [
+        /// The daemon passes a crash point up to `maxHits` times before it crashes, so that it has work to lose.
+        private typealias Point = (point: String, maxHits: Int)
+
+        private static let kafkaPoints: [Point] = [
             ("before rd_kafka_init_transactions", 1), ("after rd_kafka_init_transactions", 1),
             ("sent InitProducerId", 1), ("sent JoinGroup", 1), ("sent SyncGroup", 1), ("sent OffsetFetch", 1),
             ("before rd_kafka_begin_transaction", 10), ("after rd_kafka_begin_transaction", 10),
@@ -20,26 +21,37 @@ extension BrokerTests {
             ("sent TxnOffsetCommit", 10), ("after rd_kafka_send_offsets_to_transaction", 10),
             ("before rd_kafka_commit_transaction", 10), ("sent EndTxn", 10),
             ("after rd_kafka_commit_transaction", 10),
+            ("before rd_kafka_DeleteRecords", 2), ("sent DeleteRecords", 2), ("after rd_kafka_DeleteRecords", 2),
+        ]
+        private static let logPoints: [Point] = [
+            ("before flock", 60), ("after flock", 60), ("before pwrite64", 400), ("after pwrite64", 400),
+            ("before fdatasync", 20), ("after fdatasync", 20),
+        ]
+        private static let snapshotPoints: [Point] = [
             ("before write", 3), ("inside write", 3), ("after write", 3), ("before fsync of a file", 3),
             ("after fsync of a file", 3), ("before rename", 3), ("after rename", 3), ("before fsync of a folder", 3),
             ("after fsync of a folder", 3), ("before unlink", 2), ("after unlink", 2),
-            ("before rd_kafka_DeleteRecords", 2), ("sent DeleteRecords", 2), ("after rd_kafka_DeleteRecords", 2),
         ]
 
-        @Test func aCrashAtAnyNamedPointChangesNothing() throws {
+        /// The short mode tests every fourth point, starting from a random one, but all of the log's own.
+        private func points(on transport: Transport, _ random: inout TestRandom) -> [Point] {
+            let (step, from) = TestMode.isLong ? (1, 0) : (4, random.nextInt(4))
+            let sampled = (transport == .kafka ? Self.kafkaPoints : []) + Self.snapshotPoints
+            return (transport == .log ? Self.logPoints : [])
+                + stride(from: from, to: sampled.count, by: step).map { sampled[$0] }
+        }
+
+        @Test(arguments: Transport.available)
+        func aCrashAtAnyNamedPointChangesNothing(on transport: Transport) throws {
             var random = TestRandom("aCrashAtAnyNamedPointChangesNothing")
-            let fixture = try DaemonFixture("points", partitions: 4)
+            let fixture = try DaemonFixture("points", on: transport, partitions: 4)
             let load = LoadGenerator(
                 EventGenerator(seed: random.seed, customers: 3_000, meanInterval: 240_000), try fixture.producer(),
                 topics: fixture.inputs, count: 400_000, perSecond: 1_000)
             let first = try fixture.startDaemon().awaitReady()
             let collector = try JournalCollector(fixture)
             try first.kill9()
-            // The short mode tests every fourth point, starting from a random one.
-            let (pointStep, from) = TestMode.isLong ? (1, 0) : (4, random.nextInt(4))
-            for (point, maxHits) in stride(from: from, to: CrashPoints.points.count, by: pointStep).map({
-                CrashPoints.points[$0]
-            }) {
+            for (point, maxHits) in points(on: transport, &random) {
                 let fault = PlannedFault(action: .kill, point: point, every: 1 + random.nextInt(maxHits))
                 let daemon = try fixture.startDaemon(fault: fault)
                 let code = try daemon.waitForExit(seconds: 60)
@@ -56,7 +68,7 @@ extension BrokerTests {
             let audit = try Auditor(fixture).run(collector)
             #expect(audit.causes[.deadline, default: 0] > 0 && audit.counts.rejected > 0, "seed \(random.seed)")
 
-            let baseline = try DaemonFixture("baseline", inputs: fixture.inputs, partitions: 4, createsInputs: false)
+            let baseline = try fixture.baseline()
             let uninterrupted = try baseline.startDaemon().awaitReady()
             try baseline.awaitDrained(uninterrupted)
             try uninterrupted.stop()
@@ -71,9 +83,10 @@ extension BrokerTests {
         }
 
         /// Swift terminates a process when an allocation fails, wherever that happens.
-        @Test func failedAllocationIsRecoveredLikeAnyCrash() throws {
+        @Test(arguments: Transport.available)
+        func failedAllocationIsRecoveredLikeAnyCrash(on transport: Transport) throws {
             var random = TestRandom("failedAllocationIsRecoveredLikeAnyCrash")
-            let fixture = try DaemonFixture("memory", partitions: 2)
+            let fixture = try DaemonFixture("memory", on: transport, partitions: 2)
             let load = LoadGenerator(
                 EventGenerator(seed: random.seed, customers: 1_000, meanInterval: 240_000), try fixture.producer(),
                 topics: fixture.inputs, count: 400_000, perSecond: 1_000)
@@ -100,7 +113,7 @@ extension BrokerTests {
 
         /// A worker is killed, or suspended for longer than its session timeout, after it has sent its offsets but
         /// before its commit completes. Its shards move to another worker, and then the failed worker rejoins.
-        @Test func shardsMoveWhenAWorkerFailsBetweenOffsetsAndCommit() throws {
+        @Test(.needsKafka) func shardsMoveWhenAWorkerFailsBetweenOffsetsAndCommit() throws {
             let fixture = try DaemonFixture("mid-commit", partitions: 4)
             let load = LoadGenerator(
                 EventGenerator(seed: 17, customers: 1_000, meanInterval: 240_000), try fixture.producer(),

@@ -10,7 +10,7 @@ import Worker
 private final class ShopFixture {
     let fixture: DaemonFixture
     let files: TemporaryFolder
-    private let producer: TestProducer
+    private let producer: any RecordProducer
     let yaml: String
 
     init(_ label: String, _ features: String, cluster: TestCluster? = nil) throws {

@@ -11,7 +11,7 @@ import TestSupport
 import Testing
 import Worker
 
-extension BrokerTests {
+extension TransportTests {
     @Suite struct IdentityKills {
         private static let identity = "identity: { max_ids: 5, ignore: [\"*.invalid\"] }"
         private static let erasure = "erasure: { within: 30d }"
@@ -30,7 +30,7 @@ extension BrokerTests {
 
         private func awaitOpenMerges(_ count: Int, _ fixture: DaemonFixture, _ daemon: DaemonProcess) throws {
             try fixture.awaitDrained(daemon, group: "\(fixture.group)-intake", inputs: fixture.inputs)
-            let reader = try fixture.cluster.reader()
+            let reader = try fixture.brokers.reader()
             defer { reader.close() }
             try wait(for: "\(count) open merges", context: String(daemon.log.suffix(4_000))) {
                 try AliasTable(IntakeStateSearch.aliases(in: fixture.outputs.intake, reader)).openMerges.count == count
@@ -92,19 +92,23 @@ extension BrokerTests {
             return (records, settings)
         }
 
-        @Test func killsLoseNoOrderAndRepeatNoMerge() throws {
+        @Test(arguments: Transport.available)
+        func killsLoseNoOrderAndRepeatNoMerge(on transport: Transport) throws {
             var random = TestRandom("killsLoseNoOrderAndRepeatNoMerge")
-            let (fixture, folder) = (try DaemonFixture("merges", ladders: ["reach"]), try TemporaryFolder())
+            let (fixture, folder) = (
+                try DaemonFixture("merges", on: transport, ladders: ["reach"]), try TemporaryFolder()
+            )
             (fixture.hasIdentity, fixture.hasErasure) = (true, true)
             let (records, settings) = try workload(random.seed, folder)
+            let sharing = fixture.sharing
             func start(_ index: Int) throws -> DaemonProcess {
-                try DaemonProcess(yaml(fixture, ["one", "two"][index], settings)).awaitReady()
+                try DaemonProcess(yaml(fixture, sharing.instances[index], settings + [sharing.setting])).awaitReady()
             }
 
             var daemons = [try start(0)]
             let (collector, producer) = (try JournalCollector(fixture), try fixture.producer())
-            daemons.append(try start(1))
-            for daemon in daemons { try daemon.awaitCurrentStatus("running; 1 shard, ") }
+            daemons += try sharing.instances.indices.dropFirst().map(start)
+            for daemon in daemons { try daemon.awaitCurrentStatus(sharing.status) }
             // The restarts turn profiles on, one daemon at a time.
             fixture.hasProfiles = true
             let perRound = records.count / 4 + 1
@@ -113,8 +117,9 @@ extension BrokerTests {
                 try producer.send(Array(records[first...].prefix(perRound)), to: fixture.inputs[0], partition: 0)
                 // This sleep picks the moment of the crash. It does not wait for anything.
                 usleep(UInt32(random.nextInt(400)) * 1_000)
-                try daemons[round % 2].kill9()
-                daemons[round % 2] = try start(round % 2)
+                let victim = round % daemons.count
+                try daemons[victim].kill9()
+                daemons[victim] = try start(victim)
             }
             try awaitSettled(fixture, daemons[0])
             try awaitProfilesOfOracle(fixture, folder)
@@ -146,8 +151,11 @@ extension BrokerTests {
         }
 
         /// A third of the records is in the backup, a third is published after it, and a third arrives in the outage.
-        @Test func killsDuringTheCatchUpAfterARestoreRepeatNothing() throws {
-            let (fixture, folder) = (try DaemonFixture("catch-up", ladders: ["reach"]), try TemporaryFolder())
+        @Test(arguments: Transport.available)
+        func killsDuringTheCatchUpAfterARestoreRepeatNothing(on transport: Transport) throws {
+            let (fixture, folder) = (
+                try DaemonFixture("catch-up", on: transport, ladders: ["reach"]), try TemporaryFolder()
+            )
             (fixture.hasIdentity, fixture.hasErasure) = (true, true)
             fixture.hasProfiles = true
             let (records, settings) = try workload(9, folder)
@@ -185,8 +193,10 @@ extension BrokerTests {
             try send(third: 2)
             try fixture.producer().send([NewRecord("stale", "{}")], to: fixture.outputs.profiles)
             try rfmd("restore", file, "--yes")
-            let kill = PlannedFault(action: .kill, point: "after rd_kafka_commit_transaction", every: 2)
-            #expect(try DaemonProcess(yaml, fault: kill).waitForExit() == -SIGKILL)
+            // On the log, starting the worker's and the intake's producers takes a commit each.
+            let (point, count) = transport == .log ? ("after fdatasync", 4) : ("after rd_kafka_commit_transaction", 2)
+            let kill = PlannedFault(action: .kill, point: point, every: count)
+            #expect(try fixture.startDaemon(yaml: yaml, fault: kill).waitForExit() == -SIGKILL)
             // A daemon whose clock has not reached the time of the restore cannot end the catch-up.
             daemon = try DaemonProcess(yaml, fault: .init(action: .shiftClock, point: "clock", milliseconds: -240_000))
             let cockpit = try DaemonProcess(yaml, subcommand: "cockpit")
@@ -245,7 +255,7 @@ extension BrokerTests {
             return (Array(customers.values), departures)
         }
 
-        @Test func aSurvivorGetsNoFalseWarningWhileTheOldShardIsDown() throws {
+        @Test(.needsKafka) func aSurvivorGetsNoFalseWarningWhileTheOldShardIsDown() throws {
             let fixture = try DaemonFixture("merge-waits")
             fixture.hasIdentity = true
             let settings = [Self.identity, "warnings: [{ name: silent, severity: low, when: \"since_order >= 10d\" }]"]
@@ -298,7 +308,7 @@ extension BrokerTests {
         /// An order moves from one customer to another, and the two are then merged. The updates have no `updated_at`.
         /// The former owner's shard has the later clock, but the removal of the order from that shard must not count as
         /// newer than the update for the new owner.
-        @Test func aMovedOrderWithoutAnUpdateTimeSurvivesAMerge() throws {
+        @Test(.needsKafka) func aMovedOrderWithoutAnUpdateTimeSurvivesAMerge() throws {
             let fixture = try DaemonFixture("merge-undated")
             fixture.hasIdentity = true
             let daemon = try DaemonProcess(yaml(fixture, "one", [Self.identity])).awaitReady()
@@ -329,7 +339,7 @@ extension BrokerTests {
         }
 
         /// An update's `returned` amount covers only the refunds made up to the time of the update.
-        @Test func anUndatedUpdateCoversOnlyEarlierRefundsEvenAfterARestart() throws {
+        @Test(.needsKafka) func anUndatedUpdateCoversOnlyEarlierRefundsEvenAfterARestart() throws {
             let fixture = try DaemonFixture("merge-undated-refund", partitions: 1)
             fixture.hasIdentity = true
             func update(returned: Int) -> String {
@@ -352,7 +362,7 @@ extension BrokerTests {
             #expect(states(audit).map { $0.hasSuffix(" 1 3000") } == [true], "\(states(audit))")
         }
 
-        @Test(arguments: KeyPartitioner.allCases)
+        @Test(.needsKafka, arguments: KeyPartitioner.allCases)
         func customersOfADirectInputKeepTheirShardsWhenIdentityIsTurnedOn(partitioner: KeyPartitioner) throws {
             let fixture = try DaemonFixture("merge-direct")
             let (producer, names) = (try fixture.producer(), (0..<24).map { "c\($0)" })
@@ -386,7 +396,7 @@ extension BrokerTests {
             #expect(refused.log.contains("add 'identity' or 'erasure' again"), "\(refused.log)")
         }
 
-        @Test func aStateInJournalFormat2CanEraseButNeedsARecountToMerge() throws {
+        @Test(.needsKafka) func aStateInJournalFormat2CanEraseButNeedsARecountToMerge() throws {
             let fixture = try DaemonFixture("merge-upgrade", partitions: 1)
             try DaemonProcess(yaml(fixture, "a", [])).awaitReady().stop()
             let stored = try fixture.read(fixture.outputs.journal).first?.value

@@ -428,7 +428,7 @@ private final class ClickSender: @unchecked Sendable {
     private var isFinished = false
     private var failure: (any Error)?
 
-    init(_ producer: TestProducer, to topic: String, count: Int, perSecond: Int) {
+    init(_ producer: any RecordProducer, to topic: String, count: Int, perSecond: Int) {
         Thread.detachNewThread { [self] in
             let startedAt = Date()
             do {

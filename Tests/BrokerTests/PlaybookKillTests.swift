@@ -1,4 +1,4 @@
-// Kills two daemons while they run playbooks (automated campaigns). A customer who enters a playbook starts a trial,
+// Kills daemons while they run playbooks (automated campaigns). A customer who enters a playbook starts a trial,
 // and is assigned either to the holdout (the control group) or to an arm (a variant). An arm emits an action, which is
 // a request to contact the customer.
 //
@@ -10,7 +10,7 @@ import TestSupport
 import Testing
 import Worker
 
-extension BrokerTests {
+extension TransportTests {
     @Suite struct PlaybookKills {
         private static let playbooks = """
             attributes: { marketing: consent }
@@ -76,33 +76,34 @@ extension BrokerTests {
 
         private func start(_ instance: String, _ fixture: DaemonFixture) throws -> DaemonProcess {
             fixture.hasPlaybooks = true
-            return try fixture.startDaemon { ($0.instance, $0.extraYAML) = (instance, PlaybookKills.playbooks) }
-                .awaitReady()
+            let settings = "\(PlaybookKills.playbooks)\n\(fixture.sharing.setting)"
+            return try fixture.startDaemon { ($0.instance, $0.extraYAML) = (instance, settings) }.awaitReady()
         }
 
-        @Test func killsLoseNoActionAndBreakNoGuarantee() throws {
+        @Test(arguments: Transport.available)
+        func killsLoseNoActionAndBreakNoGuarantee(on transport: Transport) throws {
             var random = TestRandom("killsLoseNoActionAndBreakNoGuarantee")
-            let fixture = try DaemonFixture("playbooks")
+            let fixture = try DaemonFixture("playbooks", on: transport)
             let (all, unsubscribed) = records(seed: random.seed)
-            let (names, producer) = (["one", "two"], try fixture.producer())
+            let (names, producer) = (fixture.sharing.instances, try fixture.producer())
             var daemons = [try start(names[0], fixture)]
             let collector = try JournalCollector(fixture)
-            daemons.append(try start(names[1], fixture))
-            for daemon in daemons { try daemon.awaitCurrentStatus("running; 1 shard, ") }
+            daemons += try names.dropFirst().map { try start($0, fixture) }
+            for daemon in daemons { try daemon.awaitCurrentStatus(fixture.sharing.status) }
             let perRound = all.count / 4 + 1
             for (round, first) in stride(from: 0, to: all.count, by: perRound).enumerated() {
                 for record in all[first...].prefix(perRound) { try producer.send(record, to: fixture.inputs[0]) }
                 try producer.flush()
                 // This sleep picks the moment of the crash. It does not wait for anything.
                 usleep(UInt32(random.nextInt(300)) * 1_000)
-                try daemons[round % 2].kill9()
-                daemons[round % 2] = try start(names[round % 2], fixture)
+                try daemons[round % names.count].kill9()
+                daemons[round % names.count] = try start(names[round % names.count], fixture)
             }
             try fixture.awaitDrained(daemons[0])
             for daemon in daemons { try daemon.stop() }
             _ = try Auditor(fixture).run(collector)
 
-            let baseline = try DaemonFixture("baseline", inputs: fixture.inputs, createsInputs: false)
+            let baseline = try fixture.baseline()
             let uninterrupted = try start("one", baseline)
             try baseline.awaitDrained(uninterrupted)
             try uninterrupted.stop()

@@ -6,7 +6,7 @@ import TestSupport
 import Testing
 import Worker
 
-extension BrokerTests {
+extension TransportTests {
     @Suite struct PortraitKills {
         private static let declarations = """
             attributes: { region: text, born: date, marketing: consent, email: contact }
@@ -52,10 +52,11 @@ extension BrokerTests {
             return (records, refused)
         }
 
-        @Test func killsChangeNoTagAndUndoNoOptOut() throws {
+        @Test(arguments: Transport.available)
+        func killsChangeNoTagAndUndoNoOptOut(on transport: Transport) throws {
             var random = TestRandom("killsChangeNoTagAndUndoNoOptOut")
             let configure: (inout DaemonFixture.Options) -> Void = { $0.extraYAML = PortraitKills.declarations }
-            let fixture = try DaemonFixture("portraits")
+            let fixture = try DaemonFixture("portraits", on: transport)
             fixture.hasTags = true
             let (all, refused) = records(24_000, &random)
             let producer = try fixture.producer()
@@ -83,7 +84,7 @@ extension BrokerTests {
             #expect(log.contains("from=\"snapshot of batch"))
             _ = try Auditor(fixture).run(try #require(collector))
 
-            let baseline = try DaemonFixture("baseline", inputs: fixture.inputs, createsInputs: false)
+            let baseline = try fixture.baseline()
             baseline.hasTags = true
             let uninterrupted = try baseline.startDaemon(configure).awaitReady()
             try baseline.awaitDrained(uninterrupted)

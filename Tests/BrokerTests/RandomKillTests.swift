@@ -6,7 +6,7 @@ import TestSupport
 import Testing
 import Worker
 
-extension BrokerTests {
+extension TransportTests {
     @Suite struct RandomKills {
         private static let snapshotRecoveryLog = "from=\"snapshot of batch"
         private static let maxKills = 40
@@ -40,9 +40,10 @@ extension BrokerTests {
             return (try #require(collector), log)
         }
 
-        @Test func killsUnderLoadChangeNothing() throws {
+        @Test(arguments: Transport.available)
+        func killsUnderLoadChangeNothing(on transport: Transport) throws {
             var random = TestRandom("killsUnderLoadChangeNothing")
-            let fixture = try DaemonFixture("kills", partitions: 4)
+            let fixture = try DaemonFixture("kills", on: transport, partitions: 4)
             let generator = EventGenerator(seed: random.seed, customers: 3_000, meanInterval: 120_000)
             let load = LoadGenerator(
                 generator, try fixture.producer(), topics: fixture.inputs, count: 150_000, perSecond: 2_500)
@@ -58,7 +59,7 @@ extension BrokerTests {
             #expect(audit.causes[.deadline, default: 0] > 0)
             #expect(audit.counts.rejected > 0 && audit.counts.duplicates > 0 && audit.counts.skipped > 0)
 
-            let baseline = try DaemonFixture("baseline", inputs: fixture.inputs, partitions: 4, createsInputs: false)
+            let baseline = try fixture.baseline()
             let uninterrupted = try baseline.startDaemon().awaitReady()
             try baseline.awaitDrained(uninterrupted)
             try uninterrupted.stop()
@@ -73,10 +74,12 @@ extension BrokerTests {
         }
 
         /// Uses the wall clock, two inputs, and timers that fire constantly.
-        @Test func killsWithTwoInputsAndWallClockPassTheAudit() throws {
+        @Test(arguments: Transport.available)
+        func killsWithTwoInputsAndWallClockPassTheAudit(on transport: Transport) throws {
             var random = TestRandom("killsWithTwoInputsAndWallClockPassTheAudit")
             let fixture = try DaemonFixture(
-                "wall", inputs: ["wall-\(random.seed).clicks", "wall-\(random.seed).sales"], partitions: 3,
+                "wall", on: transport, inputs: ["wall-\(random.seed).clicks", "wall-\(random.seed).sales"],
+                partitions: 3,
                 ladders: ["pulse"])
             let generator = EventGenerator(seed: random.seed, customers: 400, meanInterval: nil)
             let load = LoadGenerator(
@@ -95,7 +98,9 @@ extension BrokerTests {
             #expect(audit.causes[.deadline, default: 0] > 100, "seed \(random.seed)")
         }
     }
+}
 
+extension BrokerTests {
     /// A segmentation and a warning that react to a few seconds of inactivity.
     static let inactivityRules = """
         ladders:

@@ -13,7 +13,7 @@ private final class Shop {
     var features: String
     var hasIntake: Bool
     var backup: String { files.url("night.rfmbackup").path }
-    private let producer: TestProducer
+    private let producer: any RecordProducer
     private var orders = 0
     private let isEditable: Bool
     /// The event topics that a restore moves to new names.

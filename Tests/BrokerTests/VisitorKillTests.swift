@@ -5,7 +5,7 @@ import TestSupport
 import Testing
 import Worker
 
-extension BrokerTests {
+extension TransportTests {
     @Suite struct VisitorKills {
         private func record(_ type: String, _ id: String, day: Int64, _ more: String) -> NewRecord {
             let time = CivilTime.text(1_735_689_600_000 + day * CivilTime.millisecondsPerDay)
@@ -27,9 +27,10 @@ extension BrokerTests {
             }
         }
 
-        @Test func killsLoseNoClickAndAnnounceNoVisitor() throws {
+        @Test(arguments: Transport.available)
+        func killsLoseNoClickAndAnnounceNoVisitor(on transport: Transport) throws {
             var random = TestRandom("killsLoseNoClickAndAnnounceNoVisitor")
-            let (fixture, files) = (try DaemonFixture("visitors", partitions: 1), try TemporaryFolder())
+            let (fixture, files) = (try DaemonFixture("visitors", on: transport, partitions: 1), try TemporaryFolder())
             (fixture.hasIdentity, fixture.hasErasure, fixture.hasTags) = (true, true, true)
             let yaml = fixture.yaml {
                 $0.extraYAML = """

@@ -184,8 +184,7 @@ struct Auditor {
     /// Checks that the group's committed offsets match the last journal records.
     private func compareOffsets(_ audit: inout Audit) throws {
         let last = audit.offsets
-        let committed =
-            try GroupOffsetClient(fixture.cluster.bootstrap, group: fixture.group).committed(Array(last.keys)) ?? [:]
+        let committed = try fixture.committedOffsets(of: fixture.group)(Array(last.keys)) ?? [:]
         for (partition, offset) in last {
             audit.expect(
                 committed[partition] == offset,

@@ -54,8 +54,8 @@ private func makeClient(_ kind: rd_kafka_type_t, _ settings: [(String, String)],
     return client
 }
 
-/// An idempotent producer that partitions by key like the Java client (murmur2). Use it from one thread at a time.
-final class TestProducer: @unchecked Sendable {
+/// An idempotent producer that partitions by key like the Java client (murmur2).
+final class TestProducer: RecordProducer, @unchecked Sendable {
     private let client: OpaquePointer
     private let failures = FailedDeliveries()
 
@@ -77,8 +77,7 @@ final class TestProducer: @unchecked Sendable {
         return UnmetExpectation("transaction failed: \(String(cString: rd_kafka_error_string(error)))")
     }
 
-    /// Queues a record. If `partition` is nil, the key selects the partition.
-    func send(_ record: NewRecord, to topic: String, partition: Int32? = nil) throws {
+    func send(_ record: NewRecord, to topic: String, partition: Int32?) throws {
         let headers = record.headers.isEmpty ? nil : rd_kafka_headers_new(record.headers.count)
         for header in record.headers {
             guard let value = header.value else {
@@ -102,7 +101,6 @@ final class TestProducer: @unchecked Sendable {
         }
     }
 
-    /// The producer's fatal error, or an empty string if it can still send.
     var fatalReason: String {
         var text = [CChar](repeating: 0, count: 512)
         if rd_kafka_fatal_error(client, &text, text.count) == RD_KAFKA_RESP_ERR_NO_ERROR { return "" }
@@ -126,10 +124,8 @@ final class TestProducer: @unchecked Sendable {
         }
     }
 
-    /// Waits until no record is queued or in flight. Throws if a delivery has failed since the last flush, unless
-    /// `allowsLoss` is true.
-    func flush(seconds: Int32 = 120, allowsLoss: Bool = false) throws {
-        let result = rd_kafka_flush(client, seconds * 1_000)
+    func flush(allowsLoss: Bool) throws {
+        let result = rd_kafka_flush(client, 120_000)
         defer { failures.errors = [] }
         if !allowsLoss, let error = failures.errors.first {
             let reason = String(cString: rd_kafka_err2str(error))
@@ -138,11 +134,6 @@ final class TestProducer: @unchecked Sendable {
         if result != RD_KAFKA_RESP_ERR_NO_ERROR {
             throw UnmetExpectation("the brokers did not acknowledge all records in time")
         }
-    }
-
-    func send(_ records: [NewRecord], to topic: String, partition: Int32? = nil) throws {
-        for record in records { try send(record, to: topic, partition: partition) }
-        try flush()
     }
 
     func begin() throws { if let error = rd_kafka_begin_transaction(client) { throw failure(error) } }

@@ -1,11 +1,10 @@
-// Isolates one test on the cluster, with its own consumer group, input and output topics, snapshot folder and
-// configuration.
+// Isolates one test on a cluster or an embedded log, with its own consumer group, input and output topics, snapshot
+// folder and configuration.
 import Foundation
-import KafkaTransport
 import TestSupport
 import Worker
 
-/// A record that was read from Kafka.
+/// A record that was read from a topic.
 struct StoredRecord {
     var partition: TopicPartition
     var offset: Int64
@@ -30,7 +29,7 @@ struct StoredRecord {
 /// The topics, consumer group and snapshot folder of one test. The fixture starts daemons that use these, and reads the
 /// daemons' output.
 final class DaemonFixture {
-    let cluster: TestCluster
+    let store: TopicStore
     let name: String
     let inputs: [String]
     let partitions: Int32
@@ -40,6 +39,11 @@ final class DaemonFixture {
     let addedLadders: [String]
 
     var group: String { name }
+    var brokers: any Brokers { store.brokers(group: group) }
+    var cluster: TestCluster {
+        guard case .kafka(let cluster) = store else { preconditionFailure("use `brokers`, or the trait `.needsKafka`") }
+        return cluster
+    }
     var outputs: OutputTopics {
         var ladders: [String: String] = [:]
         for ladder in ["tier", "lifecycle"] + addedLadders { ladders[ladder] = "\(name).\(ladder)" }
@@ -72,23 +76,32 @@ final class DaemonFixture {
     }
 
     /// If `createsInputs` is true, creates any missing `inputs` as topics with unlimited retention.
-    init(
-        _ label: String, cluster: TestCluster? = nil, inputs: [String]? = nil, partitions: Int32 = 2,
-        ladders: [String] = [],
-        createsInputs: Bool = true
+    convenience init(
+        _ label: String, on transport: Transport = .kafka, cluster: TestCluster? = nil, inputs: [String]? = nil,
+        partitions: Int32 = 2, ladders: [String] = [], createsInputs: Bool = true
     ) throws {
-        self.cluster = try cluster ?? Kafka.shared.get()
+        let store = try cluster.map(TopicStore.kafka) ?? TopicStore(transport)
+        try self.init(label, store, inputs: inputs, partitions: partitions, ladders: ladders)
+        if createsInputs {
+            try brokers.create(self.inputs, partitions: partitions, configuration: [("retention.ms", "-1")])
+        }
+    }
+
+    private init(_ label: String, _ store: TopicStore, inputs: [String]?, partitions: Int32, ladders: [String]) throws {
+        self.store = store
         name = "\(label)-\(UUID().uuidString.prefix(6).lowercased())"
         self.inputs = inputs ?? ["\(name).events"]
         self.partitions = partitions
         addedLadders = ladders
         folder = try TemporaryFolder()
-        if createsInputs {
-            try self.cluster.create(self.inputs, partitions: partitions, configuration: [("retention.ms", "-1")])
-        }
     }
 
-    deinit { cluster.discardTopics(withPrefix: "\(name).") }
+    deinit { if case .kafka(let cluster) = store { cluster.discardTopics(withPrefix: "\(name).") } }
+
+    /// Returns a fixture for a second run on the same inputs, with a group and outputs of its own.
+    func baseline() throws -> DaemonFixture {
+        try DaemonFixture("baseline", store, inputs: inputs, partitions: partitions, ladders: addedLadders)
+    }
 
     struct Options {
         var instance = "a"
@@ -124,10 +137,9 @@ final class DaemonFixture {
         .merging(hasTags ? ["tags": outputs.tags] : [:]) { $1 }
         .merging(hasPlaybooks ? ["actions": outputs.actions, "trials": outputs.trials] : [:]) { $1 }
         .merging(outputs.ladders.filter { options.preset != "none" || addedLadders.contains($0.key) }) { $1 }
-        let properties = options.properties.map { "\($0.0): \"\($0.1)\"" }.joined(separator: ", ")
         return """
             instance: \(options.instance)
-            kafka: { bootstrap: "\(options.bootstrap ?? cluster.bootstrap)", group: \(options.group ?? group), properties: { \(properties) } }
+            \(storeYAML(options))
             inputs:
             \(options.inputYAML ?? inputs.map { "  - { topic: \($0) }" }.joined(separator: "\n"))
             time: { clock: \(options.clock) }
@@ -140,24 +152,50 @@ final class DaemonFixture {
             """
     }
 
+    private func storeYAML(_ options: Options) -> String {
+        let group = options.group ?? group
+        if brokers.isEmbedded { return "data: \(brokers.address)\nkafka: { group: \(group) }" }
+        let properties = options.properties.map { "\($0.0): \"\($0.1)\"" }.joined(separator: ", ")
+        let bootstrap = options.bootstrap ?? brokers.address
+        return "kafka: { bootstrap: \"\(bootstrap)\", group: \(group), properties: { \(properties) } }"
+    }
+
     func startDaemon(
         _ configure: (inout Options) -> Void = { _ in }, arguments: [String] = [], fault: PlannedFault? = nil
     ) throws -> DaemonProcess {
-        try DaemonProcess(yaml(configure), arguments: arguments, fault: fault)
+        try startDaemon(yaml: yaml(configure), arguments: arguments, fault: fault)
     }
 
-    func producer() throws -> TestProducer { try TestProducer(cluster.bootstrap) }
+    func startDaemon(yaml: String, arguments: [String] = [], fault: PlannedFault?) throws -> DaemonProcess {
+        guard brokers.isEmbedded, var variables = try fault?.environment else {
+            return try DaemonProcess(yaml, arguments: arguments, fault: fault)
+        }
+        variables["LD_PRELOAD"] = try Self.logFaults.path()
+        return try DaemonProcess(yaml, arguments: arguments, variables: variables)
+    }
+
+    private static let logFaults = PreloadLibrary("Tests/BrokerTests/Support/log-faults.c", libraries: ["-lrdkafka"])
+
+    /// How to run two shards side by side. On Kafka that takes two daemons. A log has only one, which gets two workers.
+    var sharing: (instances: [String], setting: String, status: String) {
+        brokers.isEmbedded
+            ? (["one"], "workers: 2", "running; 2 shards, ") : (["one", "two"], "", "running; 1 shard, ")
+    }
+
+    func producer() throws -> any RecordProducer {
+        try brokers.isEmbedded ? LogProducer(brokers) : TestProducer(cluster.bootstrap)
+    }
 
     // MARK: Reading
 
     /// Returns every committed record of a topic, partition by partition.
     func read(_ topic: String, partitions: Int32? = nil) throws -> [StoredRecord] {
-        let reader = try cluster.reader()
+        let reader = try brokers.reader()
         defer { reader.close() }
         return try read(topic, partitions: partitions ?? self.partitions, reader)
     }
 
-    private func read(_ topic: String, partitions: Int32, _ reader: PartitionReader) throws -> [StoredRecord] {
+    private func read(_ topic: String, partitions: Int32, _ reader: any TopicReader) throws -> [StoredRecord] {
         var records: [StoredRecord] = []
         for index in 0..<partitions {
             let partition = TopicPartition(topic: topic, partition: index)
@@ -177,9 +215,15 @@ final class DaemonFixture {
 
     /// Returns all output events.
     func events() throws -> [StoredRecord] {
-        let reader = try cluster.reader()
+        let reader = try brokers.reader()
         defer { reader.close() }
         return try eventTopics.flatMap { try read($0, partitions: partitions, reader) }
+    }
+
+    /// Returns a function that reads a group's offsets. It returns nil while Kafka cannot tell them.
+    func committedOffsets(of group: String) throws -> ([TopicPartition]) throws -> [TopicPartition: Int64]? {
+        if brokers.isEmbedded { return try store.brokers(group: group).reader().committed }
+        return try GroupOffsetClient(cluster.bootstrap, group: group).committed
     }
 
     /// Waits until the group has committed up to the end offset of every input partition. Calls `onEachPoll` before
@@ -188,8 +232,8 @@ final class DaemonFixture {
         _ daemon: DaemonProcess, group: String? = nil, inputs: [String]? = nil, seconds: Double = 120,
         onEachPoll: () throws -> Void = {}
     ) throws {
-        let offsetClient = try GroupOffsetClient(cluster.bootstrap, group: group ?? self.group)
-        let reader = try cluster.reader()
+        let committedOffsets = try committedOffsets(of: group ?? self.group)
+        let reader = try brokers.reader()
         defer { reader.close() }
         let all = (inputs ?? self.inputs).flatMap { topic in
             (0..<partitions).map { TopicPartition(topic: topic, partition: $0) }
@@ -203,7 +247,7 @@ final class DaemonFixture {
                 "end offsets \(endOffsets)\ncommitted \(last)\nstatus \(daemon.status)\n\(daemon.log.suffix(4_000))"
         ) {
             try onEachPoll()
-            guard let committed = offsetClient.committed(all) else { return false }
+            guard let committed = try committedOffsets(all) else { return false }
             last = committed
             return endOffsets.allSatisfy { (committed[$0] ?? 0) == $1 }
         }

@@ -117,19 +117,19 @@ final class LoadGenerator: @unchecked Sendable {
 
     /// Creates a new producer after a fatal error; `reason` describes the error. Without this closure, a fatal error
     /// ends the load, and `finish` throws after such an error or any failed delivery.
-    private let replaceProducer: (@Sendable (_ reason: String) throws -> TestProducer)?
+    private let replaceProducer: (@Sendable (_ reason: String) throws -> any RecordProducer)?
 
     /// Starts producing `count` records at `perSecond` records per second, spread over `topics`.
     init(
-        _ generator: EventGenerator, _ producer: TestProducer, topics: [String], count: Int, perSecond: Int,
-        replaceProducer: (@Sendable (_ reason: String) throws -> TestProducer)? = nil
+        _ generator: EventGenerator, _ producer: any RecordProducer, topics: [String], count: Int, perSecond: Int,
+        replaceProducer: (@Sendable (_ reason: String) throws -> any RecordProducer)? = nil
     ) {
         self.replaceProducer = replaceProducer
         Thread.detachNewThread { self.run(generator, producer, topics, count, perSecond) }
     }
 
     private func run(
-        _ generator: EventGenerator, _ producer: TestProducer, _ topics: [String], _ count: Int, _ perSecond: Int
+        _ generator: EventGenerator, _ producer: any RecordProducer, _ topics: [String], _ count: Int, _ perSecond: Int
     ) {
         var generator = generator
         var producer = producer

@@ -17,6 +17,8 @@ final class JournalCollector: Sendable {
     }
 
     private struct State {
+        let versionsTopic: String
+        let mappedTopic: String?
         var entries: [Int32: [Entry]] = [:]
         var versions: [Digest: [UInt8]] = [:]
         var nextOffsets: [TopicPartition: Int64] = [:]
@@ -24,18 +26,42 @@ final class JournalCollector: Sendable {
         var problem: String?
         var shouldStop = false
         var hasStopped = false
+
+        mutating func add(_ record: CopiedRecord, of partition: TopicPartition) {
+            let (offset, value) = (record.offset, record.value ?? [])
+            nextOffsets[partition] = offset + 1
+            if partition.topic == versionsTopic {
+                let key = String(decoding: record.key ?? [], as: UTF8.self)
+                if ["fit:", "contacts:", "profiles:", "restore:"].contains(where: key.hasPrefix) { return }
+                guard let digest = Digest(hex: key.split(separator: ":").last ?? "") else {
+                    return fail("\(partition), offset \(offset): invalid key '\(key)'")
+                }
+                versions[digest] = value
+            } else if partition.topic == mappedTopic {
+                mapped.append(
+                    StoredRecord(
+                        partition: partition, offset: offset, timestamp: record.timestamp, key: record.key ?? [],
+                        value: value, headers: []))
+            } else if let decoded = value.withUnsafeBytes({ JournalRecord($0) }) {
+                entries[partition.partition, default: []].append(Entry(offset: offset, record: decoded))
+            } else {
+                fail("\(partition), offset \(offset): not a journal record")
+            }
+        }
+
+        mutating func fail(_ text: String) { problem = problem ?? text }
     }
 
     /// The state that the polling thread shares with the collector. The thread must not hold the collector itself,
     /// because releasing the collector is what stops the thread.
     private final class Shared: Sendable {
-        let state = Mutex(State())
+        let state: Mutex<State>
+
+        init(_ state: State) { self.state = Mutex(state) }
     }
 
-    private let shared = Shared()
-    private let journal: String
-    private let versionsTopic: String
-    private let partitions: Int32
+    private let shared: Shared
+    private let partitions: [TopicPartition]
     /// The topic to which the intake (the mapping and repartition stage) writes its events, or nil unless the test uses
     /// `erasure`. With `erasure`, this topic is trimmed like the journal, so its records must be collected too.
     let mappedTopic: String?
@@ -45,27 +71,52 @@ final class JournalCollector: Sendable {
 
     /// Starts consuming. The topics must already exist.
     init(_ fixture: DaemonFixture) throws {
-        journal = fixture.outputs.journal
-        versionsTopic = fixture.outputs.versions
-        partitions = fixture.partitions
-        mappedTopic = fixture.hasErasure ? fixture.outputs.events : nil
-        let client = try JournalCollector.consumer(fixture.cluster.bootstrap)
-        let list = rd_kafka_topic_partition_list_new(partitions + 1)
-        for index in 0..<partitions { rd_kafka_topic_partition_list_add(list, journal, index).pointee.offset = 0 }
-        rd_kafka_topic_partition_list_add(list, versionsTopic, 0).pointee.offset = 0
-        if let mappedTopic {
-            for index in 0..<partitions {
-                rd_kafka_topic_partition_list_add(list, mappedTopic, index).pointee.offset = 0
-            }
+        let outputs = fixture.outputs
+        mappedTopic = fixture.hasErasure ? outputs.events : nil
+        shared = Shared(State(versionsTopic: outputs.versions, mappedTopic: mappedTopic))
+        let counts = [outputs.journal: fixture.partitions, outputs.events: fixture.partitions, outputs.versions: 1]
+        partitions = [outputs.journal, outputs.versions, mappedTopic].compactMap { $0 }.flatMap(counts.partitions)
+        if fixture.brokers.isEmbedded { follow(fixture.brokers) } else { try consume(fixture.cluster.bootstrap) }
+    }
+
+    private func follow(_ log: any Brokers) {
+        Thread.detachNewThread { [shared, partitions] in
+            do throws(TransportFailure) {
+                let source = try log.consumer(
+                    name: "collector", prefetch: PrefetchLimits(partitions: partitions.count), clock: TrustedClock())
+                defer { source.close() }
+                try source.assign(Dictionary(uniqueKeysWithValues: partitions.map { ($0, 0) }))
+                while !shared.state.withLock({ $0.shouldStop }) {
+                    var isIdle = true
+                    for partition in partitions {
+                        var records: [RawRecord] = []
+                        _ = try source.take(partition, limit: .max, into: &records)
+                        let copies = records.map { CopiedRecord($0) }
+                        source.release(records[...])
+                        shared.state.withLock { for copy in copies { $0.add(copy, of: partition) } }
+                        if !copies.isEmpty { isIdle = false }
+                    }
+                    if isIdle { source.wait(timeout: 50) }
+                }
+            } catch { shared.state.withLock { $0.fail(error.text) } }
+            shared.state.withLock { $0.hasStopped = true }
+        }
+    }
+
+    private func consume(_ bootstrap: String) throws {
+        let client = try JournalCollector.consumer(bootstrap)
+        let list = rd_kafka_topic_partition_list_new(Int32(partitions.count))
+        for each in partitions {
+            rd_kafka_topic_partition_list_add(list, each.topic, each.partition).pointee.offset = 0
         }
         rd_kafka_assign(client, list)
         rd_kafka_topic_partition_list_destroy(list)
         let address = Int(bitPattern: client)
-        Thread.detachNewThread { [shared, versionsTopic, mappedTopic] in
+        Thread.detachNewThread { [shared] in
             let client = OpaquePointer(bitPattern: address)
             while !shared.state.withLock({ $0.shouldStop }) {
                 guard let message = rd_kafka_consumer_poll(client, 100) else { continue }
-                JournalCollector.handle(message, shared, versionsTopic: versionsTopic, mappedTopic: mappedTopic)
+                JournalCollector.handle(message, shared)
                 rd_kafka_message_destroy(message)
             }
             rd_kafka_destroy_flags(client, RD_KAFKA_DESTROY_F_NO_CONSUMER_CLOSE)
@@ -89,10 +140,7 @@ final class JournalCollector: Sendable {
         return client
     }
 
-    private static func handle(
-        _ message: UnsafeMutablePointer<rd_kafka_message_t>, _ shared: Shared, versionsTopic: String,
-        mappedTopic: String?
-    ) {
+    private static func handle(_ message: UnsafeMutablePointer<rd_kafka_message_t>, _ shared: Shared) {
         guard let topic = message.pointee.rkt else { return }
         let partition = TopicPartition(
             topic: String(cString: rd_kafka_topic_name(topic)), partition: message.pointee.partition)
@@ -100,32 +148,14 @@ final class JournalCollector: Sendable {
         shared.state.withLock { state in
             switch message.pointee.err {
             case RD_KAFKA_RESP_ERR_NO_ERROR:
-                state.nextOffsets[partition] = offset + 1
-                let value = UnsafeRawBufferPointer(start: message.pointee.payload, count: message.pointee.len)
-                if partition.topic == versionsTopic {
-                    let key = String(
-                        decoding: UnsafeRawBufferPointer(start: message.pointee.key, count: message.pointee.key_len),
-                        as: UTF8.self)
-                    if ["fit:", "contacts:", "profiles:", "restore:"].contains(where: key.hasPrefix) { return }
-                    guard let digest = Digest(hex: key.split(separator: ":").last ?? "") else {
-                        state.problem = state.problem ?? "\(partition), offset \(offset): invalid key '\(key)'"
-                        return
-                    }
-                    state.versions[digest] = [UInt8](value)
-                } else if partition.topic == mappedTopic {
-                    let key = UnsafeRawBufferPointer(start: message.pointee.key, count: message.pointee.key_len)
-                    state.mapped.append(
-                        StoredRecord(
-                            partition: partition, offset: offset, timestamp: rd_kafka_message_timestamp(message, nil),
-                            key: [UInt8](key), value: [UInt8](value), headers: []))
-                } else if let record = JournalRecord(value) {
-                    state.entries[partition.partition, default: []].append(Entry(offset: offset, record: record))
-                } else {
-                    state.problem = state.problem ?? "\(partition), offset \(offset): not a journal record"
-                }
+                var record = CopiedRecord(
+                    key: Array(UnsafeRawBufferPointer(start: message.pointee.key, count: message.pointee.key_len)),
+                    value: Array(UnsafeRawBufferPointer(start: message.pointee.payload, count: message.pointee.len)))
+                (record.offset, record.timestamp) = (offset, rd_kafka_message_timestamp(message, nil))
+                state.add(record, of: partition)
             case RD_KAFKA_RESP_ERR__PARTITION_EOF: state.nextOffsets[partition] = offset
             case RD_KAFKA_RESP_ERR__AUTO_OFFSET_RESET, RD_KAFKA_RESP_ERR_OFFSET_OUT_OF_RANGE:
-                state.problem = state.problem ?? "\(partition) was trimmed before it was read"
+                state.fail("\(partition) was trimmed before it was read")
             default: break
             }
         }
@@ -134,17 +164,10 @@ final class JournalCollector: Sendable {
     /// Waits until everything committed so far has been read. Returns the journal records by shard, and the rules
     /// versions.
     func catchUp(_ fixture: DaemonFixture) throws -> (entries: [Int32: [Entry]], versions: [Digest: [UInt8]]) {
-        let reader = try fixture.cluster.reader()
+        let reader = try fixture.brokers.reader()
         defer { reader.close() }
         var endOffsets: [TopicPartition: Int64] = [:]
-        for index in 0..<partitions {
-            for case let topic? in [journal, mappedTopic] as [String?] {
-                let partition = TopicPartition(topic: topic, partition: index)
-                endOffsets[partition] = try reader.rangeAwaitingLeader(of: partition).end
-            }
-        }
-        let versions = TopicPartition(topic: versionsTopic, partition: 0)
-        endOffsets[versions] = try reader.rangeAwaitingLeader(of: versions).end
+        for partition in partitions { endOffsets[partition] = try reader.rangeAwaitingLeader(of: partition).end }
         try wait(
             for: "the journal to be read", seconds: 90,
             context: "end offsets \(endOffsets), \(shared.state.withLock { $0.nextOffsets })"

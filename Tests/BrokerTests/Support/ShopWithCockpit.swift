@@ -8,7 +8,7 @@ import Worker
 final class ShopWithCockpit {
     let fixture: DaemonFixture
     let folder: TemporaryFolder
-    private let producer: TestProducer
+    private let producer: any RecordProducer
     private var day = 0
     private var count = 0
     /// The input topics. Events are distributed over them round-robin.

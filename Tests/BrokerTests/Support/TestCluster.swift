@@ -207,26 +207,10 @@ final class TestCluster: @unchecked Sendable {
     deinit { for broker in brokers { broker?.signal(SIGKILL) } }
 
     func create(_ topics: [String], partitions: Int32, configuration: [(String, String)] = []) throws {
-        let admin = try KafkaAdmin(options)
-        defer { admin.close() }
-        try admin.create(
-            topics.map { TopicSpecification(name: $0, partitions: partitions, configuration: configuration) })
-        // The other brokers learn of a new topic a little later.
-        try wait(for: "topics \(topics)") { try topics.allSatisfy { try admin.topics()[$0] == partitions } }
-        // The leaders become ready later still. A producer that writes before then may lose its first batch
-        // (docs/development/decisions/0038).
-        let reader = try reader()
-        defer { reader.close() }
-        let all = topics.flatMap { topic in (0..<partitions).map { TopicPartition(topic: topic, partition: $0) } }
-        try wait(for: "leaders of \(topics)") { (try? reader.highWatermarks(of: all)) != nil }
+        try options.create(topics, partitions: partitions, configuration: configuration)
     }
 
-    func delete(_ topic: String) throws {
-        let admin = try KafkaAdmin(options)
-        defer { admin.close() }
-        try admin.delete([topic])
-        try wait(for: "the deletion of \(topic)") { try admin.topics()[topic] == nil }
-    }
+    func delete(_ topic: String) throws { try options.delete(topic) }
 
     /// Keeps the broker of Tests/run.py small, because many clients fetch the list of all its topics.
     func discardTopics(withPrefix prefix: String) {
