@@ -31,7 +31,7 @@ package enum DeliveryEvent: Sendable {
     /// A message was refused without being sent, because of the result of its contact lookup.
     case setAside(reason: String)
     case contactsUnavailable(String)
-    /// the topics cannot be read, or the queue cannot be written. The destination tries again.
+    /// The topics cannot be read, or the queue cannot be written. The destination tries again.
     case stalled(String)
 }
 

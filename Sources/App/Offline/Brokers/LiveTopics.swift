@@ -40,10 +40,8 @@ package final class LiveTopics {
         guard let count = counts[topic] else {
             let others = counts.keys.filter { !$0.hasPrefix("__") }.sorted()
             let hint = Spelling.nearest(topic, among: others).map { "; did you mean '\($0)'?" } ?? ""
-            throw TextFailure(
-                text:
-                    "there is no topic '\(topic)' at \(brokers.address), or this user is not authorised to see it\(hint)"
-            )
+            let otherCause = brokers.isEmbedded ? "" : ", or this user is not authorised to see it"
+            throw TextFailure(text: "there is no topic '\(topic)' at \(brokers.address)\(otherCause)\(hint)")
         }
         return count
     }
