@@ -102,6 +102,13 @@ def test_a_truncated_file(shop: Shop) -> None:
     start_and_follow_the_message(shop)
 
 
+def test_a_sender_that_waits_for_the_log_is_not_ready(shop: Shop) -> None:
+    close_shop(shop)
+    os.truncate(shop.data / "log.db", 0)
+    shop.launch()
+    shop.await_problem("[-]sender failed: it is starting")
+
+
 def test_an_emptied_file(shop: Shop) -> None:
     close_shop(shop)
     os.truncate(shop.data / "log.db", 0)

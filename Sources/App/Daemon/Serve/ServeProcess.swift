@@ -141,7 +141,14 @@ package final class ServeProcess {
     // MARK: Status
 
     private static func checks(of services: [HostedService]) -> [HealthCheck] {
-        services.filter { $0.phase != .off }.map { HealthCheck($0.name, $0.problem) }
+        services.compactMap { service in
+            switch service.phase {
+            case .off: nil
+            case .starting: HealthCheck(service.name, "it is starting")
+            case .ready: HealthCheck(service.name, nil)
+            case .failed(let reason): HealthCheck(service.name, reason)
+            }
+        }
     }
 
     private func standInForDaemon() {
