@@ -56,7 +56,7 @@ let fixtures: [String: [String]] = [
     "BrokerTests": ["Preload", "Support/log-faults.c", "Support/openapi.py"], "DaemonTests": ["Preload"],
     "EngineTests": ["Scripts"],
     "IntakeTests": ["Topics"], "KafkaTransportTests": ["Plugin"],
-    "DeliveryTests": ["pool_server.py"],
+    "DeliveryTests": ["pool_server.py"], "DemoTests": ["Preload"],
     "ImportTests": ["Histories", "Workbooks"],
     "RegistryTests": ["registry.py"], "SchemaTests": ["validate.py"],
     "SettingsTests": ["Fixtures"], "SnapshotStoreTests": ["Left"],
@@ -114,7 +114,7 @@ let package = Package(
         // App: the configuration, the commands and the executable.
         library("App/Settings", ["CYAML", "Model", "Assets"], cold, assets: ["Formats", "Presets"]),
         library("App/Options", ["CGetopt", "Model"], cold),
-        library("App/Demo", ["CRDKafka", "Model", "KafkaTransport"]),
+        library("App/Demo", ["Model", "Worker"]),
         library("App/TextIO", ["Model", "History", "Disk"]),
         library(
             "App/Config",
@@ -223,7 +223,7 @@ let package = Package(
                 "TestSupport", "Worker", "Feed",
             ]),
         tests("SystemdTests", ["TestSupport"]),
-        tests("DemoTests", ["CRDKafka", "Demo", "TestSupport"]),
+        tests("DemoTests", ["Demo", "LocalLog", "Worker", "TestSupport"]),
         tests("KafkaTransportTests", ["CRDKafka", "KafkaTransport", "Worker", "TestSupport"]),
         tests("LocalLogTests", ["LocalLog", "Disk", "Model", "SQLite", "Worker", "PortContract", "TestSupport"]),
         tests("SchemaTests", ["Codec", "TestSupport"]),

@@ -186,8 +186,8 @@ import Testing
         #expect(try running.output().contains("code=stopped\n"))
     }
 
-    /// Stops the demo both before rfmd has joined its group and while it is processing records.
-    @Test(arguments: ["once rfmd has joined", "(caused by an event)"])
+    /// Stops the demo both at its start and while it is processing records.
+    @Test(arguments: ["These are a few of the events", "(caused by an event)"])
     func demoStopsPromptlyAtAnyStage(text: String) throws {
         let demo = try runAndStop(["demo", "--duration", "5m"], after: text)
         // A demo that ignored the signal would outlast the wait for its exit.
@@ -202,7 +202,7 @@ import Testing
         #expect(
             line.contains("sent on purpose, now in the dead-letter topic:") && line.contains("negative_amount"),
             "\(line)")
-        #expect(demo.outputText.contains("for 2 s, once rfmd has joined its group"))
+        #expect(demo.outputText.contains("one day every 100 ms for 2 s."))
     }
 }
 

@@ -1,4 +1,4 @@
-// Runs `rfmd demo` as a user would, end to end through the embedded broker, and checks its summary.
+// Runs `rfmd demo` as a user would, end to end through the embedded log, and checks its summary.
 import Foundation
 import TestSupport
 import Testing

@@ -21,7 +21,7 @@ import Testing
 
     /// Each C object has one owner, in the target that wraps its library.
     @Test func opaquePointersStayWithTheirOwners() throws {
-        // These files hold the handles of C libraries: Kafka clients, the demo's mock broker, the JSON parser, zip
+        // These files hold the handles of C libraries: Kafka clients, the JSON parser, zip
         // archives, the HTTP server, the database and the snapshot compressor. They also hold a simulated thread's
         // stack, and the pointer in a raw record. In the simulation, that pointer is just the record's number.
         let allowed = [
@@ -30,7 +30,7 @@ import Testing
             "Sources/Core/Codec/Records/Base64Data.swift", "Sources/Core/Codec/Records/ProductList.swift",
             "Sources/Core/Codec/Records/PortraitDecoder.swift", "Sources/Ingest/Intake/Records/Document.swift",
             "Sources/Core/Codec/Records/FeedbackDecoder.swift",
-            "Sources/App/Demo/", "Sources/Ingest/Import/Files/", "Sources/Support/HTTPServer/",
+            "Sources/Ingest/Import/Files/", "Sources/Support/HTTPServer/",
             "Sources/Support/SQLite/Database.swift", "Sources/Runtime/LocalLog/",
             "Sources/Serve/Delivery/Postgres/PostgresConnection.swift",
             "Sources/Tools/Bench/Harness/KafkaClients.swift", "Sources/Tools/Bench/Harness/TransactionalCopy.swift",

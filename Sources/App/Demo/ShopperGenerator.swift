@@ -8,7 +8,7 @@ package struct DemoRecord: Equatable, Sendable {
     package var kind: Kind
     package var key: [UInt8]
     package var value: [UInt8]
-    /// The event time in UTC milliseconds, which is also the Kafka timestamp.
+    /// The event time in UTC milliseconds, which is also the record's timestamp.
     package var occurredAt: Int64
 
     /// Returns the partition for the record's key, so that all of a customer's records go to the same partition.

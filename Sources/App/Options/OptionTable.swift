@@ -154,13 +154,13 @@ package enum OptionTable {
                 Option("schema", help: "print the JSON Schema of the configuration instead, for editors"),
             ], operands: "[FILE]", operandCount: 0...1),
         CommandSpec(
-            "demo", "run a demo with an embedded broker and simulated shoppers", group: .data,
+            "demo", "run a demo with simulated shoppers", group: .data,
             details: """
-                Needs only this binary. The embedded broker (librdkafka's mock cluster) has no real transactions, so \
-                the demo shows the data flow but not the exactly-once guarantee. It uses the 'adaptive' preset, runs \
-                the first fit after 60 simulated days (6 s), and refits every 30 days. The last simulated day is \
-                today. In a terminal, or with --stay or --listen, it first prints a link to the cockpit, and serves \
-                the demo shop there until you press Ctrl-C.
+                Needs only this binary. It runs on the same embedded log as 'rfmd serve', in a folder in $TMPDIR or \
+                /var/tmp that it removes at the end. It uses the 'adaptive' preset, runs the first fit after 60 \
+                simulated days (6 s), and refits every 30 days. The last simulated day is today. In a terminal, or \
+                with --stay or --listen, it first prints a link to the cockpit, and serves the demo shop there until \
+                you press Ctrl-C.
                 """,
             options: [
                 Option("duration", "TIME", defaultText: "20s", help: "how long to run, such as 20s or 2m"),

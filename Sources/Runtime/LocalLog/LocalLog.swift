@@ -38,6 +38,11 @@ package struct LocalLog: Brokers {
         do { return try open().problem } catch { return error.text }
     }
 
+    /// The log refuses new input while its disk has less than this much free space.
+    package static let reserveBytes = DataFolder.reserveBytes
+
+    package static func isDiskFull(at folder: String) -> Bool { DataFolder(folder).lackOfSpace != nil }
+
     /// Creates the folder and an empty log, unless they exist.
     package func create() throws(TransportFailure) { try LogFile.create(in: dataFolder) }
 

@@ -63,8 +63,7 @@ struct DemoCockpit {
 
     /// Starts recording the history, and runs until `shouldStop` returns true. Calls `onReady` only when all of the
     /// page's data is available, because the page caches its first trend response for several minutes.
-    func run(_ shop: DemoShop, shouldStop: () -> Bool, show: (String) -> Void, onReady: () -> Void) throws(TextFailure)
-    {
+    func run(_ shop: DemoShop, shouldStop: () -> Bool, show: (String) -> Void, onReady: () -> Void) throws {
         let startedAt = TrustedClock.monotonic()
         var visitedAt = startedAt
         var isReady = false

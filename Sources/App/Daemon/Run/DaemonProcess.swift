@@ -75,11 +75,7 @@ package final class DaemonProcess {
             client.expect(maxRecordBytes: topics.maxInputMessageBytes, maxBatchBytes: topics.maxBatchBytes)
             MemoryLimit.logBudget(configuration.version, partitions: Int(topics.partitions), logger)
             let environment = Service.Environment(
-                client: client, outputs: configuration.outputs, cluster: cluster, partitions: topics.partitions,
-                sourcePartitions: topics.sourcePartitions,
-                messageBytes: min(max(topics.maxInputMessageBytes, 1 << 20), Limits.unconfirmedKilobytes << 10)
-                    + Limits.deadLetterMarginBytes,
-                allowsRebuild: allowsRebuild)
+                client, configuration.outputs, topics, cluster: cluster, allowsRebuild: allowsRebuild)
             let service: Service
             do throws(TransportFailure) {
                 service = try Service(configuration, environment, storage: storage, logger: logger)

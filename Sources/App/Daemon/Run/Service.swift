@@ -40,15 +40,17 @@ package final class Service: Sendable {
         var allowsRebuild: Bool
 
         package init(
-            client: any Brokers, outputs: OutputTopics, cluster: String, partitions: Int32, sourcePartitions: Int = 0,
-            messageBytes: Int, allowsRebuild: Bool
+            _ client: any Brokers, _ outputs: OutputTopics, _ topics: TopicPreparation.Result, cluster: String,
+            allowsRebuild: Bool
         ) {
             self.client = client
             self.outputs = outputs
             self.cluster = cluster
-            self.partitions = partitions
-            self.sourcePartitions = sourcePartitions
-            self.messageBytes = messageBytes
+            partitions = topics.partitions
+            sourcePartitions = topics.sourcePartitions
+            messageBytes =
+                min(max(topics.maxInputMessageBytes, 1 << 20), Limits.unconfirmedKilobytes << 10)
+                + Limits.deadLetterMarginBytes
             self.allowsRebuild = allowsRebuild
         }
     }
@@ -245,7 +247,7 @@ package final class Service: Sendable {
     }
 
     /// The error message from the first failed worker, or else from the intake. It is nil if none has failed.
-    var failure: String? {
+    package var failure: String? {
         for ending in allEndings {
             switch ending {
             case nil, .stopped?: continue

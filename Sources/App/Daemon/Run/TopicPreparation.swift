@@ -76,10 +76,10 @@ package struct TopicPreparation: Sendable {
 
     package static let defaultPartitions: Int32 = 12
 
-    typealias Outcome = Swift.Result<(Result, cluster: String), Problem>
+    package typealias Outcome = Swift.Result<(Result, cluster: String), Problem>
 
     /// Creates or checks the topics. Blocks until the brokers respond or the requests time out.
-    func prepare() -> Outcome {
+    package func prepare() -> Outcome {
         do throws(TransportFailure) {
             if createsTopics { try local?.prepareDataFolder() }
             let cluster = try admin.clusterID()
