@@ -1,5 +1,6 @@
 // Uses librdkafka's mock cluster to test closing a producer that still has requests in flight.
 import CRDKafka
+import CRDKafkaMock
 import Foundation
 import Synchronization
 import TestSupport

@@ -1,5 +1,6 @@
 // Tests the initialisation and cancellation of a transactional producer against librdkafka's mock cluster.
 import CRDKafka
+import CRDKafkaMock
 import KafkaTransport
 import Testing
 import Worker

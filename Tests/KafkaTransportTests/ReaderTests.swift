@@ -1,5 +1,6 @@
 // Uses librdkafka's mock cluster to test a partition reader while its broker is down or keeps failing.
 import CRDKafka
+import CRDKafkaMock
 import KafkaTransport
 import Synchronization
 import TestSupport

@@ -1,7 +1,6 @@
 // Exposes librdkafka to Swift, with wrappers for its variadic produce function.
 #pragma once
 #include <librdkafka/rdkafka.h>
-#include <librdkafka/rdkafka_mock.h>
 
 // Produces one message, and takes ownership of `headers` on success. A timestamp of 0 means the client's current time.
 // `flags` is RD_KAFKA_MSG_F_COPY, or 0 if the value stays valid until its delivery report. The key is always copied.

@@ -1,4 +1,4 @@
-// A librdkafka client without rfmd's settings. It stands for another program: the demo's shop, or a benchmark's baseline.
+// A librdkafka client without rfmd's settings. It stands for another program, such as a benchmark's baseline.
 import CRDKafka
 import Worker
 
@@ -8,8 +8,6 @@ package final class RawClient {
 
     package let pointer: OpaquePointer
     private let callbacks = ClientCallbacks(onLog: nil)
-    /// An in-process broker that must outlive the client, which would otherwise log errors.
-    package var broker: AnyObject?
 
     init(_ kind: rd_kafka_type_t, _ properties: [(String, String)], onDelivery: OnDelivery?) throws(TransportFailure) {
         // Log only errors, and not the retries against a broker that has just started.
