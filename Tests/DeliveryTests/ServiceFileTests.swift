@@ -120,6 +120,39 @@ import Worker
         #expect(try queue("crm").offsets() == [tiers: 37] && queue("crm").counts().waiting == 1)
     }
 
+    /// The shop returns to a folder that it has used before, whose files are intact but stale.
+    @Test func aMoveTakesTheFilesFromTheFormerFolders() throws {
+        let manager = FileManager.default
+        try add("ann", next: 3)
+        try writeTokens("a\tviewer\t1")
+        try manager.copyItem(at: folder.url("data"), to: folder.url("stale"))
+        try add("bob", next: 7)
+        try writeTokens("a\trevoked\t2")
+        try backUp()
+        try manager.moveItem(at: folder.url("data"), to: folder.url("former"))
+        try manager.moveItem(at: folder.url("stale"), to: folder.url("data"))
+        var former = configuration.settings
+        (former.cockpit.folder.value, former.deliver.folder.value) = (
+            folder.url("former").path, folder.url("former").path
+        )
+        func move() throws {
+            let files = try ServiceFileRestore(configuration, cluster: "new")
+            files.takeOver(from: former, at: 1)
+            let reader = try BackupReader(path: folder.url("backup1").path)
+            while case .file(let name)? = try reader.next() { try files.stage(name, reader.chunks) }
+            #expect(files.survey.repeats.isEmpty && files.survey.lostEntries.isEmpty && files.doubtfulAccess.isEmpty)
+            try files.apply(.moved, ends: [tiers: 99], erased: ErasedList(), now: 5_000) { $0.mapValues { $0 + 30 } }
+        }
+        try move()
+        #expect(try queue("chat").offsets() == [tiers: 37])
+        #expect(try queue("chat").counts().waiting == 2 && queue("chat").counts().inDoubt == 0)
+        #expect(try String(contentsOfFile: path("tokens"), encoding: .utf8).hasPrefix("a\trevoked"))
+        // A repeated restore must not take back what has happened since the first.
+        try add("cy", next: 38)
+        try move()
+        #expect(try queue("chat").offsets() == [tiers: 38] && queue("chat").counts().waiting == 3)
+    }
+
     @Test func aBackupRecordsWhetherTheServicesWereStopped() throws {
         try withExtendedLifetime(SenderLock(folder.url("data").path)) { _ = try backUp(at: 1) }
         try backUp(at: 2)

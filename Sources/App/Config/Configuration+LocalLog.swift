@@ -49,5 +49,5 @@ extension Configuration {
     }
 
     /// The largest record that an input accepts, in bytes. It leaves room around the largest webhook.
-    private static let maxLocalRecordBytes = 4 << 20
+    package static let maxLocalRecordBytes = 4 << 20
 }

@@ -47,7 +47,7 @@ package struct ErasureRetention: Sendable {
         return values.map { ($0.0, String($0.1)) }
     }
 
-    func applied(to topic: TopicSpecification) -> TopicSpecification {
+    package func applied(to topic: TopicSpecification) -> TopicSpecification {
         let added = settings(of: topic.name)
         var result = topic
         result.configuration = topic.configuration.filter { old in !added.contains { $0.0 == old.0 } } + added

@@ -32,6 +32,10 @@ extension OptionTable {
             command asks for each by name. With --yes it does not, and they stay off unless you add --keep-access. \
             A move keeps them all: the cockpit and the sender were stopped for the backup, and the daemon has not \
             worked since.
+
+            With --old-config, the files of the cockpit and the sender come from that configuration's folders. If \
+            either configuration has a data folder, the restore also creates the inputs and copies their unread \
+            records. Stop whatever writes to the former inputs first.
             """,
         options: [
             configOption(defaultText: defaultConfig), yes,

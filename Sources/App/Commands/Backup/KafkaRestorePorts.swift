@@ -18,6 +18,8 @@ final class KafkaRestorePorts: RestoreCluster, RestorePorts {
     let deletion: StateDeletion
     private let admin: any TopicAdmin
     private var partitionReader: any TopicReader
+    /// Whether a missing input is created, instead of being a reason to refuse.
+    var createsInputs = false
     var configuration: Configuration { deletion.configuration }
     var folder: String { configuration.settings.snapshots.folder.value }
     private var keptPath: String { deletion.keptPath(of: "restore") }
@@ -51,6 +53,7 @@ final class KafkaRestorePorts: RestoreCluster, RestorePorts {
     func prepareTopics(partitions: Int32, using optional: OptionalOutputs) throws {
         var preparation = TopicPreparation(configuration, admin)
         preparation.optionalOutputs.formUnion(optional)
+        preparation.createsInputs = createsInputs
         try patiently(preparation.prepare(partitions: partitions, ignoring: []))
         // librdkafka would keep the former partition counts for minutes.
         partitionReader = try deletion.client.reader(nil, endsAtLastStableOffset: true)
@@ -58,7 +61,7 @@ final class KafkaRestorePorts: RestoreCluster, RestorePorts {
 
     func checkTopics(_ plan: RestorePlan) throws {
         var preparation = TopicPreparation(configuration, admin)
-        preparation.createsTopics = false
+        (preparation.createsTopics, preparation.createsInputs) = (false, createsInputs)
         try preparation.prepare(partitions: plan.partitions, ignoring: plan.recreatedTopics)
     }
 
@@ -102,7 +105,7 @@ extension RestoreOptions {
             sources: configuration.sources.map(\.topic))
         editing = configuration.editableRules
         (ladders, optionalOutputs) = (configuration.possibleLadders, configuration.optionalOutputs)
-        partitions = configuration.eventPartitions
+        (partitions, isEmbedded) = (configuration.eventPartitions, configuration.settings.data != nil)
         if configuration.settings.destinations.contains(where: { $0.kind != .postgres }) {
             contactsCustomers = true
         }

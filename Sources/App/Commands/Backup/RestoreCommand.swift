@@ -4,6 +4,7 @@ import Codec
 import Config
 import Daemon
 import Glibc
+import LocalLog
 import Model
 import Offline
 import Options
@@ -28,7 +29,11 @@ enum RestoreCommand {
         try configuration.prepareDataFolder()
         let ports = try connect(configuration)
         let former = try invocation.value("old-config").map { try connect(Configuration.load($0)) }
+        let isMove = former != nil && former?.id != ports.id
         var options = ports.options
+        // Between two Kafka clusters, the inputs belong to the shop, which mirrors them.
+        options.movesInputs = isMove && (options.isEmbedded || former?.options.isEmbedded == true)
+        ports.createsInputs = options.movesInputs
         options.former = former.map { ($0.configuration.outputs, $0.options.ladders, $0.options.optionalOutputs) }
         (options.from, options.acceptsLoss) = (from, invocation.flags.contains("accept-loss"))
         let source = try RestoreSource(configuration, options, snapshots: snapshots)
@@ -36,6 +41,7 @@ enum RestoreCommand {
         let restore = try adding("Nothing was changed.") {
             let restore = try source.restore(file) { open in
                 files = try ServiceFileRestore(configuration, cluster: ports.id)
+                if let former { try files.takeOver(from: former.configuration.settings, at: open().manifest.time) }
                 return try Restore(options, ports, formerCluster: former, open: open) {
                     try files.stage($0, $1.chunks)
                 }
@@ -62,7 +68,6 @@ enum RestoreCommand {
                 files.confirmedAccess.insert(credential)
             }
         }
-        let isMove = former != nil && former?.id != ports.id
         try adding("The restore has not finished. Fix the cause, and run the same command again.") {
             try source.keepRemains()
             if isMove { try former?.deletion.awaitEmptyGroup() }
@@ -81,7 +86,21 @@ enum RestoreCommand {
             printOut("Actions and marketing destinations stay paused until 'rfmd resume'.\n")
         }
         printUnconfirmedAccess(files, invocation)
+        if isMove, let former { printLeftovers(of: former.configuration, configuration.settings) }
         invocation.startStep(configuration.settings).show()
+    }
+
+    /// Names files rather than the data folder, which may also hold the backups or the services' present files.
+    private static func printLeftovers(of former: Configuration, _ settings: Settings) {
+        guard let log = former.localLog() else { return }
+        func folders(_ settings: Settings) -> [Located<String>] {
+            [settings.snapshots.folder, settings.cockpit.folder, settings.deliver.folder]
+        }
+        // A folder that the user has chosen may hold other files.
+        let own = folders(former.settings).filter { !$0.isExplicit }.compactMap { resolvedPath($0.value) }
+        let unused = Set(own).subtracting(folders(settings).compactMap { resolvedPath($0.value) }).sorted()
+        printOut("Once rfmd runs, delete these. They hold customer data, which no erasure reaches any more:\n")
+        for path in ["\(ShellText.word(log.path))*"] + unused.map({ ShellText.word($0) }) { printOut("  \(path)\n") }
     }
 
     private static func printUnconfirmedAccess(_ files: ServiceFileRestore, _ invocation: Invocation) {

@@ -54,7 +54,7 @@ struct RestorePlanText {
                 + (isElsewhere ? ", which is not where the backup was made." : "."),
             "Put the customers into \(plan.partitions.counted("partition")), with snapshots in \(ports.folder).",
         ]
-        steps += source.steps
+        steps += plan.createdInputs.map { "Create the input '\($0)'." } + source.steps
         if case let profiles = configuration.outputs.profiles, plan.recreatedTopics.contains(profiles) {
             steps.append("Recreate '\(profiles)', whose consumers must then restart and reload it.")
         }

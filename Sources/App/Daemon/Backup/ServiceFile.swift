@@ -110,13 +110,24 @@ package struct ServiceFile {
         }
         let scratch = try ScratchFolder()
         return try withExtendedLifetime(scratch) {
-            // This reads in one transaction, and leaves out the bytes of deleted rows.
-            try Database(store: path).run("VACUUM INTO ?", .text("\(scratch.path)/copy"))
-            let copy = try Database("\(scratch.path)/copy")
-            try copy.checkIntegrity()
-            try copy.execute("CREATE TABLE IF NOT EXISTS backups (at); INSERT INTO backups VALUES (\(time))")
+            try copyDatabase(to: "\(scratch.path)/copy", at: time)
             return try StreamFile.source("\(scratch.path)/copy")
         }
+    }
+
+    /// The copy remembers `time`, which is that of its backup.
+    func copyDatabase(to target: String, at time: Int64) throws {
+        // This reads in one transaction, and leaves out the bytes of deleted rows.
+        try Database(store: path).run("VACUUM INTO ?", .text(target))
+        let copy = try Database(target)
+        try copy.checkIntegrity()
+        try copy.execute("CREATE TABLE IF NOT EXISTS backups (at); INSERT INTO backups VALUES (\(time))")
+    }
+
+    /// Whether this database began as a copy for the backup of that time.
+    func descends(fromBackupAt time: Int64) -> Bool {
+        guard isDatabase && exists else { return false }
+        return (try? Database(store: path).number("SELECT 1 FROM backups WHERE at = ?", .number(time))) != nil
     }
 
     static func text(of error: any Error) -> String { (error as? DatabaseFailure)?.text ?? failureText(error) }

@@ -48,6 +48,9 @@ package final class ServiceFileRestore {
     private let label = CivilTime.text(TrustedClock.systemClocks().real).replacing(":", with: "_")
     /// The paths of the copies that will be put back, by name.
     private var staged: [String: String] = [:]
+    /// The names of the copies that come from the former configuration's folders, and so lack nothing.
+    private var takenOver: Set<String> = []
+    private var formerFolders: Set<String> = []
     /// What happens to each file of the backup.
     package private(set) var plan: [String] = []
     /// The files of the backup that have no place in this configuration.
@@ -63,11 +66,43 @@ package final class ServiceFileRestore {
         scratch = try ScratchFolder()
     }
 
+    /// Takes the files that the former configuration keeps in other folders, as if they had survived in the new ones. Call
+    /// it before `stage`, with the time of the backup. This writes only to a temporary folder.
+    package func takeOver(from former: Settings, at time: Int64) {
+        // A repeated restore leaves alone what the first one has put in place. Users and tokens carry no mark, but
+        // they were installed before the databases.
+        let done = files.filter { $0.descends(fromBackupAt: time) }
+        for old in ServiceFile.all(former) where old.exists {
+            formerFolders.insert(old.folder)
+            let isDone = done.contains { old.isDatabase ? $0.name == old.name : $0.service == old.service }
+            if isDone || files.contains(where: { $0.path == old.path }) { continue }
+            let copy = "\(scratch.path)/former-\(old.name.replacing("/", with: "-"))"
+            do {
+                if old.isDatabase {
+                    try old.copyDatabase(to: copy, at: time)
+                } else {
+                    _ = try old.credentials(at: old.path)
+                    try duplicate(old.path, as: copy)
+                }
+            } catch {
+                plan.append("\(old.path) cannot be copied: \(ServiceFile.text(of: error)).")
+                continue
+            }
+            guard let file = place(of: old.name, copy: copy) else { continue }
+            survey.add(file, nil)
+            staged[file.name] = copy
+            takenOver.insert(file.name)
+            let aside = " The present file is set aside as \(SetAsideCopy.path(of: file.path, label: label))."
+            plan.append("\(file.path) is copied from \(old.folder).\(file.exists ? aside : "")")
+        }
+    }
+
     /// Takes a file of the backup, and decides whether it is needed. This writes only to a temporary folder.
     package func stage(_ name: String, _ chunks: (ByteSink) throws(TextFailure) -> Void) throws(TextFailure) {
+        if takenOver.contains(name) { return }
         let copy = "\(scratch.path)/\(plan.count)"
         try StreamFile.write(copy) { sink throws(TextFailure) in try chunks(sink) }
-        guard let file = orphanedQueue(name, copy: copy) ?? files.first(where: { $0.name == name }) else {
+        guard let file = place(of: name, copy: copy) else {
             unlink(copy)
             return leftOut.append("\(name.debugDescription): its messages, because no such destination is configured")
         }
@@ -79,6 +114,10 @@ package final class ServiceFileRestore {
         }
         staged[name] = copy
         if !file.isDatabase { try explaining(file) { try findDoubtfulAccess(in: copy, of: file) } }
+    }
+
+    private func place(of name: String, copy: String) -> ServiceFile? {
+        orphanedQueue(name, copy: copy) ?? files.first { $0.name == name }
     }
 
     /// Returns nil unless this file of the backup is the queue of a destination that is not configured.
@@ -117,9 +156,10 @@ package final class ServiceFileRestore {
     }
 
     package func checkServicesAreStopped() throws(TextFailure) {
-        guard let file = files.first(where: { SenderLock.isHeld(in: $0.folder) }) else { return }
+        let folders = files.map(\.folder) + formerFolders.sorted()
+        guard let folder = folders.first(where: SenderLock.isHeld) else { return }
         let services = configuration.settings.data == nil ? "the cockpit and the sender" : "rfmd"
-        throw TextFailure(text: "\(file.folder) is in use: stop \(services) before a restore")
+        throw TextFailure(text: "\(folder) is in use: stop \(services) before a restore")
     }
 
     /// A damaged file without a copy is left to its service, which reports it.
@@ -209,7 +249,8 @@ package final class ServiceFileRestore {
     private func adjust(
         _ file: ServiceFile, _ outputs: Outputs, _ translate: Translation, ends: [TopicPartition: Int64], now: Int64
     ) throws {
-        let (path, isCopy) = (staged[file.name] ?? file.path, staged[file.name] != nil)
+        let path = staged[file.name] ?? file.path
+        let isCopy = staged[file.name] != nil && !takenOver.contains(file.name)
         let database = try Database(store: path)
         var rows = try database.storedOffsets()
         var lost: Set<String> = []
@@ -270,8 +311,9 @@ package final class ServiceFileRestore {
         for name in Files.names(inFolder: file.folder) ?? [] where name.hasSuffix(".tmp") {
             if "\(file.folder)/\(name)".hasPrefix("\(file.path).") { unlink("\(file.folder)/\(name)") }
         }
-        if survey.defects[file.name] != nil { try SetAsideCopy.make(of: file.path, label: label) }
-        if file.isDatabase { return try duplicate(copy, as: file.path) }
+        let isTakenOver = takenOver.contains(file.name)
+        if isTakenOver || survey.defects[file.name] != nil { try SetAsideCopy.make(of: file.path, label: label) }
+        if isTakenOver || file.isDatabase { return try duplicate(copy, as: file.path) }
         let store = try file.credentials(at: file.path)
         try store.restore(from: copy, isCurrent: survey.isCurrent(file))
         for name in store.unconfirmedNames where confirmedAccess.contains(Credential(file, name: name)) {

@@ -28,6 +28,11 @@ package struct ServiceFileSurvey {
     /// carry no identity and are judged by those databases.
     mutating func add(_ file: ServiceFile, copy: String) throws -> Defect? {
         let defect = try defect(of: file, comparedTo: copy)
+        add(file, defect)
+        return defect
+    }
+
+    mutating func add(_ file: ServiceFile, _ defect: Defect?) {
         // The backup can hold an orphaned queue that this machine lacks, and only the copy tells its kind.
         if let index = files.firstIndex(where: { $0.name == file.name }) {
             files[index] = file
@@ -36,7 +41,6 @@ package struct ServiceFileSurvey {
         }
         saved.insert(file.name)
         defects[file.name] = defect
-        return defect
     }
 
     private func defect(of file: ServiceFile, comparedTo copy: String) throws -> Defect? {

@@ -73,6 +73,8 @@ package struct TopicPreparation: Sendable {
     var local: Configuration?
     /// If this is false, the existing topics are only checked.
     package var createsTopics = true
+    /// Set for a move from the embedded log, whose inputs nobody but rfmd has had to create.
+    package var createsInputs = false
 
     package static let defaultPartitions: Int32 = 12
 
@@ -92,6 +94,7 @@ package struct TopicPreparation: Sendable {
     /// Prepares the topics for a restore, which may add partitions to them. `ignored` are about to be deleted.
     package mutating func prepare(partitions: Int32, ignoring ignored: [String]) throws {
         eventPartitions = partitions
+        if createsTopics && createsInputs { try createMissingInputs(partitions: partitions) }
         var existing = try admin.topics().filter { !ignored.contains($0.key) }
         for topic in specifications(Result(partitions: partitions, maxInputMessageBytes: 0), [:])
         where existing[topic.name] ?? .max < topic.partitions {
@@ -103,10 +106,26 @@ package struct TopicPreparation: Sendable {
         if case .failure(.refused(let text, _)) = try check(existing) { throw TextFailure(text: text) }
     }
 
+    /// They keep their records for as long as on the embedded log, so that erasure still reaches them.
+    private func createMissingInputs(partitions: Int32) throws(TransportFailure) {
+        let existing = try admin.topics()
+        let missing = (inputs + sources).filter { existing[$0] == nil }
+        if missing.isEmpty { return }
+        let settings = [
+            ("cleanup.policy", "delete"), ("retention.ms", "-1"),
+            ("max.message.bytes", String(Configuration.maxLocalRecordBytes)),
+        ]
+        let topics = missing.map { TopicSpecification(name: $0, partitions: partitions, configuration: settings) }
+        try TopicCreation(admin: admin, brokers: admin.brokerConfiguration() ?? [:])
+            .create(topics.map { retention?.applied(to: $0) ?? $0 })
+        try awaitTopics(missing)
+    }
+
     private func check(_ existing: [String: Int32]) throws(TransportFailure) -> Swift.Result<Result, Problem> {
         var result = Result(partitions: 0, maxInputMessageBytes: 0)
         // On the embedded log, a start creates the missing inputs.
-        let inputs = inputs.filter { local == nil || existing[$0] != nil }
+        let requiresInputs = local == nil && !createsInputs
+        let inputs = inputs.filter { requiresInputs || existing[$0] != nil }
         for input in inputs {
             guard let partitions = existing[input] else {
                 return .failure(
@@ -127,7 +146,7 @@ package struct TopicPreparation: Sendable {
             result.updateMaxInputMessageBytes(configuration)
             if let problem = compactionProblem(input, configuration) { return .failure(.refused(problem)) }
         }
-        for source in sources where local == nil || existing[source] != nil {
+        for source in sources where requiresInputs || existing[source] != nil {
             guard let partitions = existing[source] else {
                 return .failure(
                     .refused(

@@ -41,6 +41,19 @@ extension Restore {
         try cluster.awaitTransactions(in: [topic])
     }
 
+    /// Appends the records that only the former input has. They keep their timestamps, which decide what is backfill and
+    /// what an erasure covers.
+    func copyUnreadRecords(of input: String, _ writer: RecordWriter) throws {
+        try settle(input, writer)
+        let count = Int32(try cluster.partitions(of: input).count)
+        let isPlacedAnew = options.directInputs.contains(input) && (plan.movesCustomers || count != backup.partitions)
+        var unread = try UnreadRecords(input, from: plan.originOffsets[input] ?? [], in: origin, movingTo: cluster)
+        try unread.forEachMissing { record, former in
+            let partition = isPlacedAnew ? record.key?.withUnsafeBytes(plan.partitioning.shard) : nil
+            try writer.add(record.dated(), to: input, partition ?? former % count)
+        }
+    }
+
     /// Returns the offsets at which the shards begin. The topic is trimmed instead of recreated, and only after the
     /// imports of the gap have been appended again, so that no kill can lose them.
     func restoreEvents(_ writer: RecordWriter, _ ports: any RestorePorts) throws -> [Int64] {

@@ -177,6 +177,7 @@ package final class Restore {
         if canMark { try recreateTopics(ports) }
         addRecordedEntriesToLedger()
         try lasting.write(over: stored, topics, writer)
+        for input in plan.movedInputs { try copyUnreadRecords(of: input, writer) }
 
         var offsets = plan.offsets
         if !options.sources.isEmpty {

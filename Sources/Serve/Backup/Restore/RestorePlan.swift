@@ -15,6 +15,10 @@ package struct RestorePlan {
     package private(set) var originOffsets: [String: [Int64]] = [:]
     /// The inputs whose records have other offsets than before.
     private(set) var renumbered: Set<String> = []
+    /// The inputs whose unread records are copied from the origin.
+    private(set) var movedInputs: [String] = []
+    /// The inputs that the restore creates.
+    package private(set) var createdInputs: [String] = []
     package private(set) var replacesState = false
     /// Whether that state began after the backup, with a restore, a recount or a rebuild.
     private var replacesLaterGenesis = false
@@ -58,7 +62,7 @@ package struct RestorePlan {
         (self.backup, self.options, self.cluster) = (backup, options, cluster)
         let counts = try cluster.topics()
         partitions =
-            options.directInputs.first.flatMap { counts[$0] } ?? options.partitions ?? counts[options.topics.events]
+            options.directInputs.compactMap { counts[$0] }.first ?? options.partitions ?? counts[options.topics.events]
             ?? counts[options.topics.deadLetters] ?? Int32(backup.partitions)
         partitioning = Partitioning(.murmur2, count: partitions)
         resizesProfiles = counts[options.topics.profiles] ?? partitions != partitions
@@ -70,10 +74,18 @@ package struct RestorePlan {
             hasStayedStopped = backup.servicesWereStopped && (try? journalEndsWithBackup(in: origin)) == true
         }
         for topic in options.directInputs + options.sources where topic != options.topics.requests {
-            try resume(topic, isOnOrigin: origin.id == cluster.id)
+            if options.movesInputs && counts[topic] == nil { createdInputs.append(topic) }
+            if options.movesInputs && options.from == nil, let start = originOffsets[topic] {
+                try move(topic, from: start, in: origin)
+            } else {
+                try resume(topic, isOnOrigin: origin.id == cluster.id)
+            }
         }
         try findUnreadRecords(in: origin)
-        try choosePartitioner(placement.flatMap { backup.partitions > 1 ? [$0] : nil } ?? survey.partitioners, survey)
+        let known = placement.flatMap { backup.partitions > 1 ? [$0] : nil } ?? survey.partitioners
+        // The customers must be where rfmd's own producers will put their records.
+        let isFixed = options.isEmbedded && !options.isRecount && !options.directInputs.isEmpty
+        try choosePartitioner(isFixed ? [.murmur2] : known, survey)
     }
 
     private mutating func checkTopics(_ counts: [String: Int32]) throws {
@@ -106,7 +118,9 @@ package struct RestorePlan {
     private mutating func findOmissions(in origin: any RestoreCluster) throws {
         notes = backup.omissions.filter { $0.contains(BackupManifest.fileOmission) }
         losses = backup.omissions.filter { !notes.contains($0) }
-        guard let topic = backup.topics["dead_letters"], origin.id != cluster.id || topic != options.topics.deadLetters,
+        // With the former configuration, the command moves the dead letters.
+        guard options.former == nil, let topic = backup.topics["dead_letters"],
+            origin.id != cluster.id || topic != options.topics.deadLetters,
             try origin.offsets(in: topic, at: .min) != origin.offsets(in: topic, at: .max)
         else { return }
         notes.append("\(topic): the dead letters stay in the former topic, so replay them before the backup")
@@ -165,12 +179,40 @@ package struct RestorePlan {
         return try cluster.offsets(in: options.topics.events, at: .min).max() != 0 && !isInterrupted(on: cluster)
     }
 
+    private static let overlap = ". Orders read twice count once, but clicks may count twice"
+
+    private func lastRead(_ positions: Positions) -> Int64? { positions.compactMap { $0.previous?.timestamp }.min() }
+
+    /// Producers' clocks differ, so a record that was not read may be a little older than one that was.
+    private func earliestUnread(_ positions: Positions) -> Int64 { lastRead(positions).map { $0 - 60_000 } ?? .min }
+
+    /// Plans to copy what the former input received from `start` on. The new input is usually empty, but its producers
+    /// may have switched early, or the shop may have used it before.
+    private mutating func move(_ topic: String, from start: [Int64], in origin: any RestoreCluster) throws {
+        movedInputs.append(topic)
+        renumbered.insert(topic)
+        if try !origin.expired(in: topic, from: start).isEmpty {
+            losses.append("\(topic): the former topic has deleted records that the backup lacks")
+        }
+        let positions = backup.sources[topic] ?? []
+        let unread = try UnreadRecords(topic, from: start, in: origin, movingTo: cluster)
+        let exact = try cluster.offsets(inMirror: topic, of: positions)
+        let found = try exact ?? cluster.offsets(in: topic, at: earliestUnread(positions))
+        let resumed = found.enumerated().map { min($1, unread.firstCopies[Int32($0)] ?? .max) }
+        offsets[topic] = createdInputs.contains(topic) ? Array(repeating: 0, count: Int(partitions)) : resumed
+        var count = 0
+        if exact == nil { try cluster.scan(topic, from: resumed) { _, _ in count += 1 } }
+        let others = count - unread.presentCount
+        resumptions.append(
+            "\(topic): exactly where the backup ends, with \(unread.count.counted("unread record")) from the former topic"
+                + (others > 0 ? " and \(others.counted("record")) that the new one already has\(Self.overlap)" : ""))
+    }
+
     private mutating func resume(_ topic: String, isOnOrigin: Bool) throws {
         // An unknown input takes the place of those that are no longer configured.
         let kept = options.directInputs + options.sources + backup.topics.values
         let replaced = backup.sources.filter { !kept.contains($0.key) }.sorted { $0.key < $1.key }
         let positions = backup.sources[topic] ?? replaced.flatMap(\.value)
-        func lastRead(_ positions: Positions) -> Int64? { positions.compactMap { $0.previous?.timestamp }.min() }
         func noteLoss(in expired: [TopicPartition], since: Int64) throws {
             let oldest = try expired.map { try cluster.first(in: $0)?.timestamp ?? cluster.clock.now() }
             guard let until = oldest.max() else { return }
@@ -197,16 +239,13 @@ package struct RestorePlan {
             return resumptions.append(
                 "\(topic): \(expired.isEmpty ? "exactly where the backup ends" : "at its oldest record")")
         }
-        // Producers' clocks differ, so a record that was not read may be a little older than one that was.
-        let (needed, time) = (lastRead(positions) ?? .min, from ?? lastRead(positions).map { $0 - 60_000 } ?? .min)
+        let (needed, time) = (lastRead(positions) ?? .min, from ?? earliestUnread(positions))
         offsets[topic] = try cluster.offsets(in: topic, at: time)
         for (index, position) in zip(first.indices, positions) where from == nil && position.offset == 0 {
             offsets[topic]?[index] = first[index]
         }
         let place = time == .min ? "its oldest record" : time == .max ? "its end" : CivilTime.text(time)
-        let overlap =
-            positions.isEmpty || time == .max ? "" : ". Orders read twice count once, but clicks may count twice"
-        resumptions.append("\(topic): at \(place)\(overlap)")
+        resumptions.append("\(topic): at \(place)\(positions.isEmpty || time == .max ? "" : Self.overlap)")
         if options.isRecount { return }
         if positions.isEmpty {
             guard first.contains(where: { $0 > 0 }) else { return }
@@ -227,6 +266,7 @@ package struct RestorePlan {
     /// Checks that the inputs have the first and the last record of the gap in each partition of a former input.
     private mutating func findUnreadRecords(in origin: any RestoreCluster) throws {
         for topic in backup.sources.keys.sorted() where topic != backup.topics["requests"] {
+            if movedInputs.contains(topic) { continue }
             guard let from = originOffsets[topic], origin.id != cluster.id || offsets[topic] == nil else { continue }
             var ends: [Int32: [CopiedRecord]] = [:]
             try origin.scan(topic, from: from) { ends[$1] = [ends[$1]?.first ?? $0, $0] }

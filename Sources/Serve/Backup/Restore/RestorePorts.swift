@@ -23,6 +23,10 @@ package struct RestoreOptions {
     package var from: Int64?
     /// The former cluster's configuration, which names the topics that were added after the backup.
     package var former: (topics: OutputTopics, ladders: [LadderSource], optional: OptionalOutputs)?
+    /// Whether the restore copies the unread records of the former cluster's inputs, and creates missing inputs.
+    package var movesInputs = false
+    /// Whether the restored cluster is the embedded log, whose inputs only rfmd writes.
+    package var isEmbedded = false
     package var acceptsLoss = false
     /// Whether there is anything for a pause to hold.
     package var contactsCustomers: Bool
