@@ -124,10 +124,10 @@ browser:
 long: build build-tests
 	RFMD_BINARY=$(CURDIR)/.build/release/rfmd RFMD_TEST_RELEASE=1 RFMD_TEST_LONG=1 $(RUN_TESTS)
 
-# Runs the reference shop alone, with OPTIONS such as --long. If BINARY is given, it runs that file instead of building.
+# Runs the reference shop alone, with OPTIONS such as --long. Without KAFKA_HOME, or with --serve, it runs under `rfmd serve`.
+# If BINARY is given, it runs that file instead of building.
 SHOP := $(RECEIVERS)/bin/python -B Tests/Shop/story.py
 shop: packages-test $(if $(filter file,$(origin BINARY)),dev)
-	@test -n "$(KAFKA_HOME)" || { echo "shop needs a broker: set KAFKA_HOME to a Kafka distribution" >&2; exit 1; }
 	RFMD_BINARY=$(if $(filter file,$(origin BINARY)),.build/debug/rfmd,$(BINARY)) $(SHOP) $(OPTIONS)
 
 # Runs SEEDS seeds from FIRST on all cores, or one SEED with its trace. MUTATION adds a deliberate bug (docs/development/simulation.md).

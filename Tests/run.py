@@ -32,6 +32,7 @@ class Share(typing.NamedTuple):
 
 # The suites in these get a lane each. The first needs a broker, and the second also runs on the embedded log.
 BROKER, TRANSPORT = "BrokerTests.BrokerTests", "BrokerTests.TransportTests"
+KAFKA_SHOP, SERVED_SHOP = Share("ReferenceShop", ""), Share("ServedShop", "--serve")
 IS_LONG = os.environ.get("RFMD_TEST_LONG") == "1"
 # The long forms put more load on the machine.
 BROKER_LANES = 3 if IS_LONG else 6
@@ -112,13 +113,21 @@ class Lane:
 
 
 class ShopLane(Lane):
-    """The reference shop, which is a single test in Python."""
+    """The reference shop, which is a single test in Python. Its share's `wanted` holds the options."""
 
     def command(self, bundle: str) -> list[str]:
-        return [".build/receivers/bin/python", "-B", "Tests/Shop/story.py"] + (["--long"] if IS_LONG else [])
+        options = self.share.wanted.split() + (["--long"] if IS_LONG else [])
+        return [".build/receivers/bin/python", "-B", "Tests/Shop/story.py", *options]
+
+    def tell(self) -> None:
+        """Also says which scenes it has left out."""
+        super().tell()
+        if not self.process.returncode:
+            for scene in re.findall(r"left out: .*", self.log.read_text()):
+                print(f"{self.share.name}: {scene}", flush=True)
 
     def results(self) -> list[Result]:
-        return [Result("ReferenceShop", self.seconds, "failure" if self.process.returncode else "passed")]
+        return [Result(self.share.name, self.seconds, "failure" if self.process.returncode else "passed")]
 
 
 def table(results: list[Result]) -> None:
@@ -186,7 +195,7 @@ def is_listening(port: int) -> bool:
 
 def run_all(bundle: str, folder: pathlib.Path, queue: list[Share]) -> list[Lane]:
     def run(share: Share) -> Lane:
-        return Lane(bundle, folder, share).finish()
+        return (ShopLane if share in (SERVED_SHOP, KAFKA_SHOP) else Lane)(bundle, folder, share).finish()
 
     with contextlib.ExitStack() as stack:
         def start(lanes: int, chosen: list[Share]) -> typing.Iterator[Lane]:
@@ -198,12 +207,12 @@ def run_all(bundle: str, folder: pathlib.Path, queue: list[Share]) -> list[Lane]
             calculating = start(CALCULATING_LANES, [share for share in queue if share.gives_way])
             waiting = [share for share in queue if not share.gives_way and share.name not in ALONE]
             if not os.environ.get("KAFKA_HOME"):
-                return [*start(BROKER_LANES, waiting), *calculating]
-            # The shop has a broker and five processes of its own, which would starve the suites that need a broker.
-            shop = ShopLane(bundle, folder, Share("shop", "")).finish()
+                return [*start(BROKER_LANES, [SERVED_SHOP, *waiting]), *calculating]
+            # The shops have brokers and processes of their own, which would starve the suites that need a broker.
+            shops = list(start(2, [KAFKA_SHOP, SERVED_SHOP]))
             stack.enter_context(shared_broker(folder))
             together = start(BROKER_LANES, waiting)
-            return [shop, *together, *calculating, *(run(share) for share in queue if share.name in ALONE)]
+            return [*shops, *together, *calculating, *(run(share) for share in queue if share.name in ALONE)]
         except BaseException:
             ABORTED.set()
             raise

@@ -28,8 +28,11 @@ class Audit:
         """Runs just these checks, for a step within a scene."""
         end = time.monotonic() + self.patience
         for check in checks:
+            began = time.monotonic()
             while (lines := self.disagreements(check)) and time.monotonic() < end:
                 time.sleep(1)
+            if (seconds := time.monotonic() - began) > 1:
+                self.site.report.note(f"{check.__name__} took {seconds:.1f} s")
             self.site.report.add(check.__name__, lines)
 
     def disagreements(self, check: Check) -> list[str]:

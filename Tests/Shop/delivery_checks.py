@@ -1,4 +1,4 @@
-"""Compares what the receivers got with the ledger and with Kafka. Each check yields its disagreements."""
+"""Compares what the receivers got with the ledger and with the topics. Each check yields its disagreements."""
 
 import collections
 import json
@@ -25,13 +25,13 @@ def requests(site: Installation, _: Ledger) -> Iterator[str]:
 def webhook(site: Installation, ledger: Ledger) -> Iterator[str]:
     """Every committed event arrives unchanged, and in order for its customer and topic."""
     arrivals = taken(site, "erp", "events")
-    committed = site.kafka.read(list(ERP_EVENTS.values())) + site.former_events
+    committed = site.topics.read(list(ERP_EVENTS.values())) + site.former_events
     records = {json.loads(record.value())["id"]: record for record in committed}
     latest, seen = {}, set()
     for event in arrivals:
         record, where = records.get(event["id"]), f"erp.log:{event['line']}: {event['id']}"
         if record is None:
-            yield f"{where} is not committed in Kafka"
+            yield f"{where} is not committed in any topic"
             continue
         if event["body"].encode() != record.value():
             yield f"{where} differs from {record.value()}"
@@ -48,11 +48,11 @@ def webhook(site: Installation, ledger: Ledger) -> Iterator[str]:
         if name not in seen and (record.key() not in erased or b"rfm.customer.erased.v1" in record.value()):
             yield f"{name} about {record.key()} in {record.topic()} never arrived"
     if not records:
-        yield "Kafka has no events"
+        yield "the topics have no events"
 
 
 def cookie_events(site: Installation, _: Ledger) -> Iterator[str]:
-    for record in site.kafka.read([*ERP_EVENTS.values(), "rfm.trials", "rfm.actions"]):
+    for record in site.topics.read([*ERP_EVENTS.values(), "rfm.trials", "rfm.actions"]):
         if record.key().startswith(b"cookie-"):
             yield f"{record.topic()} has an event about {record.key()}"
 
@@ -68,7 +68,7 @@ def profiles(site: Installation, ledger: Ledger) -> Iterator[str]:
 def corrections_from_now(site: Installation, ledger: Ledger) -> Callable[[Installation, Ledger], Iterator[str]]:
     """Returns a check that the webhook gets one event for each buyer whose tier changes from now on, and no other."""
     before = {person.id: ledger.tier(person) for person in ledger.buyers()}
-    earlier = {json.loads(record.value())["id"] for record in site.kafka.read([ERP_EVENTS["tier"]])}
+    earlier = {json.loads(record.value())["id"] for record in site.topics.read([ERP_EVENTS["tier"]])}
 
     def corrections(site: Installation, ledger: Ledger) -> Iterator[str]:
         events = {each["id"]: json.loads(each["body"]) for each in taken(site, "erp", "events")}

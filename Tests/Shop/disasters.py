@@ -1,6 +1,7 @@
 """Backs the shop up under load, and restores that one file three times: on new disks, partitions and brokers.
 
-At last the cluster is lost, and only the snapshots have what followed the newest backup.
+At last the cluster is lost, and only the snapshots have what followed the newest backup. Under `rfmd serve`, the
+embedded log stands for the cluster, and in the end the whole data folder is lost too.
 """
 
 import collections
@@ -12,16 +13,16 @@ import signal
 import threading
 from collections.abc import Iterator
 
-import broker
+import moves
 import scenes
 import trade
 from audit import Audit
 from delivery_checks import taken
-from installation import Installation
+from installation import KAFKA_HOME, Installation
 from ledger import Ledger
+from served_installation import ServedInstallation
 from shop import Shop
 
-SERVICES = {"daemon": "run", "cockpit": "cockpit", "sender": "deliver"}
 ERASED = "rfm.customer.erased.v1"
 
 
@@ -37,7 +38,7 @@ def back_up(site: Installation, shop: Shop) -> None:
     with concurrent.futures.ThreadPoolExecutor() as pool:
         merging = pool.submit(keep_merging, shop, done)
         try:
-            for _ in range(10):
+            for _ in range(40):
                 site.follow("Back up", settles=False)
                 if re.search(r"open merges +[1-9]", site.run("rfmd backup --verify shop.rfmbackup")):
                     break
@@ -90,8 +91,7 @@ class Subscriber:
 
 def outage(site: Installation, shop: Shop, size: int) -> None:
     trade.orders(shop, size // 20)
-    for name in SERVICES:
-        site.services.pop(name).stop(signal.SIGKILL)
+    site.halt(signal.SIGKILL)
     trade.orders(shop, size // 20)
     shop.unsubscribe(trade.someone(shop))
     trade.merges_and_erasures(shop)
@@ -99,30 +99,55 @@ def outage(site: Installation, shop: Shop, size: int) -> None:
 
 def restore(site: Installation, options: str = "") -> None:
     site.run(f"rfmd restore shop.rfmbackup --config shop.yaml --yes {options}")
-    for name, command in SERVICES.items():
-        site.start(name, f"rfmd {command} --config shop.yaml")
+    site.go_on()
+
+
+def input_positions(site: Installation) -> set[tuple[str, int, int]]:
+    return {(each.topic(), each.partition(), each.offset()) for each in site.topics.read(site.inputs)}
+
+
+def inputs_since(site: Installation, positions: set[tuple[str, int, int]]) -> list:
+    records = site.topics.read(site.inputs)
+    return [each for each in records if (each.topic(), each.partition(), each.offset()) not in positions]
 
 
 def lose_cluster(site: Installation, shop: Shop, audit: Audit, subscriber: Subscriber, size: int) -> None:
-    site.report.begin("Lose the cluster")
+    site.report.begin("Lose the log" if site.is_served else "Lose the cluster")
     site.run("rfmd backup shop.rfmbackup --config shop.yaml")
-    saved, erased = {(each.topic(), each.offset()) for each in site.kafka.read(site.inputs)}, len(shop.ledger.erased)
+    saved, erased = input_positions(site), len(shop.ledger.erased)
     trade.orders(shop, size // 20)
     trade.opt_outs(shop)
     trade.merges_and_erasures(shop)
     audit()
-    lost = [each for each in site.kafka.read(site.inputs) if (each.topic(), each.offset()) not in saved]
+    lost = inputs_since(site, saved)
     subscriber.erased_since_backup = {name for each in shop.ledger.erased[erased:] for name in (each.id, each.email)}
-    for name in SERVICES:
-        site.stop(name)
-    site.change_cluster("last", mirrors=False)
-    site.services.pop("new-broker").stop(signal.SIGKILL)
+    site.halt(signal.SIGTERM)
+    site.lose_cluster()
     restore(site)
     site.run("rfmd resume --yes --config shop.yaml")
     audit()
 
     site.report.begin("Send the lost records again")
-    broker.copy(lost, site.address("last-broker"))
+    site.send_again(lost, shop.webhooks)
+    trade.orders(shop, size // 20)
+    audit()
+
+
+def lose_data_folder(site: ServedInstallation, shop: Shop, audit: Audit, size: int) -> None:
+    """Only the newest file in `backup.folder` is left. The webhooks that it lacks are sent again."""
+    site.report.begin("Lose the data folder")
+    site.halt(signal.SIGKILL)
+    site.run("rfmd backup --config shop.yaml")
+    saved = input_positions(site)
+    trade.orders(shop, size // 20)
+    trade.merges_and_erasures(shop)
+    lost = inputs_since(site, saved)
+    site.lose_data_folder()
+    site.run("rfmd restore --config shop.yaml --yes --keep-access")
+    site.go_on()
+    site.send_again(lost, shop.webhooks)
+    site.settle()
+    site.run("rfmd resume --yes --config shop.yaml")
     trade.orders(shop, size // 20)
     audit()
 
@@ -141,7 +166,7 @@ def survive(site: Installation, shop: Shop, audit: Audit, size: int) -> None:
     site.report.begin("Lose the disks")
     outage(site, shop, size)
     for section in "snapshots", "cockpit", "deliver":
-        shutil.rmtree(site.folder / site.settings[section]["folder"])
+        shutil.rmtree(site.path(section, "folder"))
     site.queues_restored_at = len(site.received("erp"))
     restore(site, "--keep-access")
     # These change their stage after each of two restores, so the third must find the later event.
@@ -159,14 +184,20 @@ def survive(site: Installation, shop: Shop, audit: Audit, size: int) -> None:
         shop.buy(person)
     audit()
 
-    site.report.begin("Move to another cluster")
+    site.report.begin("Move to another data folder" if site.is_served else "Move to another cluster")
     outage(site, shop, size)
     shutil.copy(site.folder / "shop.yaml", site.folder / "old.yaml")
     site.change_cluster("new", mirrors=True)
     restore(site, "--old-config old.yaml")
-    site.services.pop("broker").stop(signal.SIGKILL)
+    site.end_former_cluster()
     trade.orders(shop, size // 10)
     audit()
+    if site.is_served and KAFKA_HOME:
+        moves.to_kafka_and_back(site, shop, audit, size)
+    elif site.is_served:
+        site.report.leave_out("the move to Kafka and back, which needs KAFKA_HOME")
     scenes.play(scenes.one_mail, site, shop)
     audit()
     lose_cluster(site, shop, audit, subscriber, size)
+    if site.is_served:
+        lose_data_folder(site, shop, audit, size)

@@ -45,9 +45,7 @@ def post(site: Installation, path: str, body: dict, **parameters: object) -> Non
 def edit(site: Installation) -> None:
     site.report.begin("Edit in the cockpit")
     site.configure({"cockpit": site.settings["cockpit"] | {"editing": True}})
-    for name in "daemon", "sender", "cockpit":
-        site.services[name].stop()
-        site.services[name].start()
+    site.restart("daemon", "sender", "cockpit")
     site.settle()
     site.run("rfmd cockpit token create li --role manager --config shop.yaml > li.token")
     post(site, "/v1/segments", {}, name=NAME, where=RULE)

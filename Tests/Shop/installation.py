@@ -1,12 +1,17 @@
-"""The shop's machine: a broker, a database, the mock receivers, and whatever the page tells its reader to run."""
+"""The shop's machine: a database, the mock receivers, and whatever the page tells its reader to run.
 
+A subclass decides where the topics are, and which processes run the services."""
+
+import abc
 import json
 import os
 import pathlib
 import shlex
+import signal
 import subprocess
 import sys
 import time
+import typing
 
 import broker
 import yaml
@@ -14,41 +19,52 @@ from ledger import ZONE_NAME
 from page import ROOT, Page
 from processes import TIMEOUT, Service, free_ports, request, wait_for
 from report import Report
-from webhooks import SECRETS
+from webhooks import SECRETS, Webhooks
 
+KAFKA_HOME = os.environ.get("KAFKA_HOME")
 ERP_SECRET = "whsec_cmVmZXJlbmNlLXNob3Atc2lnbmluZy1rZXk="
 # The events that the shop's ERP gets by webhook, and their topics.
 ERP_EVENTS = {
     "tier": "rfm.tier-changes", "lifecycle": "rfm.lifecycle-changes", "warnings": "rfm.churn-warnings",
     "tags": "rfm.tags", "identity": "rfm.identity",
 }
-SERVICES = {"receive": "receiver", "run": "daemon", "cockpit": "cockpit", "deliver": "sender"}
+SERVICES = {"receive": "receiver", "run": "daemon", "cockpit": "cockpit", "deliver": "sender", "serve": "serve"}
+# The settings that name the services' files, and their defaults within a data folder.
+FILES = {
+    ("snapshots", "folder"): "snapshots", ("cockpit", "folder"): "cockpit", ("cockpit", "socket"): "cockpit.socket",
+    ("deliver", "folder"): "deliver",
+}
 
 
-class Installation:
-    def __init__(self, folder: pathlib.Path, binary: pathlib.Path, report: Report) -> None:
-        self.folder, self.report = folder, report
+class Installation(abc.ABC):
+    # The Reader of broker.py or of embedded_log.py.
+    topics: typing.Any
+
+    def __init__(self, folder: pathlib.Path, binary: pathlib.Path, report: Report, is_served: bool) -> None:
+        self.folder, self.report, self.is_served = folder, report, is_served
         self.ports = free_ports([
             "broker", "controller", "sasl", "new-broker", "new-controller", "last-broker", "last-controller", "second",
             "webhooks", *SERVICES.values()])
         self.database = f"postgresql://admin@/postgres?host={folder}/database&port=5432"
         self.page = Page({
             "localhost:9092": self.address("broker"), "Europe/London": ZONE_NAME,
-            "postgresql://rfmd@localhost/bi": self.database})
+            "postgresql://rfmd@localhost/bi": self.database, "/srv/shop": str(folder)}, with_kafka=not is_served)
         # Overrides of the `snapshots` section.
         self.snapshots: dict[str, str] = {}
         self.partitions = 3
+        # The seconds from the start of a scene to its cue, for each attempt.
+        self.scene_leads = [10, 30, 90, 270]
         # The events of a cluster that the shop has left.
         self.former_events: list = []
         # The length of the ERP's log when the sender's queues went back to a backup.
         self.queues_restored_at = 0
         self.services: dict[str, Service] = {}
-        self.kafka = broker.Reader(self.ports["broker"])
         (folder / "rfmd").symlink_to(binary)
-        tools = pathlib.Path(os.environ["KAFKA_HOME"], "bin").resolve()
+        path = [str(folder), os.path.dirname(sys.executable), os.environ["PATH"]]
+        if KAFKA_HOME:
+            path.insert(2, str(pathlib.Path(KAFKA_HOME, "bin").resolve()))
         self.environment = os.environ | {
-            "PATH": f"{folder}:{os.path.dirname(sys.executable)}:{tools}:{os.environ['PATH']}",
-            "LOG_DIR": str(folder / "broker-logs"), "KAFKA_HEAP_OPTS": "-Xms128m -Xmx512m",
+            "PATH": ":".join(path), "LOG_DIR": str(folder / "broker-logs"), "KAFKA_HEAP_OPTS": "-Xms128m -Xmx512m",
         }
 
     def address(self, name: str) -> str:
@@ -61,15 +77,13 @@ class Installation:
         # PostgreSQL may run as another user.
         self.folder.chmod(0o711)
         self.start("database", f"{shlex.quote(str(ROOT))}/Tests/postgres.sh {self.folder}/database")
-        self.start_receivers_and_broker()
+        self.start_receivers()
 
-    def start_receivers_and_broker(self, overrides: str = "") -> None:
+    def start_receivers(self) -> None:
         self.start("receivers", f"python3 {shlex.quote(str(ROOT))}/Tests/Receivers/receivers.py . "
                    "erp=webhook crm=webhook klaviyo=klaviyo")
-        self.start_broker("broker", "controller", overrides)
         self.set_webhook("erp")
         self.ports |= json.loads((self.folder / "ports").read_text())
-        self.wait("the broker", self.kafka.is_up)
 
     def start_broker(self, name: str, controller: str, overrides: str = "") -> None:
         properties = broker.PROPERTIES.format(name=name, broker=self.ports[name], controller=self.ports[controller])
@@ -77,26 +91,44 @@ class Installation:
         self.run(f"kafka-storage.sh format -t {broker.CLUSTER_IDS[name]} -c {name}.properties")
         self.start(name, f"kafka-server-start.sh {name}.properties")
 
-    def change_cluster(self, name: str, mirrors: bool) -> None:
-        """Starts another cluster with the inputs, which are mirrored or empty, and points shop.yaml at it."""
-        self.start_broker(f"{name}-broker", f"{name}-controller")
-        address, topics = self.address(f"{name}-broker"), self.inputs
-        # Each topic's first record is left out, so that the offsets differ.
-        records = [each for each in self.kafka.read(topics) if mirrors and each.offset() > 0]
-        # The oldest cluster comes last, so that an event takes the place of its copies.
-        self.former_events = self.kafka.read(list(ERP_EVENTS.values())) + self.former_events
-        self.kafka = broker.Reader(self.ports[f"{name}-broker"])
-        self.wait("the new broker", self.kafka.is_up)
-        broker.create(topics, address)
-        broker.copy(records, address)
-        file = self.folder / "shop.yaml"
-        file.write_text(file.read_text().replace(self.settings["kafka"]["bootstrap"], address))
-        self.services["receiver"].stop()
-        self.services["receiver"].start()
-
     def close(self) -> None:
         for service in self.services.values():
             service.crash()
+
+    # What differs between the installations
+
+    @abc.abstractmethod
+    def processes(self, *names: str) -> list[str]:
+        """Returns the names of the processes that run these services."""
+
+    @abc.abstractmethod
+    def halt(self, how: signal.Signals) -> None:
+        """Ends the daemon, the cockpit and the sender. Webhooks are still received."""
+
+    @abc.abstractmethod
+    def go_on(self) -> None:
+        """Starts what `halt` has ended."""
+
+    @abc.abstractmethod
+    def change_cluster(self, name: str, mirrors: bool) -> None:
+        """Points shop.yaml at another cluster or data folder, whose inputs are mirrored or empty."""
+
+    @abc.abstractmethod
+    def end_former_cluster(self) -> None:
+        """Destroys what `change_cluster` has left."""
+
+    @abc.abstractmethod
+    def lose_cluster(self) -> None:
+        """Destroys all topics, but spares the services' files."""
+
+    @abc.abstractmethod
+    def send_again(self, records: list, webhooks: Webhooks) -> None:
+        """Brings the records of lost inputs into the present ones."""
+
+    def leave_topics(self, successor: object) -> None:
+        # The oldest cluster comes last, so that an event takes the place of its copies.
+        self.former_events = self.topics.read(list(ERP_EVENTS.values())) + self.former_events
+        self.topics = successor
 
     # The page
 
@@ -113,12 +145,22 @@ class Installation:
                         self.run(line)
                     if settles:
                         self.settle()
-                    if line.startswith("rfmd import") and "cockpit" in self.services:
+                    if line.startswith("rfmd import") and self.runs("cockpit"):
                         self.await_cockpit()
 
     @property
     def settings(self) -> dict:
-        return yaml.safe_load((self.folder / "shop.yaml").read_text())
+        file = self.folder / "shop.yaml"
+        return yaml.safe_load(file.read_text()) if file.exists() else {}
+
+    @property
+    def data(self) -> pathlib.Path:
+        return self.folder / self.settings["data"]
+
+    def path(self, section: str, key: str) -> pathlib.Path:
+        """Returns where one of FILES is."""
+        name = self.settings[section].get(key)
+        return self.folder / name if name else self.data / FILES[section, key]
 
     @property
     def inputs(self) -> list[str]:
@@ -127,10 +169,11 @@ class Installation:
     def configure(self, keys: dict) -> None:
         """Replaces keys of shop.yaml. Everything in which the test's configuration differs from the page's is here."""
         settings = self.settings | keys | {"partitions": self.partitions, "http": {"listen": self.address("daemon")}}
-        settings["kafka"]["properties"] = {"session.timeout.ms": 10_000}
+        if "kafka" in settings:
+            settings["kafka"]["properties"] = {"session.timeout.ms": 10_000}
         settings.setdefault("snapshots", {}).update(self.snapshots)
-        settings["cockpit"]["listen"] = self.address("cockpit")
-        settings["deliver"]["listen"] = self.address("sender")
+        settings.setdefault("cockpit", {})["listen"] = self.address("cockpit")
+        settings.setdefault("deliver", {})["listen"] = self.address("sender")
         settings["receive"] |= {"listen": self.address("webhooks"), "monitor": self.address("receiver")}
         if "destinations" in keys:
             settings["destinations"][0]["url"] = f"http://{self.address('klaviyo')}"
@@ -138,6 +181,9 @@ class Installation:
                 "name": "erp", "kind": "webhook", "url": f"http://{self.address('erp')}/hook/hush-token",
                 "secrets": [ERP_SECRET], "events": list(ERP_EVENTS), "start": "earliest",
             })
+        self.write(settings)
+
+    def write(self, settings: dict) -> None:
         (self.folder / "shop.yaml").write_text(yaml.safe_dump(settings, sort_keys=False))
 
     # Processes
@@ -155,8 +201,17 @@ class Installation:
         self.report.note(f"$ {command} &")
         self.services[name] = Service(name, command, self.folder, self.environment)
 
-    def stop(self, name: str) -> None:
-        self.services.pop(name).stop()
+    def runs(self, name: str) -> bool:
+        return self.processes(name)[0] in self.services
+
+    def stop(self, *names: str) -> None:
+        for process in self.processes(*names):
+            self.services.pop(process).stop()
+
+    def restart(self, *names: str) -> None:
+        for process in self.processes(*names):
+            self.services[process].stop()
+            self.services[process].start()
 
     def wait(self, what: str, condition) -> None:
         def is_met() -> bool:
@@ -168,15 +223,15 @@ class Installation:
 
     def settle(self) -> None:
         """Waits until the daemons have applied every webhook, and the cockpit and the sender are ready."""
-        if "daemon" not in self.services:
+        if not self.runs("daemon"):
             return
         topics = self.inputs
-        self.wait("the intake to catch up", lambda: self.kafka.intake_has_read(topics))
+        self.wait("the intake to catch up", lambda: self.topics.intake_has_read(topics))
         self.await_readiness()
 
     def await_readiness(self) -> None:
         for name, query in ("daemon", "?lag=0"), ("second", "?lag=0"), ("cockpit", "?behind=5"), ("sender", ""):
-            if name in self.services:
+            if self.runs(name):
                 where = self.ports[name], f"/readyz{query}"
                 self.wait(f"the {name} to be ready", lambda where=where: request(*where)[0] == 200)
 
@@ -193,7 +248,7 @@ class Installation:
     # What can be observed
 
     def cockpit(self, path: str) -> str:
-        status, text = request(self.folder / self.settings["cockpit"]["socket"], path)
+        status, text = request(self.path("cockpit", "socket"), path)
         if status != 200:
             raise LookupError(f"{path} answered {status}: {text}")
         return text

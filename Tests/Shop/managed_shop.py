@@ -8,7 +8,8 @@ import acls
 import confluent_kafka as kafka
 import yaml
 from confluent_kafka import admin
-from installation import ERP_SECRET, Installation
+from installation import ERP_SECRET
+from kafka_installation import KafkaInstallation
 from processes import request
 
 DAEMONS = ("daemon", "second")
@@ -31,11 +32,13 @@ warnings: [{ name: overdue, when: "since_order > 20d" }]
 """
 
 
-class ManagedShop(Installation):
+class ManagedShop(KafkaInstallation):
     def open(self) -> None:
         (self.folder / "log.properties").write_text(acls.LOG_PROPERTIES)
         self.environment["KAFKA_OPTS"] = "-XX:TieredStopAtLevel=1 -Dlog4j2.configurationFile=log.properties"
-        self.start_receivers_and_broker(acls.BROKER_PROPERTIES.format_map(self.ports))
+        self.start_broker("broker", "controller", acls.BROKER_PROPERTIES.format_map(self.ports))
+        self.start_receivers()
+        self.wait("the broker", self.topics.is_up)
         client = {"bootstrap.servers": self.address("broker"), "log_level": 0}
         administrator = admin.AdminClient(client)
         administrator.create_topics([admin.NewTopic("orders", PARTITIONS, 1)])["orders"].result()
@@ -118,5 +121,5 @@ class ManagedShop(Installation):
         return [event["data"] for event in events if kind in event["type"]]
 
     def entries(self) -> list[dict]:
-        events = [json.loads(record.value()) for record in self.kafka.read(["rfm.trials"])]
+        events = [json.loads(record.value()) for record in self.topics.read(["rfm.trials"])]
         return [event["data"] for event in events if event["type"] == "rfm.trial.entered.v1"]

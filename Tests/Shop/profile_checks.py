@@ -20,7 +20,7 @@ def compare(profiles: dict[str, dict], ledger: Ledger) -> Iterator[str]:
 
 
 def topic(site: Installation, ledger: Ledger) -> Iterator[str]:
-    latest = {(each.key().decode(), each.partition()): each.value() for each in site.kafka.read(["rfm.profiles"])}
+    latest = {(each.key().decode(), each.partition()): each.value() for each in site.topics.read(["rfm.profiles"])}
     profiles = {name: json.loads(value) for (name, _), value in latest.items() if value}
     if len({name for name, _ in latest}) != len(latest):
         yield "a customer is in two partitions"

@@ -17,6 +17,10 @@ class Report:
         self.note(f"== {step}")
         print(f"{time.monotonic() - self.began:4.0f} s  {step}", flush=True)
 
+    def leave_out(self, what: str) -> None:
+        self.note(f"left out: {what}")
+        print(f"        left out: {what}", flush=True)
+
     def unreported(self, check: str, lines: list[str]) -> list[str]:
         return [line for line in lines if line not in self.disagreements.get(check, ())]
 

@@ -54,7 +54,7 @@ class Scene:
 
 def play(script: Callable[[Scene], None], site: Installation, shop: Shop) -> None:
     """If a busy machine misses the cue, the scene is played again with new people and more time."""
-    for lead in 10, 30, 90, 270:
+    for lead in site.scene_leads:
         site.report.begin(f"Scene: {script.__name__}")
         scene = Scene(site, shop, lead)
         script(scene)
@@ -81,8 +81,10 @@ def first_mails(scene: Scene) -> None:
         shop.log_in(person, shop.browse())
         opt_out(shop, person := scene.silent_buyer(mailed=False, guest=True))
         shop.register(person)
-    shop.opt_out_in_shopify(person := scene.silent_buyer(mailed=True))
+    # The order comes last. A tier change that met the refusal would reach Klaviyo only with the next sync.
+    shop.opt_out_in_shopify(person := shop.register(scene.cast("win_back", mailed=True)))
     shop.opt_in(person)
+    shop.buy(person, at=scene.cue - 60 * DAY)
     # An old order that is sent again starts no win-back.
     shop.buy(shop.register(scene.cast("win_back", mailed=False)), at=scene.cue - 300 * DAY)
 

@@ -105,7 +105,7 @@ def churn_rate(site: Installation, ledger: Ledger) -> Iterator[str]:
 
 
 def dead_letters(site: Installation, ledger: Ledger) -> Iterator[str]:
-    for record in site.kafka.read(["rfm.dead-letters"]):
+    for record in site.topics.read(["rfm.dead-letters"]):
         # A recount leaves marks without a value.
         if record.value() and json.loads(record.value()).get("order_id") not in ledger.early_refunds:
             yield f"{dict(record.headers())['__rfmd.errors.exception.message']}: {record.value()}"

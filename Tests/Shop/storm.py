@@ -13,9 +13,14 @@ from installation import Installation
 from shop import Shop
 
 SERVICES = ["receiver", "daemon", "cockpit", "database", "sender"]
-VICTIMS = [*SERVICES, "second", "broker"]
-# The long freeze outlasts the daemons' session and the sender's timeout.
-FAULTS = [(name, seconds) for name in VICTIMS for seconds in (0, 22)] + [("sender", 0), ("sender", 2)] * 5
+
+
+def faults(site: Installation) -> list[tuple[str, int]]:
+    """Returns each victim with the seconds of its freeze, or with 0 for a kill."""
+    victims = site.processes(*SERVICES) + ([] if site.is_served else ["second", "broker"])
+    (sender,) = site.processes("sender")
+    # The long freeze outlasts the daemons' session and the sender's timeout.
+    return [(name, seconds) for name in victims for seconds in (0, 22)] + [(sender, 0), (sender, 2)] * 5
 
 
 def strike(site: Installation, name: str, frozen_seconds: int) -> None:
@@ -28,7 +33,7 @@ def strike(site: Installation, name: str, frozen_seconds: int) -> None:
     else:
         service.crash()
         service.start()
-    site.wait("the broker", site.kafka.is_up)
+    site.wait("the broker", site.topics.is_up)
 
 
 @contextlib.contextmanager
@@ -54,23 +59,31 @@ def kill_each(site: Installation, shop: Shop) -> None:
     with trading(shop, orders=1, every=0.03):
         for name in SERVICES:
             time.sleep(1)
-            strike(site, name, 0)
+            strike(site, *site.processes(name), 0)
 
 
-def storm(site: Installation, shop: Shop) -> None:
-    site.report.begin("Kills and freezes")
+def start_second_daemon(site: Installation) -> None:
     second = site.settings | {"instance": "second", "http": {"listen": site.address("second")}}
     (site.folder / "second.yaml").write_text(yaml.safe_dump(second, sort_keys=False))
     site.start("second", "rfmd run --config second.yaml")
     site.settle()
+
+
+def storm(site: Installation, shop: Shop) -> None:
+    site.report.begin("Kills and freezes")
+    if site.is_served:
+        site.report.leave_out("a second daemon, and outages of the broker")
+    else:
+        start_second_daemon(site)
     site.set_webhook("erp", faults=["fail", "stall", "drop_before", "drop_after"], every=100)
     chance = random.Random(shop.chance.random())
     trade.opt_outs(shop)
     trade.merges_and_erasures(shop)
     with trading(shop, orders=50, every=0.5):
-        for fault in chance.sample(FAULTS, len(FAULTS)):
+        for fault in chance.sample(faults(site), len(faults(site))):
             strike(site, *fault)
             time.sleep(chance.uniform(2, 8))
     site.set_webhook("erp")
     site.settle()
-    site.stop("second")
+    if site.runs("second"):
+        site.stop("second")

@@ -1,6 +1,7 @@
 """The reference shop follows docs/tasks/shopify.md, and rfmd must agree with its ledger after every step.
 
-It needs KAFKA_HOME and RFMD_BINARY. docs/development/testing.md describes it."""
+It needs RFMD_BINARY. With KAFKA_HOME it runs on Kafka, and otherwise under `rfmd serve`.
+docs/development/testing.md describes it."""
 
 import argparse
 import os
@@ -23,9 +24,11 @@ import shopify
 import state_checks
 import trade
 from audit import Audit
-from installation import Installation
+from installation import KAFKA_HOME, Installation
+from kafka_installation import KafkaInstallation
 from processes import request
 from report import Report
+from served_installation import ServedInstallation
 from shop import Shop
 from storm import kill_each, storm
 from webhooks import Webhooks
@@ -50,8 +53,7 @@ def go_live(site: Installation, shop: Shop, audit: Audit, size: int) -> None:
     audit.checks += state_checks.ALL
     audit(state_checks.churn_rate)
 
-    site.stop("daemon")
-    site.stop("receiver")
+    site.stop("daemon", "receiver")
     site.follow("Add the tracker")
     trade.earlier_clicks(shop, size)
     unsigned = {path: request(site.ports["webhooks"], path, b"{}")[0] for path in ("/shopify", "/segment")}
@@ -65,10 +67,14 @@ def go_live(site: Installation, shop: Shop, audit: Audit, size: int) -> None:
     site.follow("Add Klaviyo")
     audit.checks += delivery_checks.ALL
     audit()
-    # A cockpit that wakes up must not tell the sender that the new customers are unknown.
-    with site.services["cockpit"].frozen():
+    if site.is_served:
+        site.report.leave_out("freezing only the cockpit, which has no process of its own")
         trade.orders(shop, size // 4)
-        time.sleep(2)
+    else:
+        # A cockpit that wakes up must not tell the sender that the new customers are unknown.
+        with site.services["cockpit"].frozen():
+            trade.orders(shop, size // 4)
+            time.sleep(2)
     audit()
 
     site.follow("Add playbooks")
@@ -145,13 +151,14 @@ def tell(site: Installation, options: argparse.Namespace) -> None:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--long", action="store_true", help="ten times the customers, with more kills, and freezes")
+    parser.add_argument("--serve", action="store_true", help="use `rfmd serve`, and KAFKA_HOME only for a move there")
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--patience", type=float, default=180, help="the seconds for which an audit awaits agreement")
     options = parser.parse_args()
     binary = pathlib.Path(os.environ["RFMD_BINARY"]).resolve()
     folder = pathlib.Path(tempfile.mkdtemp(prefix="rfmd-shop-"))
     report = Report(folder)
-    site = Installation(folder, binary, report)
+    site = (ServedInstallation if options.serve or not KAFKA_HOME else KafkaInstallation)(folder, binary, report)
     try:
         tell(site, options)
     except Exception:

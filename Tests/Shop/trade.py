@@ -6,12 +6,22 @@ import shopify
 from ledger import DAY, HOUR, Person
 from shop import OPT_OUTS, Shop
 
+# Random orders spare this many guests from the exports. The opt-outs and erasures of a whole story need them.
+RESERVED_GUESTS = 45
+
+
+def untouched(people: list[Person], registered: bool) -> list[Person]:
+    """Returns the buyers from the exports who have done nothing since."""
+    return [person for person in people if person.registered == registered and not person.story and person.sales()]
+
 
 def orders(shop: Shop, count: int) -> None:
     chance = shop.chance
     for _ in range(count):
         person = chance.choice(shop.ledger.people) if chance.random() < 0.6 else shop.guest()
         if "cast" in person.story:
+            continue
+        if untouched([person], False) and len(untouched(shop.ledger.people, False)) <= RESERVED_GUESTS:
             continue
         if not person.orders or chance.random() < 0.6:
             shop.buy(person, chance.choice(["paid", "paid", "paid", "pending", "authorized"]))
@@ -31,10 +41,7 @@ def earlier_clicks(shop: Shop, count: int) -> None:
 
 
 def someone(shop: Shop, registered: bool = True) -> Person:
-    """Returns a buyer from the exports who has done nothing since."""
-    return shop.chance.choice([
-        person for person in shop.ledger.people
-        if person.registered == registered and not person.story and person.sales()])
+    return shop.chance.choice(untouched(shop.ledger.people, registered))
 
 
 def clicks(shop: Shop, count: int) -> None:

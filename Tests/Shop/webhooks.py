@@ -1,4 +1,4 @@
-"""Posts signed webhooks to `rfmd receive`, and retries them as Shopify and Segment do."""
+"""Posts signed webhooks to rfmd's receiver, and retries them as Shopify and Segment do."""
 
 import base64
 import datetime
@@ -17,6 +17,8 @@ class Webhooks:
     def __init__(self, port: int, subscribed: set[str], folder: pathlib.Path) -> None:
         self.port, self.subscribed = port, subscribed
         self.log = open(folder / "webhooks.ndjson", "w", buffering=1)
+        # The path and the headers of each body that was posted.
+        self.sent: dict[bytes, tuple[str, dict[str, str]]] = {}
 
     def shopify(self, topic: str, payload: dict) -> None:
         if topic in self.subscribed:
@@ -31,6 +33,11 @@ class Webhooks:
         signature = hmac.digest(SECRETS["segment.secret"].encode(), body, "sha1").hex()
         self.post("/segment", body, {"X-Signature": signature})
 
+    def repeat(self, body: bytes) -> None:
+        path, headers = self.sent[body]
+        self.post(path, body, headers)
+
     def post(self, path: str, body: bytes, headers: dict[str, str]) -> None:
         wait_for("the receiver to take a webhook", lambda: request(self.port, path, body, headers)[0] == 200)
+        self.sent[body] = path, headers
         print(json.dumps({"at": time.time(), "headers": headers, "body": json.loads(body)}), file=self.log)

@@ -1,0 +1,58 @@
+"""The shop on Kafka, with a process for each service."""
+
+import pathlib
+import signal
+
+import broker
+from installation import Installation
+from report import Report
+from webhooks import Webhooks
+
+COMMANDS = {"daemon": "run", "cockpit": "cockpit", "sender": "deliver"}
+
+
+class KafkaInstallation(Installation):
+    def __init__(self, folder: pathlib.Path, binary: pathlib.Path, report: Report) -> None:
+        super().__init__(folder, binary, report, is_served=False)
+        self.topics = broker.Reader(self.ports["broker"])
+        self.running_brokers = ["broker"]
+
+    def open(self) -> None:
+        self.start_broker("broker", "controller")
+        super().open()
+        self.wait("the broker", self.topics.is_up)
+
+    def processes(self, *names: str) -> list[str]:
+        return list(names)
+
+    def halt(self, how: signal.Signals) -> None:
+        for name in COMMANDS:
+            self.services.pop(name).stop(how)
+
+    def go_on(self) -> None:
+        for name, command in COMMANDS.items():
+            self.start(name, f"rfmd {command} --config shop.yaml")
+
+    def change_cluster(self, name: str, mirrors: bool) -> None:
+        self.start_broker(f"{name}-broker", f"{name}-controller")
+        self.running_brokers.append(f"{name}-broker")
+        address, topics = self.address(f"{name}-broker"), self.inputs
+        # Each topic's first record is left out, so that the offsets differ.
+        records = [each for each in self.topics.read(topics) if mirrors and each.offset() > 0]
+        self.leave_topics(broker.Reader(self.ports[f"{name}-broker"]))
+        self.wait("the new broker", self.topics.is_up)
+        broker.create(topics, address)
+        broker.copy(records, address)
+        file = self.folder / "shop.yaml"
+        file.write_text(file.read_text().replace(self.settings["kafka"]["bootstrap"], address))
+        self.restart("receiver")
+
+    def lose_cluster(self) -> None:
+        self.change_cluster("last", mirrors=False)
+        self.end_former_cluster()
+
+    def end_former_cluster(self) -> None:
+        self.services.pop(self.running_brokers.pop(0)).stop(signal.SIGKILL)
+
+    def send_again(self, records: list, webhooks: Webhooks) -> None:
+        broker.copy(records, self.settings["kafka"]["bootstrap"])
