@@ -81,10 +81,10 @@ def first_mails(scene: Scene) -> None:
         shop.log_in(person, shop.browse())
         opt_out(shop, person := scene.silent_buyer(mailed=False, guest=True))
         shop.register(person)
-    # The order comes last. A tier change that met the refusal would reach Klaviyo only with the next sync.
+    # The first tier may meet the refusal, and would then wait for the next sync. So the order earns another tier.
     shop.opt_out_in_shopify(person := shop.register(scene.cast("win_back", mailed=True)))
     shop.opt_in(person)
-    shop.buy(person, at=scene.cue - 60 * DAY)
+    shop.buy(person, at=scene.cue - 60 * DAY, pence=1000_00)
     # An old order that is sent again starts no win-back.
     shop.buy(shop.register(scene.cast("win_back", mailed=False)), at=scene.cue - 300 * DAY)
 
