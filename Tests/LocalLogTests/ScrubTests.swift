@@ -23,8 +23,13 @@ import Worker
         init(scrubInterval: Int64?) throws {
             log = try TestLog(scrubInterval: scrubInterval)
             try log.create("trimmed", partitions: 6, ["retention.ms": "-1"])
+            // A scrub moves a megabyte at a time, so it reaches the topics below this one in a later step.
+            let large = try log.create("large", ["retention.ms": "-1"])
             expiring = try log.create("expiring", ["retention.ms": "\(hour)"])
             compacted = try log.create("compacted", ["cleanup.policy": "compact", "max.compaction.lag.ms": "\(hour)"])
+            let records = numbered(0..<40, padding: 50_000)
+            try log.append(records, to: large)
+            live[large] = records.enumerated().map { Entry(Int64($0), $1.key, $1.value) }
         }
 
         /// Appends batches from a few bytes, which share a page, to several pages.
@@ -62,6 +67,8 @@ import Worker
             live[compacted] = live[compacted]?.reversed().filter { keys.insert($0.key).inserted }.reversed()
         }
 
+        func appendOne(at time: Int64) throws { try log.append([newRecord(in: trimmed[0])], to: trimmed[0], at: time) }
+
         func expectLiveRecords() throws {
             for (partition, entries) in live {
                 let isIntact = try log.read(partition) == entries
@@ -96,6 +103,9 @@ import Worker
             }
             return ids
         }
+
+        /// Whether a scrub has moved some of the batches, but not all.
+        func isMidScrub() throws -> Bool { try log.rowCount() != 0 && log.rowCount(in: "old_batches") != 0 }
     }
 
     /// This is why there is a scrub. If SQLite ever stops leaving copies behind, the other tests here prove nothing.
@@ -120,6 +130,40 @@ import Worker
             #expect(try shop.leftovers() == [])
             try shop.expectLiveRecords()
         }
+    }
+
+    @Test func recordsCanBeReadAndAppendedInTheMiddleOfAScrub() throws {
+        let shop = try Shop(scrubInterval: day)
+        try shop.append(40_000, at: 0)
+        try shop.deleteMost()
+        var visits = 0
+        try shop.log.sweep(at: day) {
+            #expect(throws: Never.self) {
+                guard try shop.log.rowCount(in: "old_batches") != 0 else { return }
+                if try shop.isMidScrub() { visits += 1 }
+                try shop.appendOne(at: day)
+                try shop.expectLiveRecords()
+            }
+            return false
+        }
+        #expect(visits > 0)
+        #expect(try shop.leftovers() == [])
+        try shop.expectLiveRecords()
+    }
+
+    @Test func anInterruptedScrubLosesNothingAndIsCompletedByTheNextSweep() throws {
+        let shop = try Shop(scrubInterval: day)
+        try shop.append(40_000, at: 0)
+        try shop.deleteMost()
+        try shop.log.sweep(at: day) { (try? shop.isMidScrub()) == true }
+        shop.log.close()
+        try #require(try shop.isMidScrub())
+        try shop.expectLiveRecords()
+        // Some of these records are in the old table, and some in the new one.
+        try shop.deleteMost()
+        try shop.log.sweep(at: day + minute)
+        #expect(try shop.leftovers() == [])
+        try shop.expectLiveRecords()
     }
 
     @Test func aScrubThatAReaderHoldsUpIsRepeatedByTheNextSweep() throws {
