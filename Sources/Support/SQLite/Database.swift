@@ -234,14 +234,17 @@ package final class Database: StatementRunner {
     }
 
     /// Runs the SQL in `schema` if the file is new or has an older schema version. Throws if the file has a newer
-    /// version. `purpose` names the file's contents in that error.
-    package func prepareSchema(_ schema: String, version: Int64, purpose: String) throws(DatabaseFailure) {
+    /// version than `newest`, which is `version` unless later steps follow. `purpose` names the file's contents in that
+    /// error.
+    package func prepareSchema(_ schema: String, version: Int64, newest: Int64? = nil, purpose: String)
+        throws(DatabaseFailure)
+    {
         let found = try number("PRAGMA user_version") ?? 0
-        if found > version {
+        if found > newest ?? version {
             throw DatabaseFailure(
                 text: "the \(purpose) were written by a newer rfmd: run that version, or move the file away")
         }
-        if found == version { return }
+        if found >= version { return }
         try transaction { () throws(DatabaseFailure) in
             // Another process may have created the tables in the meantime.
             if try number("PRAGMA user_version") ?? 0 >= version { return }

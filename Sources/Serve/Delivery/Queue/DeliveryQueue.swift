@@ -78,16 +78,18 @@ package final class DeliveryQueue: StatementRunner, Sendable {
     deinit { if readingLock >= 0 { close(readingLock) } }
 
     private static func open(_ path: String, _ overwritesDeleted: Bool) throws(DatabaseFailure) -> Database {
-        let database = try Database(store: path, layout: "PRAGMA page_size = 16384; PRAGMA auto_vacuum = INCREMENTAL")
+        // A new file begins in WAL mode, because SQLite does not wait when two connections switch to it at once.
+        let layout = "PRAGMA page_size = 16384; PRAGMA auto_vacuum = INCREMENTAL; PRAGMA journal_mode = WAL"
+        let database = try Database(store: path, layout: layout)
         // A power failure may undo the last transactions. Their events are then read and sent again.
         try database.execute("PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL")
         try database.execute(
             "PRAGMA journal_size_limit = 67108864; PRAGMA wal_autocheckpoint = 2048; PRAGMA secure_delete = FAST")
         if overwritesDeleted { try database.execute("PRAGMA secure_delete = ON") }
-        let format = try database.number("PRAGMA user_version") ?? 0
-        if format < 1 { try database.prepareSchema(schema, version: 1, purpose: "queued messages") }
-        if format < 2 { try database.prepareSchema(actionSchema, version: 2, purpose: "queued messages") }
-        try database.prepareSchema(sentActionSchema + ownerSchema, version: 3, purpose: "queued messages")
+        let steps = [schema, actionSchema, sentActionSchema + ownerSchema]
+        for (version, step) in zip(Int64(1)..., steps) {
+            try database.prepareSchema(step, version: version, newest: Int64(steps.count), purpose: "queued messages")
+        }
         // Earlier releases ignore this table, so it needs no new format.
         try database.execute(
             "CREATE TABLE IF NOT EXISTS restored_offsets (topic, partition, next, PRIMARY KEY (topic, partition))")
