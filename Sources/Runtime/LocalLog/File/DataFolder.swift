@@ -89,7 +89,7 @@ struct DataFolder: Sendable {
     func damaged(_ reason: String) -> TransportFailure {
         .fatal(
             "\(logPath) is damaged (\(reason)). Stop rfmd, move the files log.db* out of that folder, and run "
-                + "'\(restoreCommand)' (docs/tasks/back-up.md)")
+                + "'\(restoreCommand)' (docs/serve.md). Then delete the moved files, because no erasure reaches them")
     }
 
     /// Nil while the disk has its reserve.
