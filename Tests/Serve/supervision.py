@@ -183,6 +183,7 @@ def test_commands_work_from_another_folder(shop: Shop) -> None:
     expect(sorted(path.name for path in (shop.data / "snapshots").iterdir()), files)
     shop.check()
     shop.stop()
-    shop.rfmd("recount")
+    expect_words(shop.rfmd("recount", status=1), "deletes all imported orders", "--keep-orders")
+    shop.rfmd("recount --accept-loss")
     shop.start()
     shop.check()

@@ -60,6 +60,7 @@ struct RecountCommand {
         try inputs.check(acceptsLoss: acceptsLoss || hasBegun, keepsOrders: keepsOrders)
         let isResumed = hasKeptFile && !isFromScratch
         try client.ask(deletion.awaitEmptyGroup())
+        if inputs.hasState && !hasBegun { try requireChoiceAboutImports() }
         let kept = isResumed ? nil : TemporaryPath(keptPath)
         let restore = isResumed ? try planRestore() : try saveAndPlan(inputs, hasBegun: hasBegun)
         // Nothing has changed so far. Kafka refuses to delete a group that has members, which protects a daemon that
@@ -94,6 +95,16 @@ struct RecountCommand {
         }
         deletion.deleteKeptFiles()
         printOutlook(correctsSubscribers: restore != nil)
+    }
+
+    /// The history of a shop on the embedded log usually comes from an import, which no input holds. Scripts for Kafka
+    /// rely on a recount that does not ask.
+    private func requireChoiceAboutImports() throws(TextFailure) {
+        guard client.isEmbedded, !configuration.sources.isEmpty else { return }
+        if keepsOrders || acceptsLoss || isFromScratch { return }
+        throw TextFailure(
+            text: "a recount deletes all imported orders. Use --keep-orders to keep them, "
+                + "or --accept-loss to delete them and import them again")
     }
 
     private func printOutlook(correctsSubscribers: Bool) {
