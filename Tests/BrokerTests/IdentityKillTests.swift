@@ -200,7 +200,7 @@ extension TransportTests {
             // A daemon whose clock has not reached the time of the restore cannot end the catch-up.
             daemon = try DaemonProcess(yaml, fault: .init(action: .shiftClock, point: "clock", milliseconds: -240_000))
             let cockpit = try DaemonProcess(yaml, subcommand: "cockpit")
-            try daemon.awaitStatus("(2 catching up)")
+            try daemon.awaitStatus(transport == .log ? "; catching up, " : "(2 catching up)")
             try awaitSettled(fixture, daemon)
             try awaitReadiness("restore", daemon)
             try daemon.kill9()

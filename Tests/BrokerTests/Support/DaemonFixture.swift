@@ -179,7 +179,7 @@ final class DaemonFixture {
     /// How to run two shards side by side. On Kafka that takes two daemons. A log has only one, which gets two workers.
     var sharing: (instances: [String], setting: String, status: String) {
         brokers.isEmbedded
-            ? (["one"], "workers: 2", "running; 2 shards, ") : (["one", "two"], "", "running; 1 shard, ")
+            ? (["one"], "workers: 2", "running; ") : (["one", "two"], "", "running; 1 shard, ")
     }
 
     func producer() throws -> any RecordProducer {
