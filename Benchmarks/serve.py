@@ -1,0 +1,280 @@
+#!/usr/bin/env python3
+"""Compares `rfmd serve` on the embedded log with the four services and a broker, on the same configuration and records.
+
+Without KAFKA_HOME, it measures only `rfmd serve`. docs/development/performance.md describes the method.
+"""
+
+import argparse
+import contextlib
+import http.client
+import http.server
+import json
+import os
+import pathlib
+import random
+import re
+import resource
+import socket
+import subprocess
+import tempfile
+import threading
+import time
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+
+TOPIC, SECRET = "shop.events", "benchmark-secret-0123456789"
+ORDERS_PER_CUSTOMER = 5
+STEADY_WEBHOOKS, STEADY_PER_SECOND = 1_500, 50
+BURST_WEBHOOKS, BURST_CONNECTIONS = 10_000, 8
+IDLE_SECONDS = 30
+BROKER_PROPERTIES = pathlib.Path(__file__).parent.parent / "Tests/broker.properties"
+
+
+def order(customer: str, number: int, seconds: float, amount: int) -> bytes:
+    return json.dumps({
+        "type": "purchase", "event_id": f"{customer}-{number}", "customer_id": customer, "amount": f"{amount}.00",
+        "occurred_at": time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(seconds)),
+    }).encode()
+
+
+def write_history(path: pathlib.Path, customers: int) -> None:
+    """Writes two years of orders, oldest first. Each customer has a first one, and the rest go to random customers."""
+    choices, count, now = random.Random(1), customers * ORDERS_PER_CUSTOMER, time.time()
+    with open(path, "wb") as file:
+        for number in range(count):
+            newest, step = divmod(number, ORDERS_PER_CUSTOMER)
+            customer = newest if step == 0 else choices.randint(0, newest)
+            seconds = now - 730 * 86_400 * (1 - number / count) - 3_600
+            file.write(order(f"customer-{customer}", number, seconds, choices.randint(5, 200)) + b"\n")
+
+
+def wait_for(what: str, condition: Callable[[], object]) -> None:
+    end = time.monotonic() + 1_800
+    while not condition():
+        if time.monotonic() > end:
+            raise SystemExit(f"gave up waiting for {what}")
+        time.sleep(0.2)
+
+
+def free_port() -> int:
+    with socket.socket() as probe:
+        probe.bind(("127.0.0.1", 0))
+        return int(probe.getsockname()[1])
+
+
+class Subscriber(http.server.BaseHTTPRequestHandler):
+    """Notes when the first event about each customer arrives."""
+
+    protocol_version = "HTTP/1.1"
+    arrivals: dict[str, float] = {}
+
+    def do_POST(self) -> None:
+        event = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+        self.arrivals.setdefault(event["data"]["customer_id"], time.monotonic())
+        self.wfile.write(b"HTTP/1.1 204 No Content\r\n\r\n")
+
+
+class Installation:
+    """The processes of one side of the comparison."""
+
+    def __init__(self, binary: str, folder: pathlib.Path, subscriber_port: int, kafka_home: str | None) -> None:
+        self.binary, self.folder, self.kafka_home = binary, folder, kafka_home
+        names = "broker", "controller", "daemon", "cockpit", "sender", "webhooks", "receiver"
+        self.ports = {name: free_port() for name in names}
+        self.services: list[subprocess.Popen[bytes]] = []
+        self.broker: list[subprocess.Popen[bytes]] = []
+        self.records = 0
+        settings = {
+            "inputs": [{"topic": TOPIC}], "partitions": 1, "preset": "adaptive", "identity": {},
+            "visitors": {"keep": "30d"}, "erasure": {"within": "30d"}, "outputs": {"profiles": True},
+            "http": {"listen": self.address("daemon")}, "snapshots": {"folder": "snapshots"},
+            "cockpit": {"listen": self.address("cockpit"), "folder": "cockpit", "socket": "socket", "editing": True},
+            "deliver": {"listen": self.address("sender"), "folder": "deliver"},
+            "receive": {
+                "listen": self.address("webhooks"), "monitor": self.address("receiver"),
+                "routes": [{"path": "/", "topic": TOPIC, "kind": "bearer", "secrets": [SECRET]}]},
+            "destinations": [{
+                "name": "erp", "kind": "webhook", "url": f"http://127.0.0.1:{subscriber_port}/",
+                "events": ["lifecycle"], "secrets": ["whsec_YmVuY2htYXJrLXNpZ25pbmcta2V5LTAxMjM0NTY3ODk="]}],
+        }
+        if kafka_home:
+            settings["kafka"] = {"bootstrap": self.address("broker")}
+        else:
+            settings["data"] = "data"
+        (folder / "rfmd.yaml").write_text(json.dumps(settings))
+
+    def address(self, name: str) -> str:
+        return f"127.0.0.1:{self.ports[name]}"
+
+    def launch(self, command: list[str], **variables: str) -> subprocess.Popen[bytes]:
+        with open(self.folder / "log", "ab") as log:
+            return subprocess.Popen(
+                command, cwd=self.folder, env=os.environ | variables, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+
+    def run(self, command: list[str]) -> None:
+        if self.launch(command).wait():
+            raise SystemExit((self.folder / "log").read_text())
+
+    def start_broker(self) -> None:
+        broker, controller = self.address("broker"), self.address("controller")
+        (self.folder / "broker.properties").write_text(BROKER_PROPERTIES.read_text() + "\n".join([
+            "node.id=1", f"listeners=PLAINTEXT://{broker},CONTROLLER://{controller}", "log.dirs=broker",
+            f"advertised.listeners=PLAINTEXT://{broker}", f"controller.quorum.voters=1@{controller}",
+            "offsets.topic.replication.factor=1", "transaction.state.log.replication.factor=1",
+            "transaction.state.log.min.isr=1"]))
+        tools = f"{self.kafka_home}/bin/kafka"
+        self.run([f"{tools}-storage.sh", "format", "-t", "YmVuY2htYXJrLXNob3AtMQ", "-c", "broker.properties"])
+        self.broker = [self.launch(
+            [f"{tools}-server-start.sh", "broker.properties"], LOG_DIR="broker-logs", KAFKA_HEAP_OPTS="-Xmx300m")]
+        self.run([
+            f"{tools}-topics.sh", "--bootstrap-server", broker, "--create", "--topic", TOPIC, "--partitions", "1"])
+
+    def start_services(self) -> None:
+        commands = ["run", "cockpit", "deliver", "receive"] if self.kafka_home else ["serve"]
+        self.services = [self.launch([self.binary, command, "--config", "rfmd.yaml"]) for command in commands]
+        self.records = 0
+        for name in "daemon", "sender", "receiver":
+            self.await_readiness(name)
+        self.await_records()
+
+    def stop(self, processes: list[subprocess.Popen[bytes]]) -> None:
+        for process in processes:
+            process.terminate()
+        for process in processes:
+            process.wait()
+
+    def get(self, name: str, path: str) -> tuple[int, str]:
+        if any(process.poll() is not None for process in self.services):
+            raise SystemExit((self.folder / "log").read_text())
+        with contextlib.closing(http.client.HTTPConnection(self.address(name))) as connection:
+            try:
+                connection.request("GET", path)
+                response = connection.getresponse()
+                return response.status, response.read().decode()
+            except OSError:
+                return 0, ""
+
+    def await_readiness(self, name: str, query: str = "") -> None:
+        wait_for(f"the {name}", lambda: self.get(name, f"/readyz{query}")[0] == 200)
+
+    def await_records(self) -> None:
+        """Waits until the daemon has applied every record that was sent, and the cockpit has followed."""
+
+        def applied() -> float:
+            metrics = self.get("daemon", "/metrics")[1]
+            return sum(map(float, re.findall(r'^rfmd_records_total{result="accepted"} (\S+)', metrics, re.MULTILINE)))
+
+        wait_for("the records", lambda: applied() >= self.records)
+        self.await_readiness("cockpit", "?behind=1")
+
+    def cpu_seconds(self) -> float:
+        """Includes the commands that have ended."""
+        stats = [pathlib.Path(f"/proc/{each.pid}/stat").read_text().split() for each in self.services + self.broker]
+        commands = resource.getrusage(resource.RUSAGE_CHILDREN)
+        ticks = sum(int(stat[13]) + int(stat[14]) for stat in stats)
+        return ticks / os.sysconf("SC_CLK_TCK") + commands.ru_utime + commands.ru_stime
+
+    def memory_mib(self) -> float:
+        """Pages that the processes share count once."""
+        texts = [pathlib.Path(f"/proc/{each.pid}/smaps_rollup").read_text() for each in self.services + self.broker]
+        return sum(int(re.findall(r"^Pss: +(\d+)", text, re.MULTILINE)[0]) for text in texts) / 1_024
+
+    def disk_mib(self) -> float:
+        files = (self.folder / ("broker" if self.kafka_home else "data")).rglob("*")
+        return sum(file.stat().st_blocks for file in files) / 2_048
+
+    def send_webhooks(self, prefix: str, count: int, per_second: float = float("inf")) -> dict[str, float]:
+        """Sends the first orders of new customers on one connection, and returns when each was due to be sent."""
+        due, began = {}, time.monotonic()
+        with contextlib.closing(http.client.HTTPConnection(self.address("webhooks"))) as connection:
+            for number in range(count):
+                customer = f"{prefix}-{number}"
+                due[customer] = began + number / per_second
+                time.sleep(max(0, due[customer] - time.monotonic()))
+                body = order(customer, 0, time.time(), 50)
+                connection.request("POST", "/", body, {"Authorization": f"Bearer {SECRET}"})
+                response = connection.getresponse()
+                if response.read() != b"stored\n":
+                    raise SystemExit(f"a webhook got the status {response.status}")
+        return due
+
+    def await_events(self, customers: list[str]) -> None:
+        self.records += len(customers)
+        wait_for("the events", lambda: all(customer in Subscriber.arrivals for customer in customers))
+        self.await_records()
+
+
+def measure(shop: Installation, history: pathlib.Path, customers: int) -> dict[str, float]:
+    figures = {}
+
+    @contextlib.contextmanager
+    def cpu_per_event(name: str, count: int) -> Iterator[None]:
+        before = shop.cpu_seconds()
+        yield
+        figures[f"CPU per event, {name}, µs"] = (shop.cpu_seconds() - before) / count * 1e6
+
+    shop.start_services()
+    shop.records = customers * ORDERS_PER_CUSTOMER
+    with cpu_per_event("loading the history", shop.records), open(history, "rb") as lines:
+        append = [shop.binary, "topic", "append", TOPIC, "--backfill", "--config", "rfmd.yaml"]
+        subprocess.run(append, cwd=shop.folder, stdin=lines, capture_output=True, check=True)
+        shop.await_records()
+    figures["disk for the topics, MiB"] = shop.disk_mib()
+    # Otherwise only `rfmd serve` would get a churn model, from its nightly job.
+    shop.run([shop.binary, "fit", "--apply", "--config", "rfmd.yaml"])
+    shop.stop(shop.services)
+    began = time.monotonic()
+    shop.start_services()
+    figures["start until all is ready, s"] = time.monotonic() - began
+    # `rfmd serve` catches up on its nightly jobs 30 s after a start.
+    time.sleep(35)
+    before = shop.cpu_seconds()
+    time.sleep(IDLE_SECONDS)
+    figures["idle, % of a core"] = (shop.cpu_seconds() - before) / IDLE_SECONDS * 100
+    figures["memory, MiB"] = shop.memory_mib()
+    # This also lets the JVM compile its hot code.
+    shop.await_events(list(shop.send_webhooks("warm", 2_000)))
+    with cpu_per_event("a burst of webhooks", BURST_WEBHOOKS), ThreadPoolExecutor(BURST_CONNECTIONS) as pool:
+        share = BURST_WEBHOOKS // BURST_CONNECTIONS
+        bursts = [pool.submit(shop.send_webhooks, f"burst{number}", share) for number in range(BURST_CONNECTIONS)]
+        shop.await_events([customer for burst in bursts for customer in burst.result()])
+    with cpu_per_event(f"{STEADY_PER_SECOND} webhooks a second", STEADY_WEBHOOKS):
+        due = shop.send_webhooks("steady", STEADY_WEBHOOKS, STEADY_PER_SECOND)
+        shop.await_events(list(due))
+    delays = sorted(Subscriber.arrivals[customer] - sent for customer, sent in due.items())
+    for percentile in 50, 99:
+        figures[f"from a webhook to its event, p{percentile}, ms"] = delays[len(delays) * percentile // 100] * 1_000
+    return figures
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("binary", nargs="?", default=".build/release/rfmd")
+    parser.add_argument("--customers", type=int, default=5_000)
+    options = parser.parse_args()
+    subscriber = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Subscriber)
+    threading.Thread(target=subscriber.serve_forever, daemon=True).start()
+    sides = []
+    # /tmp may be in memory, where a sync costs nothing.
+    with tempfile.TemporaryDirectory(dir="/var/tmp") as scratch:
+        history = pathlib.Path(scratch, "history.ndjson")
+        write_history(history, options.customers)
+        for kafka_home in dict.fromkeys([None, os.environ.get("KAFKA_HOME")]):
+            folder = pathlib.Path(tempfile.mkdtemp(dir=scratch))
+            shop = Installation(os.path.abspath(options.binary), folder, subscriber.server_port, kafka_home)
+            Subscriber.arrivals.clear()
+            try:
+                if kafka_home:
+                    shop.start_broker()
+                sides.append(measure(shop, history, options.customers))
+            finally:
+                shop.stop(shop.services)
+                shop.stop(shop.broker)
+    print(f"{'':48}{'serve':>10}{'Kafka':>10}{'ratio':>10}")
+    for name, value in sides[0].items():
+        kafka = "".join(f"{side[name]:10.1f}{value / side[name]:10.2f}" for side in sides[1:])
+        print(f"{name:48}{value:10.2f}{kafka}")
+
+
+if __name__ == "__main__":
+    main()
