@@ -163,16 +163,18 @@ package final class ServeProcess {
     }
 
     private func report() {
-        if !services.contains(where: \.isStalled) { host.notifier.watchdog() }
-        if !hasStarted { extendTimeout() }
+        showLife(extendingTimeout: !hasStarted)
         let problems = services.compactMap { service in
             service.problem.map { "the \(service.name) is not running: \($0)" }
         }
         host.notifier.status((problems + (daemon.isRunning ? [daemon.status] : [])).joined(separator: "; "))
     }
 
-    private func extendTimeout() {
+    /// A stalled service silences this, so that the service manager ends the process.
+    private func showLife(extendingTimeout: Bool) {
         if services.contains(where: \.isStalled) { return }
+        host.notifier.watchdog()
+        guard extendingTimeout else { return }
         host.notifier.extendTimeout(microseconds: DaemonProcess.timeoutExtensionSeconds * 1_000_000)
     }
 
@@ -214,8 +216,7 @@ package final class ServeProcess {
         for group in [[daemon, cockpit, sender], [receiver]] {
             for service in group { service.requestStop() }
             while group.contains(where: \.isRunning) {
-                if !services.contains(where: \.isStalled) { host.notifier.watchdog() }
-                extendTimeout()
+                showLife(extendingTimeout: true)
                 guard host.wait(milliseconds: 50) else { continue }
                 host.logger.warning(.stopForced, DaemonProcess.forcedStopMessage)
                 return ExitCode.failure
