@@ -85,9 +85,9 @@ struct DeliverCommand {
             return step("check the delivery status", "status")
         }
         if invocation.installation(configuration.settings).isServe {
-            return RunningService.all(.daemon, reading: invocation.configPath).isEmpty
-                ? invocation.startStep(configuration.settings)
-                : NextStep("see why the sender is not running", invocation.suggestedCommand(["status"]))
+            return invocation.isDaemonRunning
+                ? NextStep("see why the sender is not running", invocation.suggestedCommand(["status"]))
+                : invocation.startStep(configuration.settings)
         }
         let isService = invocation.configPath == OptionTable.defaultConfig && access("/run/systemd/system", F_OK) == 0
         return isService ? NextStep("start the sender", "systemctl start rfmd-deliver") : step("start the sender")

@@ -31,7 +31,7 @@ struct DemoDaemon {
             configuration = try Configuration.load(text: text, file: "demo", origin: .operatorFile)
             service = try Self.service(configuration)
         } catch let error as SettingsProblems {
-            throw TextFailure(text: error.problems.map(\.description).joined(separator: "\n"))
+            throw TextFailure(text: error.text)
         } catch { throw TextFailure(text: "\(failureText(error))\n\(Self.folderAdvice)") }
     }
 

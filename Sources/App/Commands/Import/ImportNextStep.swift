@@ -50,8 +50,7 @@ struct ImportNextStep {
         }
         if invocation.installation(settings).isServe {
             let link = NextStep("see these customers in the cockpit", invocation.suggestedCommand(["cockpit", "link"]))
-            let isRunning = !RunningService.all(.daemon, reading: invocation.configPath).isEmpty
-            return (isRunning ? link : invocation.startStep(settings)).show()
+            return (invocation.isDaemonRunning ? link : invocation.startStep(settings)).show()
         }
         NextStep.print("with `rfmd run\(config)` running, see these customers in the cockpit: rfmd cockpit\(config)")
     }

@@ -40,7 +40,7 @@ struct FormatTrial {
             do throws(SettingsProblems) {
                 return try Configuration.load(
                     text: Array(text.utf8), file: "format \(format)", origin: .operatorFile, isForKafka: false)
-            } catch { throw TextFailure(text: error.problems.map(\.description).joined(separator: "\n")) }
+            } catch { throw TextFailure(text: error.text) }
         }
     }
 

@@ -55,6 +55,9 @@ extension Invocation {
         ["serve", "run"].contains(command) || ["cockpit", "deliver"].contains(command) && operands.isEmpty
     }
 
+    /// Whether a daemon on this machine runs with this configuration.
+    var isDaemonRunning: Bool { !RunningService.all(.daemon, reading: configPath).isEmpty }
+
     /// The command that starts the daemon. `verb` is the one for systemctl.
     func startCommand(_ settings: Settings?, verb: String = "start") -> String {
         let installation = installation(settings)

@@ -144,9 +144,7 @@ struct ValidateCommand {
 
     /// Returns the suggested next step for a valid configuration.
     private static func daemonStep(_ configuration: Configuration, _ invocation: Invocation) -> NextStep {
-        if RunningService.all(.daemon, reading: invocation.configPath).isEmpty {
-            return invocation.startStep(configuration.settings)
-        }
+        guard invocation.isDaemonRunning else { return invocation.startStep(configuration.settings) }
         return NextStep(
             "preview what a reload of the running daemon would change",
             invocation.suggestedCommand(["whatif"], operands: [invocation.configPath]))

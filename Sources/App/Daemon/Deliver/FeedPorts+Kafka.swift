@@ -24,9 +24,9 @@ extension FeedPorts {
     /// A feed of the cockpit checks its ranges only when it starts. They end at the high watermark. `counts` has the
     /// partition count of each topic. Without it, the feed asks the brokers.
     init(_ configuration: Configuration, cockpitFeed: String, _ logger: Logger, counts: [String: Int32]? = nil) {
-        let options = configuration.brokers(
+        let client = configuration.brokers(
             instance: "\(configuration.instance)-\(cockpitFeed)", onLog: FollowerLog(logger: logger).librdkafkaHandler)
-        let (client, name, clock, counter) = (options, options.instance, TrustedClock(), TopicPartitionCounter(options))
+        let (name, clock, counter) = (client.instance, TrustedClock(), TopicPartitionCounter(client))
         self.init(
             source: { try client.consumer(name: name, prefetch: .init(followedPartitions: $0), clock: clock) },
             ranges: { topics in

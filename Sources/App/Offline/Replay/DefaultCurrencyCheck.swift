@@ -16,7 +16,7 @@ struct DefaultCurrencyCheck {
         let money = configuration.settings.money
         guard configuration.settings.address.isEmpty,
             configuration.settings.inputs.allSatisfy({ $0.intake?.wouldBeReadDirectly ?? true }), money.rates.isEmpty,
-            money.currency.location == FileLocation(line: 1, column: 1)
+            !money.currency.isExplicit
         else { return nil }
         (currency, self.path) = (money.currency.value, path)
     }
