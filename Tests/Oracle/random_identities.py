@@ -55,9 +55,9 @@ def rules_without_memory() -> dict:
 class IdentityWorkload:
     """Each person has an account, an address and a cookie, and people sometimes use each other's weaker ids.
 
-    `for_daemon` leaves out what may depend on how long a merge takes: rules with memory, and grants that overturn a
-    refusal. Without `merges` there are only plain events, which checks the workload against a release without them.
-    `timestamps` has the clock at each line."""
+    `for_daemon` leaves out what may depend on how long a merge takes: rules with memory, grants that overturn a
+    refusal, and orders under another spelling of an address. Without `merges` there are only plain events, which
+    checks the workload against a release without them. `timestamps` has the clock at each line."""
 
     def __init__(self, seed: int, steps: int, for_daemon: bool = False, merges: bool = True) -> None:
         self.random = random = Random(seed)
@@ -209,7 +209,8 @@ class IdentityWorkload:
     def _by_address(self) -> None:
         self._advance_clock()
         if self.random.random() < 0.3:
-            self._purchase(customer_id=self._address(), attributes={"region": RESPELLED})
+            address = self._ids(self._person())[1] if self.for_daemon else self._address()
+            self._purchase(customer_id=address, attributes={"region": RESPELLED})
         else:
             self._profile(customer_id=self._address(), attributes={"marketing": not self.for_daemon})
 
