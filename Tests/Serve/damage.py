@@ -41,6 +41,8 @@ def follow_the_message(shop: Shop) -> None:
     command = re.search(r"run '(rfmd restore.*?)' \(", message)[1]
     expect_words(shop.rfmd("status", status=None), command)
     shop.await_log(command)
+    # The repair discards the file, so a webhook that it acknowledged now would be lost.
+    assert shop.send() != 200
     shop.service.stop()
     for file in shop.data.glob("log.db*"):
         shutil.move(file, shop.folder)
