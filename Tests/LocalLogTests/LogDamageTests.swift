@@ -1,6 +1,7 @@
 // Tests that the log reports damage instead of returning wrong records, and refuses files and folders that it cannot trust.
 import Foundation
 import SQLite
+import TestSupport
 import Testing
 import Worker
 
@@ -124,6 +125,18 @@ import Worker
         let log = try TestLog()
         let attributes = try FileManager.default.attributesOfItem(atPath: log.log.folder)
         #expect(attributes[.posixPermissions] as? Int == 0o700)
+    }
+
+    @Test func onlyItsOwnerMayReadTheLogInAFolderThatIsOpenToAll() throws {
+        let folder = try TemporaryFolder()
+        chmod(folder.url.path, 0o755)
+        let log = LocalLog(folder: folder.url.path, group: "group", instance: "test")
+        try log.create()
+        let file = try log.open()
+        for path in [log.path, file.folder.walPath, "\(log.path)-shm"] {
+            #expect(try FileManager.default.attributesOfItem(atPath: path)[.posixPermissions] as? Int == 0o600)
+        }
+        withExtendedLifetime(file) {}
     }
 
     @Test func aFolderHasOneDaemonAtATime() throws {

@@ -166,15 +166,20 @@ import Worker
         try shop.expectLiveRecords()
     }
 
-    @Test func aScrubThatAReaderHoldsUpIsRepeatedByTheNextSweep() throws {
+    @Test func aScrubThatAReaderHoldsUpIsReportedAndWaitsWithoutFillingTheDisk() throws {
         let shop = try Shop(scrubInterval: day)
         try shop.append(2_000, at: 0)
         try shop.deleteMost()
         try shop.log.whileAnotherReaderIsSuspended {
-            try shop.log.sweep(at: day)
+            let sizes = try [day, day + minute].map { time in
+                let problems = try shop.log.sweeper.sweep(at: shop.log.start + time)
+                #expect(problems.map { $0.hasPrefix("another program keeps reading") } == [true])
+                return try shop.log.sweeper.status.bytes
+            }
+            #expect(sizes[1] == sizes[0])
             #expect(try shop.leftovers().count > 1_000)
         }
-        try shop.log.sweep(at: day + minute)
+        try shop.log.sweep(at: day + 2 * minute)
         #expect(try shop.leftovers() == [])
     }
 }

@@ -71,8 +71,9 @@ package final class Database: StatementRunner {
     }
 
     /// Opens a store's file, and throws if it was emptied, which SQLite would mistake for a new database. A missing file
-    /// is created with the pragmas in `layout`, and gets its name only when it has a header.
-    package convenience init(store path: String, layout: String = "") throws(DatabaseFailure) {
+    /// is created with the pragmas in `layout`, and gets its name only when it has a header. If it is private, only its
+    /// owner may read it. SQLite gives its other files the same permissions.
+    package convenience init(store path: String, layout: String = "", isPrivate: Bool = false) throws(DatabaseFailure) {
         if path.hasPrefix(Database.inMemory) {
             try self.init(Database.inMemory)
             if path == Database.inMemory {
@@ -91,6 +92,7 @@ package final class Database: StatementRunner {
             defer { unlink(temporaryPath) }
             try (try? Database(temporaryPath))?.execute(
                 "\(layout); PRAGMA application_id = \(Int32.random(in: 1 ... .max))")
+            if isPrivate { chmod(temporaryPath, 0o600) }
             // Unlike a rename, this never replaces a file that another process has just created. If it fails, opening
             // creates the file or reports why it cannot.
             link(temporaryPath, path)

@@ -55,7 +55,7 @@ final class LogFile: Sendable {
         try withWriteLock(descriptor) { () throws(TransportFailure) in
             _ = try exists(in: folder)
             do throws(DatabaseFailure) {
-                let database = try Database(store: folder.logPath, layout: LogSchema.layout)
+                let database = try Database(store: folder.logPath, layout: LogSchema.layout, isPrivate: true)
                 FileOwner.handOver(folder.logPath, in: folder.path)
                 try database.execute(LogSchema.connectionSettings)
                 if try database.number("PRAGMA user_version") == 0 { try LogSchema.create(in: database) }
@@ -127,9 +127,11 @@ final class LogFile: Sendable {
     func read<Result: Sendable>(_ body: (Database) throws -> Result) throws(TransportFailure) -> Result {
         try translatingErrors {
             try reading.withLock { reading in
-                try reading.database.run("BEGIN")
-                defer { try? reading.database.run("ROLLBACK") }
-                return try body(reading.database)
+                try Self.withoutSuspension {
+                    try reading.database.run("BEGIN")
+                    defer { try? reading.database.run("ROLLBACK") }
+                    return try body(reading.database)
+                }
             }
         }
     }
@@ -184,13 +186,22 @@ final class LogFile: Sendable {
     private static func withWriteLock<Result, Failure>(_ descriptor: Int32, _ body: () throws(Failure) -> Result)
         throws(Failure) -> Result
     {
-        // Ctrl-Z must not stop a command while it holds the lock, or the whole shop would wait for it.
+        try withoutSuspension { () throws(Failure) in
+            while flock(descriptor, LOCK_EX) != 0 && errno == EINTR {}
+            defer { flock(descriptor, LOCK_UN) }
+            return try body()
+        }
+    }
+
+    /// Delays a Ctrl-Z. A command that stopped while it wrote would hold up the whole shop, and one that stopped while
+    /// it read would keep the write-ahead log from being emptied.
+    private static func withoutSuspension<Result, Failure>(_ body: () throws(Failure) -> Result) throws(Failure)
+        -> Result
+    {
         var (stop, previous) = (sigset_t(), sigset_t())
         sigaddset(&stop, SIGTSTP)
         pthread_sigmask(SIG_BLOCK, &stop, &previous)
         defer { pthread_sigmask(SIG_SETMASK, &previous, nil) }
-        while flock(descriptor, LOCK_EX) != 0 && errno == EINTR {}
-        defer { flock(descriptor, LOCK_UN) }
         return try body()
     }
 

@@ -3,14 +3,19 @@
 // SQLite zeroes what it deletes, but not the stale copies that it leaves in a page when it moves rows between pages. It
 // does zero every page that it frees. So a scrub moves all batches to a new table, and drops the old one. `VACUUM` would
 // do the same, but blocks all writers until it ends, and needs twice the space.
+import Model
 import SQLite
 import Worker
 
 extension Sweep {
-    func scrub(every interval: Int64) throws {
+    func isScrubDue(every interval: Int64) throws -> Bool {
         let last = try file.read { try $0.number("SELECT scrubbed_at FROM meta") } ?? 0
         // The last scrub lies ahead if the clock was wrong then.
-        guard abs(now - last) >= interval else { return }
+        return abs(now - last) >= interval
+    }
+
+    /// The first half of a scrub.
+    func moveBatches() throws {
         try slice { database in
             try database.execute(
                 """
@@ -19,9 +24,17 @@ extension Sweep {
         }
         try finishMove()
         try slice { try $0.execute("DROP TABLE old_batches; \(LogSchema.batchTable("old_batches"))") }
-        // The earlier versions of the pages are still in both files. If a reader holds them up, the next sweep tries again.
-        guard try file.emptyWriteAheadLog() else { return }
-        try slice { try $0.run("UPDATE meta SET scrubbed_at = ?", .number(now)) }
+    }
+
+    /// The second half removes the earlier versions of the pages, which are still in both files.
+    func finishScrub(begunAt time: Int64) throws {
+        guard try file.emptyWriteAheadLog() else {
+            throw TextFailure(
+                text:
+                    "another program keeps reading \(file.folder.logPath), so deleted records stay in it and its files "
+                    + "grow: end that program, which may be sqlite3 or a command that was suspended")
+        }
+        try slice { try $0.run("UPDATE meta SET scrubbed_at = ?", .number(time)) }
     }
 
     func finishMove() throws {

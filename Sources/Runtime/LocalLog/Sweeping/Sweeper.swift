@@ -23,6 +23,8 @@ package final class Sweeper: Sendable {
     private let wakeup = Wakeup()
     private let thread = Mutex<SystemThread?>(nil)
     private let compactions = Mutex<[Int64: Compaction.Outcome]>([:])
+    /// When the scrub began that has moved its batches, and still waits for a reader.
+    private let unfinishedScrub = Mutex<Int64?>(nil)
 
     private static let intervalMilliseconds: Int64 = 60_000
 
@@ -81,10 +83,21 @@ package final class Sweeper: Sendable {
             try sweep.finishMove()
             try sweep.deleteOrphans()
             for partition in try file.catalog().partitions.values { attempt { try tidy(partition, sweep) } }
-            if let scrubInterval { try sweep.scrub(every: scrubInterval) }
+            if let scrubInterval { try scrub(every: scrubInterval, sweep) }
             try sweep.returnFreePages()
         }
         return problems
+    }
+
+    /// While a reader holds up the end of a scrub, each further move would add the whole log to the write-ahead log.
+    private func scrub(every interval: Int64, _ sweep: Sweep) throws {
+        if try unfinishedScrub.withLock({ $0 == nil }) && sweep.isScrubDue(every: interval) {
+            try sweep.moveBatches()
+            unfinishedScrub.withLock { $0 = sweep.now }
+        }
+        guard let begunAt = unfinishedScrub.withLock({ $0 }) else { return }
+        try sweep.finishScrub(begunAt: begunAt)
+        unfinishedScrub.withLock { $0 = nil }
     }
 
     private func tidy(_ partition: StoredPartition, _ sweep: Sweep) throws {
