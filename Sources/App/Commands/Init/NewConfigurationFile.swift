@@ -1,4 +1,5 @@
 // The file that `rfmd init` creates, and the paths next to it where rfmd will keep its state.
+import Disk
 import Glibc
 import Model
 import Options
@@ -59,10 +60,7 @@ struct NewConfigurationFile {
                     text: "'\(path)' is not a file name: name a file, such as \(NewConfigurationFile.defaultName)")
             }
             if lstat(path, &status) == 0 { throw NewConfigurationFile.failure(path, EEXIST) }
-            for slash in folder.indices.dropFirst() where folder[slash] == "/" {
-                let parent = String(folder[..<slash])
-                if mkdir(parent, 0o755) != 0 && errno != EEXIST { throw NewConfigurationFile.failure(parent, errno) }
-            }
+            guard Folder.create(folder, mode: 0o755) else { throw NewConfigurationFile.failure(folder, errno) }
             if access(folder, W_OK | X_OK) != 0 { throw NewConfigurationFile.failure(path, errno) }
         }
         guard let absolute = resolvedPath(folder) else { throw NewConfigurationFile.failure(operand, errno) }

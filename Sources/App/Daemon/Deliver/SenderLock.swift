@@ -19,10 +19,7 @@ package final class SenderLock: Sendable {
 
     /// Creates the folder and any missing parents.
     static func createFolder(_ folder: String) throws(TextFailure) {
-        for end in folder.indices.dropFirst() where folder[end] == "/" { mkdir(String(folder[..<end]), 0o755) }
-        if mkdir(folder, 0o750) != 0 && errno != EEXIST { throw unwritable(folder, String(cString: strerror(errno))) }
-        // Otherwise a power cut could take the folder, with all that was synced in it.
-        _ = FileReplacement.syncFolder("\(folder)/..")
+        guard Folder.create(folder, mode: 0o750) else { throw unwritable(folder, String(cString: strerror(errno))) }
     }
 
     private static func unwritable(_ folder: String, _ reason: String) -> TextFailure {

@@ -21,14 +21,7 @@ struct DataFolder: Sendable {
 
     /// Creates the folder and its parents. Only its owner may enter it, because the log holds names and addresses.
     func create() throws(TransportFailure) {
-        let ends = path.indices.dropFirst().filter { path[$0] == "/" } + [path.endIndex]
-        for end in ends where access(String(path[..<end]), F_OK) != 0 {
-            let folder = String(path[..<end])
-            guard mkdir(folder, end == path.endIndex ? 0o700 : 0o755) == 0 || errno == EEXIST,
-                FileReplacement.syncFolder("\(folder)/..")
-            else { throw unusable(String(cString: strerror(errno))) }
-            FileOwner.handOver(folder, in: "\(folder)/..")
-        }
+        guard Folder.create(path, mode: 0o700) else { throw unusable(String(cString: strerror(errno))) }
         try requireLocalFileSystem()
     }
 
