@@ -30,6 +30,19 @@ def files_naming_the_person(folder: pathlib.Path) -> list[str]:
     return found
 
 
+def erase_in_time(shop: Shop) -> None:
+    expect(shop.post({"type": "erase", "event_id": "e3", "customer_id": ID, "occurred_at": now()}), 200)
+    # The shop is now quiet, so no new record overwrites the old ones by chance.
+    deadline = time.monotonic() + 60
+    while files := files_naming_the_person(shop.data):
+        assert time.monotonic() < deadline, f"these files still name the person: {files}"
+        time.sleep(1)
+    shop.rfmd(f"erase --verify {ID}")
+    shop.check_totals()
+    shop.stop()
+    expect(files_naming_the_person(shop.data), [])
+
+
 def test_an_erased_person_leaves_every_file_in_time(shop: Shop) -> None:
     shop.start(
         erasure={"within": "1m"}, snapshots={"every": "1s"}, outputs={"profiles": True},
@@ -43,13 +56,23 @@ def test_an_erased_person_leaves_every_file_in_time(shop: Shop) -> None:
     assert files_naming_the_person(shop.data)
     expect_words(shop.rfmd(f"erase --verify {ID}", status=1), "shop.events")
 
-    expect(shop.post({"type": "erase", "event_id": "e3", "customer_id": ID, "occurred_at": now()}), 200)
-    # The shop is now quiet, so no new record overwrites the old ones by chance.
-    deadline = time.monotonic() + 60
-    while files := files_naming_the_person(shop.data):
-        assert time.monotonic() < deadline, f"these files still name the person: {files}"
-        time.sleep(1)
-    shop.rfmd(f"erase --verify {ID}")
-    shop.check_totals()
+    erase_in_time(shop)
+
+
+def test_erasure_reaches_the_topics_that_are_no_longer_in_use(shop: Shop) -> None:
+    """The profiles are renamed and then turned off, and the person's input is removed."""
+    old_route = shop.route | {"path": "/old", "topic": "old"}
+    inputs, receive = shop.settings["inputs"], shop.settings["receive"]
+    for topic in "first.profiles", "rfm.profiles":
+        shop.start(
+            inputs=inputs + [{"topic": "old"}], receive=receive | {"routes": [shop.route, old_route]},
+            outputs={"profiles": True, "topics": {"profiles": topic}}, snapshots={"every": "1s"})
+        order = {"type": "purchase", "event_id": topic, "customer_id": ID, "amount": "5", "occurred_at": now()}
+        expect(shop.post(order, "/old"), 200)
+        shop.wait_for("the profile", lambda topic=topic: ID in shop.rfmd(f"topic read {topic}"))
+        shop.stop()
+    # A shorter deadline must reach a topic that a longer one has already taken over.
+    shop.start(inputs=inputs, receive=receive, outputs={}, erasure={"within": "30d"})
     shop.stop()
-    expect(files_naming_the_person(shop.data), [])
+    shop.start(erasure={"within": "1m"})
+    erase_in_time(shop)

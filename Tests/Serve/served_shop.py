@@ -1,12 +1,14 @@
 """A shop in a temporary folder: its configuration, `rfmd serve`, commands, and comparisons with the ledger."""
 
 import base64
+import collections
 import contextlib
 import json
 import os
 import pathlib
 import shlex
 import signal
+import sqlite3
 import subprocess
 import threading
 import time
@@ -171,6 +173,14 @@ class Shop:
         self.wait_for("acknowledgements", lambda: len(self.ledger.acknowledged) >= goal)
 
     # Comparisons
+
+    def topic_settings(self) -> dict[str, dict[str, str]]:
+        """Reads them from the file, as docs/development/formats/log.md describes it."""
+        found = collections.defaultdict(dict)
+        with contextlib.closing(sqlite3.connect(f"file:{self.data}/log.db?mode=ro", uri=True)) as database:
+            for topic, name, value in database.execute("SELECT topic, name, value FROM settings").fetchall():
+                found[topic][name] = value
+        return found
 
     def totals(self) -> dict[str, tuple[int, int]]:
         status, text = request(self.data / "cockpit.socket", "/v1/customers.ndjson")

@@ -7,6 +7,11 @@ import Settings
 import TextIO
 import Worker
 
+extension OutputTopics {
+    /// The topics in which no customer id ever appears.
+    var withoutIDs: [String] { [journal, versions, erased] }
+}
+
 package struct ErasureRetention: Sendable {
     private let policy: ErasurePolicy
     private let outputs: OutputTopics
@@ -24,17 +29,19 @@ package struct ErasureRetention: Sendable {
         let snapshots = configuration.settings.snapshots
         self.policy = policy
         outputs = configuration.outputs
-        compacted = [outputs.intake] + (configuration.version.writesProfiles ? [outputs.profiles] : [])
+        // The embedded log also looks after a topic of profiles that were turned off.
+        let hasProfiles = configuration.version.writesProfiles || configuration.settings.data != nil
+        compacted = [outputs.intake] + (hasProfiles ? [outputs.profiles] : [])
         bootstrap = configuration.settings.kafka.bootstrap
         trimDelay = Int64(snapshots.keep + 3) * max(policy.period, snapshots.interval)
     }
 
     /// How long a topic that is neither compacted nor trimmed keeps its records, in ms.
-    var recordRetention: Int64 { min(14 * CivilTime.millisecondsPerDay, policy.within / 2) }
+    private var recordRetention: Int64 { min(14 * CivilTime.millisecondsPerDay, policy.within / 2) }
 
     /// Returns the settings for one of rfmd's own topics. The result is empty for topics that hold no ids.
     private func settings(of topic: String) -> [(String, String)] {
-        if [outputs.journal, outputs.versions, outputs.erased].contains(topic) { return [] }
+        if outputs.withoutIDs.contains(topic) { return [] }
         let (period, day) = (policy.period, CivilTime.millisecondsPerDay)
         var values: [(String, Int64)] = [("segment.ms", topic == outputs.intake ? min(period, 3_600_000) : period)]
         if compacted.contains(topic) {

@@ -114,7 +114,7 @@ package struct LocalLog: Brokers {
     }
 }
 
-/// The topic settings that the log honours. All but the last have Kafka's names and meanings.
+/// The topic settings that the log honours. All but the last two have Kafka's names and meanings.
 package enum TopicSetting {
     static let cleanupPolicy = "cleanup.policy"
     static let retention = "retention.ms"
@@ -124,6 +124,8 @@ package enum TopicSetting {
     static let tombstoneRetention = "delete.retention.ms"
     /// Names a consumer group. Retention spares the records that this group has not committed yet.
     package static let awaitedGroup = "retention.awaited.group"
+    /// Marks a topic that erasure spares, even once the configuration no longer names it.
+    package static let holdsNoIDs = "holds.no.ids"
 
     /// They are stored with each new topic, so that a later release cannot change them for existing ones.
     static let defaults = [

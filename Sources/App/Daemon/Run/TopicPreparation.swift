@@ -5,7 +5,6 @@ import Codec
 import Config
 import Glibc
 import Intake
-import LocalLog
 import Model
 import Rules
 import Settings
@@ -111,13 +110,8 @@ package struct TopicPreparation: Sendable {
         let existing = try admin.topics()
         let missing = (inputs + sources).filter { existing[$0] == nil }
         if missing.isEmpty { return }
-        let settings = [
-            ("cleanup.policy", "delete"), ("retention.ms", "-1"),
-            ("max.message.bytes", String(Configuration.maxLocalRecordBytes)),
-        ]
-        let topics = missing.map { TopicSpecification(name: $0, partitions: partitions, configuration: settings) }
         try TopicCreation(admin: admin, brokers: admin.brokerConfiguration() ?? [:])
-            .create(topics.map { retention?.applied(to: $0) ?? $0 })
+            .create(missing.map { TopicSpecification(input: $0, partitions: partitions, retention) })
         try awaitTopics(missing)
     }
 
@@ -192,7 +186,7 @@ package struct TopicPreparation: Sendable {
         }
         let brokers = admin.brokerConfiguration() ?? [:]
         let requiredTopics = specifications(result, brokers)
-        if createsTopics { try local?.localLog()?.declare(requiredTopics.filter { existing[$0.name] != nil }) }
+        if createsTopics { try local?.applyTopicSettings(own: requiredTopics) }
         // A start changes the settings of the embedded log's topics, so their present ones are no reason to refuse.
         let retention = local == nil ? retention : nil
         var configurations: [String: [String: String]] = [:]
@@ -361,12 +355,7 @@ package struct TopicPreparation: Sendable {
         .specifications(
             partitions: result.partitions, maxInputMessageBytes: result.maxInputMessageBytes, brokers
         )
-        .map { topic in
-            guard let local, [outputs.requests, outputs.relay].contains(topic.name) else { return topic }
-            var topic = topic
-            topic.configuration.append(local.awaitsIntake)
-            return topic
-        }
+        .map { local?.withLocalSettings($0) ?? $0 }
     }
 }
 
