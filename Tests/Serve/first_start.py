@@ -97,7 +97,7 @@ def answer_the_questions_and_sign_in(shop: Shop) -> None:
 def import_twice(shop: Shop) -> None:
     (shop.folder / "orders.csv").write_text(EXPORT)
     shop.data = shop.folder / "rfmd-data"
-    for _ in range(2):
+    for is_first in True, False:
         shop.launch("orders.csv --currency EUR --zone Europe/Berlin")
         shop.await_log(WELCOME)
         assert "not imported" not in shop.log and not LINK.search(shop.log)
@@ -107,6 +107,9 @@ def import_twice(shop: Shop) -> None:
         assert LINK.search(shop.shell(commands[0]))
         shop.wait_for("the import", lambda: "ann" in shop.totals() and "bob" in shop.totals())
         shop.wait_for("the lag", lambda: re.search(r"\nlag +0 .*\nintake +lag 0 ", shop.rfmd("status"), re.S))
+        if is_first:
+            # The import takes the intake's place for a moment, so the intake maps some of its records twice.
+            shop.wait_for("the intake's count", lambda: re.search(r"\nintake .*; 3 records", shop.rfmd("status")))
         shop.stop()
         # Without a cockpit, the query rebuilds the state from all that was committed.
         rows = [json.loads(line) for line in shop.rfmd("query --json").splitlines() if line.startswith("{")]

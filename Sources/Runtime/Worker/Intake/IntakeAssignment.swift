@@ -43,10 +43,11 @@ final class IntakeAssignment {
     private var unresponsiveInputDetector = UnresponsiveInputDetector()
     /// The reason why the next record cannot be mapped yet, for example because its schema is unavailable.
     private var blockedReason: String?
-    /// The number of events committed during this assignment.
-    private var events: UInt64 = 0
     /// The counts from before the current mapper was created, including this process's earlier assignments.
     private var previousCounts: IntakeStatus
+    /// The counts as of the latest commit. Only these are published, because the records of a batch that fails are
+    /// mapped again.
+    private var committedCounts: IntakeStatus
 
     /// How often partition counts are refreshed and the read-until time is written, in ms. The interval matters because
     /// a time-based change to a customer is made only after the read-until time has passed the moment at which the
@@ -94,6 +95,7 @@ final class IntakeAssignment {
         }
         mapper = IntakeMapper(options, state.owners, ports.schemas?(), partitioner, identity: identity)
         previousCounts = control.statusStore.status.intake ?? IntakeStatus()
+        committedCounts = previousCounts
         if let counts = previousCounts.identity { identity?.router.counts = counts }
         needsPreamble = state.isNew
         hasStoredPartitioner = state.partitioner != nil
@@ -275,14 +277,7 @@ final class IntakeAssignment {
     /// Runs one loop iteration. Returns false if there was nothing to do.
     func runIteration() throws(WorkerFailure) -> Bool {
         do throws(TransportFailure) {
-            if let report = try committer.takeReport() {
-                events += UInt64(report.events)
-                control.statusStore.update { $0.totals.sent.add(report.sent) }
-                if report.truncated > 0 {
-                    ports.observer.observe(
-                        .truncated(deadLetters: report.truncated), worker: IntakeAssignment.workerNumber)
-                }
-            }
+            try noteCommit()
             let didRead = try records.read(from: member.source)
             publishStatus()
             guard committer.isIdle else { return didRead }
@@ -293,6 +288,17 @@ final class IntakeAssignment {
             return true
         } catch {
             throw .transport(error)
+        }
+    }
+
+    /// Counts the batch in flight if it has been committed. No record is mapped before that.
+    private func noteCommit() throws(TransportFailure) {
+        guard let report = try committer.takeReport() else { return }
+        previousCounts.events += UInt64(report.events)
+        committedCounts = counts
+        control.statusStore.update { $0.totals.sent.add(report.sent) }
+        if report.truncated > 0 {
+            ports.observer.observe(.truncated(deadLetters: report.truncated), worker: IntakeAssignment.workerNumber)
         }
     }
 
@@ -409,6 +415,7 @@ final class IntakeAssignment {
         var status = previousCounts
         status.used += mapper.used
         status.unused.add(mapper.unused)
+        status.identity = identity?.router.counts
         return status
     }
 
@@ -431,12 +438,11 @@ final class IntakeAssignment {
         let event = unresponsiveInputDetector.event(
             of: sources, at: now, wallTime: ports.clock.now(), endOffset: member.source.endOffset)
         if let event { ports.observer.observe(event, worker: IntakeAssignment.workerNumber) }
-        var status = counts
+        var status = committedCounts
         (status.isLocal, status.readUntil) = (true, readUntil)
         (status.sources, status.lag) = records.inputs.lag(member.source)
         status.oldestPendingTimestamp = status.lag == 0 ? nil : records.oldestTimestamp ?? readUntil
         status.problem = blockedReason
-        status.events += events
         identity?.describe(in: &status)
         if let stalled = identity?.stalledEvent(now: ports.clock.now(), elapsed: now) {
             ports.observer.observe(stalled, worker: IntakeAssignment.workerNumber)
@@ -459,7 +465,7 @@ final class IntakeAssignment {
         while committer.hasBatchInFlight && ports.clock.elapsed() < deadline {
             control.statusStore.feedWatchdog()
             member.source.wait(timeout: 20)
-            do throws(TransportFailure) { _ = try committer.takeReport() } catch { break }
+            do throws(TransportFailure) { try noteCommit() } catch { break }
         }
     }
 

@@ -97,7 +97,8 @@ final class IntakeIdentity {
     }
 
     func describe(in status: inout IntakeStatus) {
-        (status.identity, status.aliases, status.erasedIDs) = (router.counts, router.aliases.count, router.erased.count)
+        status.identity = status.identity ?? CustomerRouter.Counts()
+        (status.aliases, status.erasedIDs) = (router.aliases.count, router.erased.count)
         (status.openMerges, status.oldestOpenMerge) = (router.aliases.openMerges.count, oldestOpenMerge)
     }
 
