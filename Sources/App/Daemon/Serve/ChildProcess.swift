@@ -8,8 +8,8 @@ final class ChildProcess: Sendable {
 
     private static let maxOutputBytes = 4_096
 
-    /// The child is the running executable, even if an upgrade has since replaced its file.
-    init(_ arguments: [String]) throws(TextFailure) {
+    /// The default `program` is the running executable, even if an upgrade has since replaced its file.
+    init(program: String = "/proc/self/exe", _ arguments: [String]) throws(TextFailure) {
         var ends: [Int32] = [0, 0]
         guard socketpair(AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0, &ends) == 0 else {
             throw TextFailure(text: String(cString: strerror(errno)))
@@ -28,7 +28,7 @@ final class ChildProcess: Sendable {
         var pointers = (["rfmd"] + arguments).map { strdup($0) } + [nil]
         defer { for pointer in pointers { free(pointer) } }
         var process: pid_t = 0
-        let code = posix_spawn(&process, "/proc/self/exe", &actions, &attributes, &pointers, environ)
+        let code = posix_spawn(&process, program, &actions, &attributes, &pointers, environ)
         guard code == 0 else {
             close(ends[0])
             throw TextFailure(text: String(cString: strerror(code)))
@@ -45,16 +45,25 @@ final class ChildProcess: Sendable {
 
     func terminate() { kill(process, SIGTERM) }
 
-    /// Returns whether the exit code was 0, and the end of the output.
-    func waitForExit() -> (hasSucceeded: Bool, output: String) {
+    /// Returns whether the exit code was 0, and the end of the output. A child is killed once it has printed nothing for
+    /// `patience` seconds, as happens when it writes to a network share that has gone.
+    func waitForExit(patience: Int) -> (hasSucceeded: Bool, output: String) {
         var (text, block) = (ArraySlice<UInt8>(), [UInt8](repeating: 0, count: Self.maxOutputBytes))
-        while case let count = read(output, &block, block.count), count > 0 {
-            text = (text + block[..<count]).suffix(Self.maxOutputBytes)
+        var (timeout, ending) = (timeval(tv_sec: patience, tv_usec: 0), String?.none)
+        setsockopt(output, SOL_SOCKET, SO_RCVTIMEO, &timeout, socklen_t(MemoryLayout<timeval>.size))
+        while case let count = read(output, &block, block.count), count != 0 {
+            if count > 0 {
+                text = (text + block[..<count]).suffix(Self.maxOutputBytes)
+            } else if errno != EINTR {
+                kill(process, SIGKILL)
+                ending = "it was ended after \(patience) s without progress"
+                break
+            }
         }
         var status: Int32 = 0
         while waitpid(process, &status, 0) < 0 && errno == EINTR {}
         let signal = status & 0x7F
-        let ending = signal == 0 ? "" : "it was ended by signal \(signal)"
-        return (status == 0, String(decoding: text, as: UTF8.self) + ending)
+        if signal != 0 { ending = ending ?? "it was ended by signal \(signal)" }
+        return (status == 0, String(decoding: text, as: UTF8.self) + (ending ?? ""))
     }
 }

@@ -35,6 +35,8 @@ final class NightlyJobs: Sendable {
     /// A job that is overdue at the start waits this long, in ms, while the daemon and the cockpit catch up.
     private static let settleMilliseconds: Int64 = 30_000
     private static let retryMilliseconds: Int64 = 3_600_000
+    /// The units of the two jobs have the same timeout.
+    private static let patienceSeconds = 6 * 3_600
 
     init(configPath: String, _ logger: Logger) { (self.configPath, self.logger) = (configPath, logger) }
 
@@ -74,7 +76,7 @@ final class NightlyJobs: Sendable {
         } catch { return logFailure(of: job, error.text) }
         state.child = child
         SystemThread.detached("nightly-job") { [self] in
-            let (hasSucceeded, output) = child.waitForExit()
+            let (hasSucceeded, output) = child.waitForExit(patience: Self.patienceSeconds)
             let isStopping = self.state.withLock { state in
                 if hasSucceeded { state.succeededAt[job] = startedAt }
                 state.child = nil
