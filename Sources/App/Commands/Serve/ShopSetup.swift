@@ -60,12 +60,13 @@ struct ShopSetup {
     var text: String {
         func address(_ index: Int) -> String { "\"127.0.0.1:\(firstPort + index)\"" }
         let rateList = rates.map { "\($0.currency): \(YAMLText.quoted($0.rate))" }.joined(separator: ", ")
+        let name = NewConfigurationFile.split(stem).name
         var lines = [
             "# rfmd's configuration. After a change, run 'rfmd reload'. docs/configuration.md describes every key.",
             "", "# The folder with all of the shop's data.",
-            "data: \(YAMLText.quoted("\(NewConfigurationFile.split(stem).name)-data"))",
+            "data: \(YAMLText.quoted("\(name)-data"))",
             "", "# A backup is made here every night. Copy these files to another disk, or choose a folder on one.",
-            "backup: { folder: \(YAMLText.quoted("\(stem)-backups")) }",
+            "backup: { folder: \(YAMLText.quoted("\(name)-backups")) }",
             "", "# The currency cannot change after the first start. The time zone decides when a day begins.",
             "money: { currency: \(YAMLText.quoted(currency))\(rates.isEmpty ? "" : ", rates: { \(rateList) }") }",
             "time: { zone: \(YAMLText.quoted(zone)) }",

@@ -106,7 +106,7 @@ package enum SettingsLoader {
         settings.destinations = destinations(&root)
         settings.receive = receive(&root)
         settings.snapshots = snapshots(&root)
-        settings.backup = backup(&root)
+        settings.backup = backup(&root, hasData: settings.data != nil)
         applyDataFolder(to: &settings, root.problems)
         settings.identity = identity(&root)
         settings.visitors = visitors(&root)
@@ -272,10 +272,11 @@ package enum SettingsLoader {
         return snapshots
     }
 
-    private static func backup(_ root: inout Section) -> BackupSettings {
+    private static func backup(_ root: inout Section, hasData: Bool) -> BackupSettings {
         var backup = BackupSettings()
         guard var section = root.section("backup") else { return backup }
-        backup.folder = section.nonEmpty("folder")?.value
+        // With Kafka, a relative path starts at the working directory, as it did in earlier releases.
+        backup.folder = section.nonEmpty("folder").map { hasData ? absolute($0, root.problems) : $0 }?.value
         backup.keep = section.integer("keep", in: 1...1_000) ?? backup.keep
         section.finish()
         return backup

@@ -2,25 +2,29 @@
 import Glibc
 
 extension SettingsLoader {
-    /// A relative path starts at the configuration file, so that a command finds the same log from any folder.
     static func dataFolder(_ root: inout Section, origin: TextOrigin) -> Located<String>? {
         guard origin == .operatorFile else {
             _ = root.node("data")
             return nil
         }
-        guard var folder = root.nonEmpty("data") else { return nil }
-        var names = folder.value.split(separator: "/").filter { $0 != "." }
-        if !folder.value.hasPrefix("/") {
-            let file = realpath(root.problems.file, nil)
+        return root.nonEmpty("data").map { absolute($0, root.problems) }
+    }
+
+    /// A relative path starts at the configuration file, so that a command finds the same files from any folder, and
+    /// a shop can be moved as a whole.
+    static func absolute(_ path: Located<String>, _ problems: Problems) -> Located<String> {
+        var (path, names) = (path, path.value.split(separator: "/").filter { $0 != "." })
+        if !path.value.hasPrefix("/") {
+            let file = realpath(problems.file, nil)
             defer { free(file) }
             guard let file else {
-                root.problems.add(at: folder, "must be an absolute path, because this configuration is not in a file")
-                return folder
+                problems.add(at: path, "must be an absolute path, because this configuration is not in a file")
+                return path
             }
             names = String(cString: file).split(separator: "/").dropLast() + names
         }
-        folder.value = "/" + names.joined(separator: "/")
-        return folder
+        path.value = "/" + names.joined(separator: "/")
+        return path
     }
 
     /// Moves the paths that the file does not set into the data folder.
