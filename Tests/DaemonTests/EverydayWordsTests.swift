@@ -96,6 +96,12 @@ import Testing
         try stop(process)
     }
 
+    @Test func aServiceThatIsStartingNeedsNoRepair() {
+        let status = DaemonStatus(scrapedAt: 0, metrics: "", readiness: "[-]cockpit failed: it is starting\n")
+        #expect(status.text(at: "localhost").contains("not ready: the cockpit is starting\n"))
+        #expect(!status.hasStoppedService)
+    }
+
     @Test func theRepairOfALostLogStopsServeAndRestores() throws {
         try writeConfiguration()
         try stop(try serve(export))

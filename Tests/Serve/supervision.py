@@ -5,6 +5,7 @@ import re
 import signal
 import socket
 import threading
+import time
 
 from ledger import Destination
 from processes import request
@@ -20,7 +21,7 @@ def start_without(shop: Shop, service: str, reason: str) -> None:
     expect(request(shop.ports["daemon"], "/livez")[0], 200)
     status = shop.rfmd("status", status=None)
     expect_words(status, reason)
-    assert "cannot reach" not in status, status
+    assert not re.search("cannot reach|shard|broker", status), status
 
 
 def test_the_cockpit_starts_once_its_port_is_free(shop: Shop) -> None:
@@ -62,6 +63,7 @@ def test_the_receiver_starts_once_its_secret_is_private(shop: Shop) -> None:
     (shop.folder / "token").chmod(0o644)
     start_without(shop, "receiver", str(shop.folder / "token"))
     expect(request(shop.ports["cockpit"], "/")[0], 200)
+    assert not re.search("shard|broker", request(shop.ports["cockpit"], "/readyz?verbose")[1])
     (shop.folder / "token").chmod(0o600)
     shop.rfmd("reload")
     shop.await_ready()
@@ -117,6 +119,11 @@ def test_a_reload_reaches_every_service(shop: Shop) -> None:
     # No service applies a file that the daemon rejects.
     shop.configure(receive=receive, money={"currency": "USD"})
     expect_words(shop.rfmd("reload", status=None), "currency")
+    expect(shop.post({}), 404)
+    shop.configure(receive=receive | {"routes": []})
+    expect_words(shop.rfmd("reload", status=None), "currency")
+    # The main loop, which would stop the receiver, runs once a second.
+    time.sleep(2)
     expect(shop.post({}), 404)
 
     shop.configure(receive=receive | {"routes": []}, money={"currency": "EUR"})
@@ -187,3 +194,29 @@ def test_commands_work_from_another_folder(shop: Shop) -> None:
     shop.rfmd("recount --accept-loss")
     shop.start()
     shop.check()
+
+
+def test_a_command_with_another_configuration_leaves_the_retention_alone(shop: Shop) -> None:
+    shop.start(backup={"folder": str(shop.folder / "backups")})
+    shop.check()
+    shop.rfmd("backup")
+    before = shop.topic_settings()
+    shop.configure(erasure={"within": "2d"}, inputs=[{"topic": "shop.events"}, {"topic": "till"}])
+    for command in "topic append till", "restore --dry-run", "restore --yes", "validate --connect":
+        shop.rfmd(command, status=None)
+        expect({topic: shop.topic_settings()[topic] for topic in before}, before)
+
+
+def test_a_shop_with_relative_paths_can_be_moved(shop: Shop) -> None:
+    shop.start(backup={"folder": "backups"})
+    shop.check()
+    shop.stop()
+    moved = shop.folder / "moved"
+    moved.mkdir()
+    shop.config = shop.config.rename(moved / "rfmd.yaml")
+    shop.data = (shop.folder / "disk").rename(moved / "disk") / "data"
+    shop.launch("--config moved/rfmd.yaml")
+    shop.await_ready()
+    shop.check()
+    shop.rfmd("backup")
+    expect(len(list(moved.glob("backups/*.rfmbackup"))), 1)

@@ -32,7 +32,9 @@ struct DaemonStatus {
         check.wholeMatch(of: /(daemon|cockpit|sender|receiver) failed: (.*)/).map { ($0.1, $0.2) }
     }
 
-    var hasStoppedService: Bool { failedChecks.contains { Self.stoppedService(in: $0) != nil } }
+    var hasStoppedService: Bool {
+        failedChecks.compactMap(Self.stoppedService).contains { $0.reason != ServeProcess.startingReason }
+    }
     var isDaemonStopped: Bool { failedChecks.contains { Self.stoppedService(in: $0)?.name == "daemon" } }
 
     /// Whether a worker or the intake has written a dead letter since the daemon started.
@@ -49,7 +51,9 @@ struct DaemonStatus {
     /// an earlier status.
     func text(at address: String, since previous: DaemonStatus? = nil, rows: Int = 12) -> String {
         let problems = failedChecks.map { check in
-            Self.stoppedService(in: check).map { "the \($0.name) is not running: \($0.reason)" } ?? check
+            guard let (name, reason) = Self.stoppedService(in: check) else { return check }
+            return "the \(name) "
+                + (reason == ServeProcess.startingReason ? "is starting" : "is not running: \(reason)")
         }
         let state = problems.isEmpty ? "ready" : "not ready: \(problems.joined(separator: "; "))"
         if isDaemonStopped { return "rfmd at \(address)\n\(state)\n" }

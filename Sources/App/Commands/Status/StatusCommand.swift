@@ -87,7 +87,7 @@ struct StatusCommand {
                 scrapedAt: Double(TrustedClock.monotonic()) / 1_000, metrics: metrics,
                 readiness: try fetch("/readyz?verbose"), isEmbedded: settings.data != nil)
             // While its daemon is not running, `rfmd serve` answers without metrics.
-            guard metrics.contains("rfmd_build_info") || status.hasStoppedService else {
+            guard metrics.contains("rfmd_build_info") || status.isDaemonStopped else {
                 throw TextFailure(text: "the server at this address is not rfmd")
             }
             return status

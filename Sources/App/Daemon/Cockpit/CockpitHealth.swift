@@ -8,9 +8,10 @@ import Worker
 
 final class CockpitHealth: Sendable {
     private let shards: FollowedShards
+    private let isEmbedded: Bool
     private let requestDurations = Mutex(DurationHistogram())
 
-    init(_ shards: FollowedShards) { self.shards = shards }
+    init(_ shards: FollowedShards, isEmbedded: Bool) { (self.shards, self.isEmbedded) = (shards, isEmbedded) }
 
     /// Handles the metrics and health routes, and passes every other request to `fallback`.
     func respond(_ request: HTTPRequest, _ fallback: () -> HTTPResponse) -> HTTPResponse {
@@ -47,6 +48,7 @@ final class CockpitHealth: Sendable {
                     ? "none discovered yet" : reason.map { "\(unavailable.count) of \(all.count) unavailable; \($0)" }
             ),
         ]
+        if isEmbedded { checks = [.init("customers", all.isEmpty ? "not loaded yet" : unavailable.first?.problem)] }
         if maxLagSeconds < .max {
             let behind = (all.compactMap(\.lagMilliseconds).max() ?? 0) / 1_000
             checks.append(.init("behind", behind <= maxLagSeconds ? nil : "\(behind) s"))

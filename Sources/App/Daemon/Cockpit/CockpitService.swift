@@ -87,7 +87,8 @@ package final class CockpitService {
         } else {
             let authenticator = Authenticator(hostNames: settings.hostNames.map(\.value), tokens: stores.tokens)
             let server = CockpitServer(cockpit, authenticator, stores.users)
-            listeners = CockpitListeners(settings, server, CockpitHealth(shards), stores.users, logger)
+            let health = CockpitHealth(shards, isEmbedded: configuration.settings.data != nil)
+            listeners = CockpitListeners(settings, server, health, stores.users, logger)
         }
         starter = FollowerStarter(configuration, reportFolder: CockpitService.reportFolder, FollowerLog(logger: logger))
         history = HistorySetup(configuration: configuration, logger: logger)

@@ -53,6 +53,10 @@ package enum ProcessSetup {
     /// kernel would zero the same pages again and again (docs/development/performance.md).
     static func keepFreedMemory() { rfmd_keep_freed(Int32(Limits.freedBytesKept)) }
 
+    /// Left to itself, the allocator keeps twice the largest block that was ever freed at the top of each thread's arena,
+    /// where `returnFreedMemory` does not reach. For a small shop, that is more than all the memory in use.
+    static func keepLittleFreedMemory() { rfmd_keep_freed(256 << 10) }
+
     /// Returns to the system what an import or a burst has left unused in the middle of the heap.
     static func returnFreedMemory() { rfmd_give_back() }
 

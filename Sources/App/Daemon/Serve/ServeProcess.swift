@@ -30,6 +30,8 @@ package final class ServeProcess {
     private let (daemon, cockpit, sender, receiver): (HostedService, HostedService, HostedService, HostedService)
     private let jobs: NightlyJobs
     private var configuration: Configuration
+    /// A reloaded configuration that the daemon has accepted, on its way to the main thread.
+    private let accepted = Mailbox<Configuration>()
     /// Only the first start of the daemon may accept a loss.
     private var allowsRebuild: Bool
     /// Answers at `http.listen` while the daemon does not.
@@ -39,6 +41,8 @@ package final class ServeProcess {
 
     private var services: [HostedService] { [daemon, cockpit, sender, receiver] }
 
+    /// Why /readyz fails for a service that is not ready yet.
+    package static let startingReason = "it is starting"
     /// The cockpit and the sender wait this long for the daemon, in ms, so that a first start finds its topics.
     private static let headStartMilliseconds: Int64 = 3_000
 
@@ -54,10 +58,12 @@ package final class ServeProcess {
 
     package func run() -> Int32 {
         host.onReload = { [unowned self] in reload(for: $0) }
+        if configuration.settings.data != nil { ProcessSetup.keepLittleFreedMemory() }
         // The receiver starts first, and needs its topics. If this fails, so will the daemon, and say why.
         try? configuration.prepareDataFolder()
         var (nextReportAt, nextTrimAt): (Int64, Int64) = (0, 0)
         repeat {
+            configuration = accepted.take() ?? configuration
             startDueServices()
             if !hasStarted && isStartOver { finishStart() }
             if TrustedClock.monotonic() < nextReportAt { continue }
@@ -144,7 +150,7 @@ package final class ServeProcess {
         services.compactMap { service in
             switch service.phase {
             case .off: nil
-            case .starting: HealthCheck(service.name, "it is starting")
+            case .starting: HealthCheck(service.name, startingReason)
             case .ready: HealthCheck(service.name, nil)
             case .failed(let reason): HealthCheck(service.name, reason)
             }
@@ -182,25 +188,36 @@ package final class ServeProcess {
 
     /// The daemon comes first, so that no other service applies a file that it rejects. The cockpit watches the file.
     private func reload(for request: ReloadRequest) {
-        do throws(SettingsProblems) { configuration = try Configuration.load(path, isForKafka: false) } catch {
+        let next: Configuration
+        do throws(SettingsProblems) { next = try Configuration.load(path, isForKafka: false) } catch {
             // A running daemon logs and counts the rejection.
             return daemon.isRunning ? daemon.reload(request) : request.carryOut(host.logger) { throw error }
         }
-        let wantsReceiver = !configuration.settings.receive.routes.isEmpty
-        let idle = cockpit.isRunning ? [] : [cockpit]
-        Self.reload([daemon, sender] + (wantsReceiver ? [receiver] : []) + idle, notes: [], for: request)
+        let wantsReceiver = !next.settings.receive.routes.isEmpty
+        let others = [sender] + (wantsReceiver ? [receiver] : []) + (cockpit.isRunning ? [] : [cockpit])
+        Self.reload(daemon, for: request) { [accepted] notes in
+            accepted.put(next)
+            Self.reload(others, notes: notes, for: request)
+        }
     }
 
     private static func reload(_ services: [HostedService], notes: [String], for request: ReloadRequest) {
         guard let service = services.first else {
             return request.respond(([ReloadResponse.applied] + notes).joined(separator: "\n"))
         }
+        reload(service, for: request) { reload(Array(services.dropFirst()), notes: notes + $0, for: request) }
+    }
+
+    /// Answers the request if the service rejects the file, and otherwise passes the service's notes to `onApplied`.
+    private static func reload(
+        _ service: HostedService, for request: ReloadRequest, onApplied: @escaping @Sendable ([String]) -> Void
+    ) {
         let step = ReloadRequest { response in
             let lines = response.split(separator: "\n").map(String.init)
             guard lines.first == ReloadResponse.applied else {
                 return request.respond(service.name == "daemon" ? response : "the \(service.name): \(response)")
             }
-            reload(Array(services.dropFirst()), notes: notes + lines.dropFirst(), for: request)
+            onApplied(Array(lines.dropFirst()))
         }
         service.reload(step)
     }

@@ -48,7 +48,7 @@ package struct IdentityCheck: Sendable {
                 TopicPartition(topic: topics.journal, partition: shard), of: group, reader, progress: {})
             guard let last = journal.last?.record else { continue }
             if merges && !last.genesis.hasFixedHashKey {
-                throw .misconfigured("shard \(shard): \(VersionCompatibility.identityNeedsRecount)")
+                throw .misconfigured(VersionCompatibility.identityNeedsRecount)
             }
             if last.offsets[topics.events] != nil { hasReadEvents = true }
         }

@@ -64,7 +64,7 @@ extension ShardRecovery {
             ?? (configured.version.mergesCustomers && !source.genesis.hasFixedHashKey
                 ? VersionCompatibility.identityNeedsRecount : nil)
         {
-            throw .failure(.misconfigured("shard \(empty.index): \(problem)"))
+            throw .failure(.misconfigured(problem))
         }
         // Such a state cannot know which of its corrections have been emitted since.
         if engine.isCatchingUp {

@@ -13,7 +13,7 @@ extension Shard {
     /// Throws if `next` is incompatible with the shard's state. The error says how to resolve the problem.
     func checkCompatible(_ next: KnownVersion, _ versions: VersionCache) throws(WorkerFailure) {
         if next.version.mergesCustomers && !genesis.hasFixedHashKey {
-            throw .misconfigured("shard \(index): \(VersionCompatibility.identityNeedsRecount)")
+            throw .misconfigured(VersionCompatibility.identityNeedsRecount)
         }
         // The clock starts with the first customer, so a journal record that has a clock implies that there are
         // customers.
@@ -22,7 +22,7 @@ extension Shard {
         let problem =
             VersionCompatibility.problem(of: (next.version, next.rules), after: (previous.version, previous.rules))
             ?? versions.published?.problem(of: (next.version, next.rules), after: previous.version.fit)
-        if let problem { throw .misconfigured("shard \(index): \(problem)") }
+        if let problem { throw .misconfigured(problem) }
     }
 
     /// Installs a rules version. This is recorded in the batch as `slice`, a processing step of its own that applies no
