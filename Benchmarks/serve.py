@@ -62,6 +62,11 @@ def free_port() -> int:
         return int(probe.getsockname()[1])
 
 
+def cpu_seconds_of(processes: list[subprocess.Popen[bytes]]) -> float:
+    stats = [pathlib.Path(f"/proc/{process.pid}/stat").read_text().split() for process in processes]
+    return sum(int(stat[13]) + int(stat[14]) for stat in stats) / os.sysconf("SC_CLK_TCK")
+
+
 class Subscriber(http.server.BaseHTTPRequestHandler):
     """Notes when the first event about each customer arrives."""
 
@@ -167,12 +172,20 @@ class Installation:
         wait_for("the records", lambda: applied() >= self.records)
         self.await_readiness("cockpit", "?behind=1")
 
+    def await_rest(self) -> None:
+        """After a first fit, the sender delivers each customer's new rung, and the cockpit reconstructs the past."""
+
+        def is_at_rest() -> bool:
+            before = cpu_seconds_of(self.services), len(Subscriber.arrivals)
+            time.sleep(5)
+            return cpu_seconds_of(self.services) - before[0] < 1 and len(Subscriber.arrivals) == before[1]
+
+        wait_for("the services to come to rest", is_at_rest)
+
     def cpu_seconds(self) -> float:
         """Includes the commands that have ended."""
-        stats = [pathlib.Path(f"/proc/{each.pid}/stat").read_text().split() for each in self.services + self.broker]
         commands = resource.getrusage(resource.RUSAGE_CHILDREN)
-        ticks = sum(int(stat[13]) + int(stat[14]) for stat in stats)
-        return ticks / os.sysconf("SC_CLK_TCK") + commands.ru_utime + commands.ru_stime
+        return cpu_seconds_of(self.services + self.broker) + commands.ru_utime + commands.ru_stime
 
     def memory_mib(self) -> float:
         """Pages that the processes share count once."""
@@ -228,6 +241,7 @@ def measure(shop: Installation, history: pathlib.Path, customers: int) -> dict[s
     figures["start until all is ready, s"] = time.monotonic() - began
     # `rfmd serve` catches up on its nightly jobs 30 s after a start.
     time.sleep(35)
+    shop.await_rest()
     before = shop.cpu_seconds()
     time.sleep(IDLE_SECONDS)
     figures["idle, % of a core"] = (shop.cpu_seconds() - before) / IDLE_SECONDS * 100
