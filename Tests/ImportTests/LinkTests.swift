@@ -112,6 +112,21 @@ import Testing
         #expect(ids(importer).map { $0.prefix(2) } == ["72", "71", "72"])
     }
 
+    @Test func aTrialOrderStopsAnImportOnlyUntilItsCustomerIsErased() throws {
+        func reconcile(_ erased: ErasedList) throws {
+            let importer = try self.importer()
+            importer.use(AliasTable(), erased)
+            let records = LiveRecords(importer)
+            records.add(customer: "c7", order: ("e1", time(day: 20)), isImported: false)
+            _ = try records.reconcile()
+        }
+        var erased = ErasedList()
+        let refusal = #expect(throws: Refusal.self) { try reconcile(erased) }
+        #expect(refusal?.message.hasSuffix("(rfmd erase)") == true)
+        _ = erased.set(ErasedList.Erasure(cutoff: time(day: 21), erasedAt: time(day: 21)), for: Array("c7".utf8))
+        try reconcile(erased)
+    }
+
     @Test func erasedPeopleAreLeftOutUntilTheyOrderAgain() throws {
         var erased = ErasedList()
         for id in ["71", "bo@x.de"] {

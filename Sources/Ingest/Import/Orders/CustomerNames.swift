@@ -22,7 +22,12 @@ package enum CustomerNames {
         return
             "customers are identified by \(inFiles.kind) in the files, such as '\(inFiles.example)', and by \(inLive.kind) in the live records, such as '\(inLive.example)'. "
             + "\(overlap). Pass a customer export that contains both ids (--customers FILE), choose another column (--buyer COLUMN), \(mappingAdvice)"
+            + (live.count > maxTrialCustomers
+                ? "" : ". If the live records were only a trial, remove their customers (rfmd erase)")
     }
+
+    /// More live customers than this are not the result of trying rfmd by hand.
+    private static let maxTrialCustomers = 3
 
     /// Says how many of the imported customers are in the live records. `unknown` is at least 1.
     private static func describeOverlap(total: Int, unknown: Int) -> String {

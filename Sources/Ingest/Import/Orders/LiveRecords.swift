@@ -88,7 +88,12 @@ package final class LiveRecords {
         // Ids from an earlier import are normally ignored. The exception is an import that has only profiles, because
         // the profiles must match those ids too.
         if !isImported || importer.tables.isEmpty {
-            if sampledLiveIDs.count < LiveRecords.maxSampledIDs { sampledLiveIDs.insert(customer) }
+            // The records of an erased customer stay for a while, but no import can split that person.
+            if sampledLiveIDs.count < LiveRecords.maxSampledIDs,
+                !importer.links.isErased(customer, at: importer.environment.now, isOrder: false)
+            {
+                sampledLiveIDs.insert(customer)
+            }
             match(customer)
         }
         guard let order else { return false }
