@@ -2,6 +2,7 @@
 
 import json
 import re
+import shutil
 import signal
 import socket
 import threading
@@ -220,3 +221,17 @@ def test_a_shop_with_relative_paths_can_be_moved(shop: Shop) -> None:
     shop.check()
     shop.rfmd("backup")
     expect(len(list(moved.glob("backups/*.rfmbackup"))), 1)
+
+
+def test_the_status_of_a_stopped_shop_is_not_that_of_another_on_its_port(shop: Shop) -> None:
+    shop.start()
+    shop.stop()
+    stopped = shutil.copy(shop.config, shop.folder / "stopped.yaml")
+    shop.start(data="disk/other")
+    expect_words(shop.shell(f"rfmd status --config {stopped}", status=1), f"rfmd is not running on {shop.data}")
+
+
+def test_a_command_without_a_configuration_points_to_the_shop_in_its_folder(shop: Shop) -> None:
+    shop.configure()
+    advice = "For the shop in this folder, add --config rfmd.yaml"
+    expect(shop.shell(f"cd {shop.folder} && rfmd status", status=None).splitlines()[-1], advice)

@@ -52,8 +52,11 @@ private func dispatch(_ arguments: [String]) -> Int32 {
             NextStep.explore(insteadOf: arguments)?.show()
             return ExitCode.usage
         }
+        // The advice comes first, because the command may wait for brokers, and last, in case its own advice misleads.
+        let advice = invocation.servedShopAdvice
+        if let advice, !invocation.lacksConfiguration { printError("Using \(invocation.configPath). \(advice)\n") }
         let code = exitCode(of: invocation)
-        if code != ExitCode.success && code != ExitCode.usage { invocation.suggestServedShop() }
+        if let advice, code != ExitCode.success { printError("\(advice)\n") }
         return code
     }
 }

@@ -3,6 +3,7 @@
 // There is no server. Every process opens the file, and writers take turns. A transaction is collected in memory and
 // stored in one SQLite transaction, so readers never meet an open or an aborted one, and offsets have no markers.
 import Disk
+import Glibc
 import Model
 import Worker
 
@@ -66,6 +67,11 @@ package struct LocalLog: Brokers {
 
     /// Whether `rfmd serve` is running. If its daemon is not, that may start again at any moment.
     package var isServed: Bool { FileLock.isHeld("\(folder)/\(DataFolder.serveLock)") }
+
+    /// Whether rfmd has run on this folder, and is certainly not running now. False for a user who cannot see the locks.
+    package var isStopped: Bool {
+        access("\(folder)/\(DataFolder.daemonLock)", R_OK) == 0 && !groupHasMembers() && !isServed
+    }
 
     /// Creates the topics that are missing, and gives the others these settings in place of their own. A topic keeps
     /// its partition count.

@@ -62,7 +62,8 @@ struct ShopSetup {
         let rateList = rates.map { "\($0.currency): \(YAMLText.quoted($0.rate))" }.joined(separator: ", ")
         let name = NewConfigurationFile.split(stem).name
         var lines = [
-            "# rfmd's configuration. After a change, run 'rfmd reload'. docs/configuration.md describes every key.",
+            "# rfmd's configuration. After a change, run 'rfmd reload --config' with the path of this file.",
+            "# docs/configuration.md describes every key. The package installs the folder docs as /usr/share/doc/rfmd.",
             "", "# The folder with all of the shop's data.",
             "data: \(YAMLText.quoted("\(name)-data"))",
             "", "# A backup is made here every night. Copy these files to another disk, or choose a folder on one.",

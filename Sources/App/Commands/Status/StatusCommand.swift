@@ -5,6 +5,7 @@ import Daemon
 import Glibc
 import HTTPClient
 import HTTPServer
+import LocalLog
 import Model
 import Options
 import Settings
@@ -43,6 +44,14 @@ struct StatusCommand {
                 text:
                     "http.listen uses port 0, so the port changes on every start. Set a fixed port such as 9469, and restart rfmd"
             )
+        }
+        // Another shop may have taken the port.
+        if let log = configuration.localLog(), log.isStopped {
+            let installation = invocation.installation(configuration.settings)
+            let check = installation.unit.map { " ('systemctl status \($0)' may say why)" } ?? ""
+            throw TextFailure(
+                text: "rfmd is not running on \(log.folder)\(check). To start it, run: "
+                    + invocation.startCommand(configuration.settings))
         }
         let command = StatusCommand(
             address: address, settings: configuration.settings,

@@ -84,12 +84,21 @@ extension Invocation {
         throw exit
     }
 
-    /// The package installs an example as the default configuration, so a forgotten --config is not evident.
-    func suggestServedShop() {
+    /// Says how to reach a shop of `rfmd serve` that a command without --config was probably meant for. The package
+    /// installs an example as the default configuration, so the mistake is not evident.
+    var servedShopAdvice: String? {
         let spec = OptionTable.commands.first { $0.name == command }
+        let namesItsSubject =
+            ["validate", "reload"].contains(command) && !operands.isEmpty
+            || command == "backup" && givenOptions.contains("verify")
         guard spec?.options.contains(where: { $0.name == "config" }) == true, value("config") == nil,
-            !["serve", "explore"].contains(command), !isForServeUnit, access(ServeUnit.folder, F_OK) == 0
-        else { return }
-        printError("For the shop of \(ServeUnit.name).service, add --config \(ServeUnit.configPath)\n")
+            !["serve", "explore"].contains(command), !namesItsSubject
+        else { return nil }
+        let local = OptionTable.defaultServeConfig
+        if !isSameFile(local, configPath), Files.contents(of: local)?.contains(/(?m)^data:/) == true {
+            return "For the shop in this folder, add --config \(local)"
+        }
+        guard !isForServeUnit, access(ServeUnit.folder, F_OK) == 0 else { return nil }
+        return "For the shop of \(ServeUnit.name).service, add --config \(ServeUnit.configPath)"
     }
 }
