@@ -48,7 +48,10 @@ final class LocalSource: RecordSource {
     /// How long a view is used unless this process appends to an assigned partition, in ms. It is shorter than the
     /// wait of an idle worker, so that each of its iterations sees the records of other processes.
     private static let viewMilliseconds: Int64 = 20
+    /// After this long without a record, a source waits longer, because each wake-up adds to what an idle shop costs.
     private static let quietMilliseconds: Int64 = 5_000
+    /// The intake writes its watermark after each such wait, and a watermark is valid for two seconds.
+    private static let quietWaitMilliseconds: Int32 = 900
 
     init(
         _ file: LogFile, group: String, joining subscription: Subscription?, _ prefetch: PrefetchLimits,
@@ -109,7 +112,7 @@ final class LocalSource: RecordSource {
     /// The records of this process end any wait, but those of other processes are only found afterwards.
     func idle(timeout: Int32) {
         let isQuiet = TrustedClock.monotonic() - lastBusyAt > Self.quietMilliseconds
-        wait(timeout: isQuiet ? max(timeout, 500) : timeout)
+        wait(timeout: isQuiet ? max(timeout, Self.quietWaitMilliseconds) : timeout)
     }
 
     var wake: @Sendable () -> Void { { [listener] in listener.wakeup.signal() } }
