@@ -20,7 +20,7 @@ import Testing
 
     private func expectPlain(_ text: String, sourceLocation: SourceLocation = #_sourceLocation) {
         let foreign =
-            /(?i)kafka|broker|shard|\bacls?\b|\.timer|rfmd run|rfmd cockpit --|rfmd-(cockpit|deliver|backup)\b/
+            /(?i)kafka(?! or another)|broker|shard|cluster|\d partition|\bacls?\b|\.timer|rfmd run|rfmd cockpit --|rfmd-(cockpit|deliver|backup)\b/
         let found = text.matches(of: foreign).map(\.0)
         #expect(found.isEmpty, "\(text)", sourceLocation: sourceLocation)
     }
@@ -63,6 +63,7 @@ import Testing
         #expect(try rfmd("validate").contains(" serve --config "))
         let process = try serve(export)
         try wait(for: "the customers", context: log) { try rfmd("status").contains(#/\ncustomers +400, /#) }
+        #expect(log.contains("The newest order in the files is from 2020-09-15."))
         #expect(try rfmd("status").contains(/\nlog +[\d.]+ [KM]iB, [\d.]+ [MGT]iB free on its disk\n/))
         #expect(try rfmd("import", export, "--send").contains(" cockpit link --config "))
         for command in ["validate", "backup", "reload", "edits", "resume"] { try rfmd(command) }
@@ -78,7 +79,7 @@ import Testing
             #expect(log.components(separatedBy: "code=").count { $0.prefix { !$0.isWhitespace }.hasSuffix(code) } == 1)
         }
 
-        #expect(try rfmd("status", status: 1).contains("rfmd serve"))
+        #expect(try rfmd("status", status: 1).contains(" serve --config "))
         #expect(try rfmd("cockpit", "link", status: 1).contains("rfmd serve"))
         #expect(try rfmd("reload", status: 1).contains(" serve --config "))
         #expect(try rfmd("recount", "--keep-orders", "--accept-loss").contains(" serve --config "))
@@ -111,7 +112,10 @@ import Testing
         #expect(status.contains("the daemon is not running: there is no journal"), "\(status)")
         #expect(
             status.contains(#/rfmd restore .*--config /#) && status.contains("First stop 'rfmd serve'."), "\(status)")
+        #expect(!status.contains("'rfmd status' names") && !log.contains("destinations"), "\(status)\(log)")
         try stop(process)
+        let plan = try rfmd("restore", "--dry-run")
+        #expect(plan.contains("Import a new export") && !plan.contains("not where the backup was made"), "\(plan)")
     }
 
     @Test func exploreLeadsToServe() throws {

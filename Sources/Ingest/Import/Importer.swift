@@ -88,6 +88,7 @@ package final class Importer {
     private(set) var unreadParts: [String] = []
     /// The final state of the orders: which ones count, their amounts and their refunds.
     private(set) var finalOrders: FinalOrders
+    package var latestOrderTime: Int64? { finalOrders.orders.last?.time }
     /// The cancelled orders to emit. Their events stop an order from counting if an earlier export showed it as paid.
     private(set) var cancellations: [FinalOrder] = []
     /// The totals that other amount columns would give. It is empty until `totalRivals` is called.

@@ -29,12 +29,13 @@ enum BackupCommand {
         }
         if isScheduled && invocation.lacksConfiguration { return }
         let saved: (path: String, manifest: BackupManifest)
+        let configuration: Configuration
         var problems: [String] = []
         if let file {
             if file == "-" && isatty(STDOUT_FILENO) == 1 {
                 throw invocation.usageError("standard output is a terminal: redirect it, or name a file")
             }
-            let configuration = try invocation.configuration(isForKafka: snapshots == nil)
+            configuration = try invocation.configuration(isForKafka: snapshots == nil)
             saved = try replace(file) { path in
                 if let snapshots {
                     let found = try SnapshotFolders(configuration.settings).require(in: snapshots)
@@ -58,11 +59,11 @@ enum BackupCommand {
             for warning in folder.rotate(now: now) + [folder.scheduleWarning].compactMap(\.self) {
                 printError("rfmd backup: \(warning)\n")
             }
-            let configuration = try invocation.configuration()
+            configuration = try invocation.configuration()
             saved = try save(configuration, isLenient: hasLostJournal(configuration))
             problems = folder.rotate(now: now)
         }
-        let summary = BackupVerification.summary(saved.manifest)
+        let summary = BackupVerification.summary(saved.manifest, isEmbedded: configuration.settings.data != nil)
         if StreamFile.isStream(saved.path) {
             printError(summary)
         } else {

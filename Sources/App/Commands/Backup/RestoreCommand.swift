@@ -50,6 +50,8 @@ enum RestoreCommand {
             try ports.checkTopics(restore.plan)
             return restore
         }
+        // The plan for a shop that is running says that nothing will be missing.
+        if options.isEmbedded && !invocation.flags.contains("dry-run") { try files.checkServicesAreStopped() }
         let keepsAccess = invocation.flags.contains("keep-access") || restore.plan.hasStayedStopped
         printOut(
             RestorePlanText(restore: restore, source: source, files: files, ports: ports, keepsAccess: keepsAccess).text

@@ -20,6 +20,7 @@ struct RestorePlanText {
     private var backup: BackupManifest { plan.backup }
     private var configuration: Configuration { ports.configuration }
     private var isElsewhere: Bool { backup.clusterID != ports.id }
+    private var isEmbedded: Bool { ports.deletion.client.isEmbedded }
 
     var text: String {
         let lostEntries = plan.hasStayedStopped ? [] : files.survey.lostEntries
@@ -29,8 +30,8 @@ struct RestorePlanText {
             section("These may be sent AGAIN:", repeats),
         ].joined()
         return [
-            "\(origin) \(backup.customers.counted("customer")) of ",
-            "the group '\(backup.group)' in \(backup.partitions.counted("partition")).\n\n",
+            "\(origin) \(backup.customers.counted("customer"))",
+            isEmbedded ? "" : " of the group '\(backup.group)' in \(backup.partitions.counted("partition"))", ".\n\n",
             section("The restore will:", steps), section("Reading resumes:", plan.resumptions),
             section("Files:", files.plan), harm.isEmpty ? reassurance : harm,
             section("Before you run 'rfmd resume':", beforeResuming), access,
@@ -49,11 +50,14 @@ struct RestorePlanText {
 
     private var steps: [String] {
         let client = ports.deletion.client
+        let verb = plan.replacesState ? "REPLACE" : "Create"
         var steps = [
-            "\(plan.replacesState ? "REPLACE the" : "Create the") state of the group '\(client.group)' at \(client.address)"
+            "\(verb) the state of the group '\(client.group)' at \(client.address)"
                 + (isElsewhere ? ", which is not where the backup was made." : "."),
             "Put the customers into \(plan.partitions.counted("partition")), with snapshots in \(ports.folder).",
         ]
+        // A log that replaces a lost one has another id, although it is in the same place.
+        if isEmbedded { steps = ["\(verb) the shop's data in \(client.address)."] }
         steps += plan.createdInputs.map { "Create the input '\($0)'." } + source.steps
         if case let profiles = configuration.outputs.profiles, plan.recreatedTopics.contains(profiles) {
             steps.append("Recreate '\(profiles)', whose consumers must then restart and reload it.")
@@ -72,14 +76,16 @@ struct RestorePlanText {
         var doubts = plan.doubts + (backup.isFromSnapshotsAlone ? [] : plan.notes)
         if plan.unreadable.isEmpty { return doubts }
         doubts += entriesInLostTopics
+        let place = isEmbedded ? "any more" : "in \(plan.unreadable.joined(separator: ", "))"
         doubts.append(
-            "What rfmd wrote since \(backup.timeText) cannot be read in \(plan.unreadable.joined(separator: ", ")). "
+            "What rfmd wrote since \(backup.timeText) cannot be read \(place). "
                 + "Subscribers lack what they had not read, and no playbook starts for that time.")
         if plan.cannotRead("actions") && !configuration.settings.destinations.isEmpty {
             doubts.append("Actions that wait in the sender's queues expire, because their withdrawals may be lost.")
         }
         if isElsewhere && plan.originOffsets.isEmpty {
-            doubts.append("If the former topics still exist, add --old-config.")
+            let condition = isEmbedded ? "you are moving from Kafka or another folder" : "the former topics still exist"
+            doubts.append("If \(condition), add --old-config.")
         }
         return doubts
     }

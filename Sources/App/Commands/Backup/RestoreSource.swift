@@ -167,8 +167,10 @@ final class RestoreSource {
         if let found, let (shards, times) = composed.fromSnapshots {
             let period = Set([times.lowerBound, times.upperBound]).sorted().map(CivilTime.text).joined(
                 separator: " to ")
+            let isWhole = options.isEmbedded && shards == 1
+            let customers = isWhole ? "customers" : "customers of \(shards.counted("partition"))"
             choices.append(
-                "Take the customers of \(shards.counted("partition")) from the snapshots in \(found.folders[0]), "
+                "Take the \(customers) from the snapshots in \(found.folders[0]), "
                     + "with their orders, merges and opt-outs as of \(period).")
             if base != nil { choices += explanations }
             if composed.mayLackMerged {

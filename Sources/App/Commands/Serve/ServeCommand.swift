@@ -49,6 +49,7 @@ enum ServeCommand {
                 if let importer = pending.take()?.importer, send(importer, invocation, configuration, failures) {
                     _ = unfinished.take()
                     awaitImportedOrders(configuration)
+                    explainOldOrders(importer)
                 }
                 welcome(invocation, configuration, failures)
             })
@@ -123,6 +124,16 @@ enum ServeCommand {
         _ = try? topics.reader.lag(in: topics.counts.partitions(of: configuration.outputs.requests), timeout: 60_000)
     }
 
+    /// The cockpit opens on the last 30 days, in which an old export has only zeros.
+    private static func explainOldOrders(_ importer: Importer) {
+        guard let time = importer.latestOrderTime, TrustedClock().now() - time > 30 * CivilTime.millisecondsPerDay
+        else { return }
+        printError(
+            "\nThe newest order in the files is from \(CivilTime.text(time).prefix(10)). The cockpit shows today, so the "
+                + "recent figures are 0, and customers count as lost, until newer orders arrive. "
+                + "'rfmd explore' shows the files as of their last day.\n")
+    }
+
     // MARK: The welcome
 
     private static func welcome(_ invocation: Invocation, _ configuration: Configuration, _ failures: [String: String])
@@ -130,7 +141,9 @@ enum ServeCommand {
         var lines = failures.sorted { $0.key < $1.key }.map { "The \($0.key) is not running: \($0.value)" }
         let newLink = invocation.suggestedCommand(["cockpit", "link", "--role", "manager"])
         let request = HTTPRequest("/link", ["role": Role.manager.verb])
-        if ProcessSetup.mayPrintSecrets, let link = try? CockpitClient(configuration).send(request).successText() {
+        if ProcessSetup.mayPrintSecrets, failures["daemon"] == nil,
+            let link = try? CockpitClient(configuration).send(request).successText()
+        {
             lines += [
                 "Open the cockpit within 15 minutes:", "  \(link.prefix { $0 != "\n" })", "For another link, run:",
             ]

@@ -52,8 +52,8 @@ struct DaemonStatus {
     func text(at address: String, since previous: DaemonStatus? = nil, rows: Int = 12) -> String {
         let problems = failedChecks.map { check in
             guard let (name, reason) = Self.stoppedService(in: check) else { return check }
-            return "the \(name) "
-                + (reason == ServeProcess.startingReason ? "is starting" : "is not running: \(reason)")
+            if reason == ServeProcess.startingReason { return "the \(name) is starting" }
+            return "the \(name) is not running: \(reason.replacing(RefusalNote.pointer, with: ""))"
         }
         let state = problems.isEmpty ? "ready" : "not ready: \(problems.joined(separator: "; "))"
         if isDaemonStopped { return "rfmd at \(address)\n\(state)\n" }
@@ -212,7 +212,7 @@ struct DaemonStatus {
 
     private var snapshots: String {
         guard let oldest = scraped.all("snapshot_last_success_timestamp_seconds").map(\.value).min() else {
-            return isEmbedded ? "none yet" : "none yet for the assigned shards"
+            return isEmbedded ? "none written since the start" : "none yet for the assigned shards"
         }
         let failures = scraped["snapshot_failures_total"] ?? 0
         return

@@ -33,7 +33,8 @@ package final class FollowerStarter {
                     shards.start(followers)
                     (hasStarted, partitions) = (true, partitionCounts)
                 } else {
-                    shards.wait(for: "there is no journal '\(journal)' yet: start the daemon")
+                    let advice = setup.client.isEmbedded ? "'rfmd status' says why" : "start the daemon"
+                    shards.wait(for: "there is no journal '\(journal)' yet: \(advice)")
                 }
             } catch { shards.wait(for: error.text) }
         } catch { shards.wait(for: (setup.client.isEmbedded ? "" : "no response from the brokers: ") + error.text) }

@@ -64,8 +64,11 @@ final class ErasureWatch: Sendable {
             } catch {
                 let problem = "nothing is sent while \(topic) cannot be read: \(error.text)"
                 state.withLock { $0.problem = problem }
-                logger.log(
-                    .error, .destinationStalled, "all destinations are stalled", [("reason", problem)], id: "erased")
+                if running.withLockIfAvailable({ $0.isEmpty }) != true {
+                    logger.log(
+                        .error, .destinationStalled, "all destinations are stalled", [("reason", problem)], id: "erased"
+                    )
+                }
                 clock.sleep(ErasureWatch.pollInterval)
             }
         }

@@ -117,7 +117,7 @@ package final class DaemonProcess {
             var status = refusal.reason
             if let repair, index == ordered.count - 1 {
                 fields += [("cost", repair.cost), ("repair", repair.command)]
-                status += ". 'rfmd status' names the repair"
+                status += RefusalNote.pointer
             }
             logger.log(.error, .fatalError, "rfmd cannot continue", fields, id: refusal.reason)
             notifier.status(status)

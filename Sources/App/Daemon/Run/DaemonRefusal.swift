@@ -32,6 +32,9 @@ package struct Repair: Sendable, Equatable {
 /// A text file in the data or snapshot folder that exists from a fatal error until the daemon works again, or a repair
 /// has ended. Its first three lines let the next start reuse the repair, and the rest is for the operator.
 package struct RefusalNote {
+    /// Ends a status line that has no room for the repair.
+    package static let pointer = ". 'rfmd status' names the repair"
+
     private let path: String
 
     package init(_ settings: Settings) {

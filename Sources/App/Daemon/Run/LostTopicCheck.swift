@@ -56,6 +56,7 @@ struct LostTopicCheck: Sendable {
         }
         if BackupFolder(configuration.settings).onlyState != nil, try !hasJournal() {
             return "there is no journal and no snapshot, but a backup"
+                + (client.isEmbedded ? ", so the data in \(client.address) is lost, unless 'data' is wrong" : "")
         }
         let checksIntake = !configuration.sources.isEmpty && !allowsRebuild
         if checksIntake, try isEmpty(outputs.intake), try !isEmpty(outputs.events), try hasJournal() {

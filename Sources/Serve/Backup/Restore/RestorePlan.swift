@@ -259,7 +259,11 @@ package struct RestorePlan {
         try noteLoss(in: expired ?? cluster.expired(in: topic, since: since), since: since)
         if (backup.sources[topic] == nil ? replaced.map(\.key) : [topic]).contains(where: { originOffsets[$0] == nil })
         {
-            doubts.append("\(topic): records since \(CivilTime.text(since)) that only the former topic received")
+            let time = CivilTime.text(since)
+            doubts.append(
+                options.isEmbedded
+                    ? "\(topic): orders and other records since \(time). Import a new export after the restore."
+                    : "\(topic): records since \(time) that only the former topic received")
         }
     }
 
