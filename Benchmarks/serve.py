@@ -26,7 +26,8 @@ TOPIC, SECRET = "shop.events", "benchmark-secret-0123456789"
 ORDERS_PER_CUSTOMER = 5
 STEADY_WEBHOOKS, STEADY_PER_SECOND = 1_500, 50
 BURST_WEBHOOKS, BURST_CONNECTIONS = 10_000, 8
-IDLE_SECONDS = 30
+# The embedded log is swept once in this time.
+IDLE_SECONDS = 60
 BROKER_PROPERTIES = pathlib.Path(__file__).parent.parent / "Tests/broker.properties"
 
 
@@ -187,10 +188,10 @@ class Installation:
         commands = resource.getrusage(resource.RUSAGE_CHILDREN)
         return cpu_seconds_of(self.services + self.broker) + commands.ru_utime + commands.ru_stime
 
-    def memory_mib(self) -> float:
+    def memory_mib(self, field: str) -> float:
         """Pages that the processes share count once."""
         texts = [pathlib.Path(f"/proc/{each.pid}/smaps_rollup").read_text() for each in self.services + self.broker]
-        return sum(int(re.findall(r"^Pss: +(\d+)", text, re.MULTILINE)[0]) for text in texts) / 1_024
+        return sum(int(re.findall(rf"^{field}: +(\d+)", text, re.MULTILINE)[0]) for text in texts) / 1_024
 
     def disk_mib(self) -> float:
         files = (self.folder / ("broker" if self.kafka_home else "data")).rglob("*")
@@ -245,7 +246,8 @@ def measure(shop: Installation, history: pathlib.Path, customers: int) -> dict[s
     before = shop.cpu_seconds()
     time.sleep(IDLE_SECONDS)
     figures["idle, % of a core"] = (shop.cpu_seconds() - before) / IDLE_SECONDS * 100
-    figures["memory, MiB"] = shop.memory_mib()
+    figures["memory, MiB"] = shop.memory_mib("Pss")
+    figures["memory without mapped files, MiB"] = shop.memory_mib("Pss_Anon")
     # This also lets the JVM compile its hot code.
     shop.await_events(list(shop.send_webhooks("warm", 2_000)))
     with cpu_per_event("a burst of webhooks", BURST_WEBHOOKS), ThreadPoolExecutor(BURST_CONNECTIONS) as pool:
