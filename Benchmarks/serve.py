@@ -28,6 +28,8 @@ STEADY_WEBHOOKS, STEADY_PER_SECOND = 1_500, 50
 BURST_WEBHOOKS, BURST_CONNECTIONS = 10_000, 8
 # The embedded log is swept once in this time.
 IDLE_SECONDS = 60
+# `rfmd serve` catches up on its nightly jobs 30 s after a start.
+NIGHTLY_JOBS_SECONDS = 35
 BROKER_PROPERTIES = pathlib.Path(__file__).parent.parent / "Tests/broker.properties"
 
 
@@ -228,6 +230,8 @@ def measure(shop: Installation, history: pathlib.Path, customers: int) -> dict[s
         figures[f"CPU per event, {name}, µs"] = (shop.cpu_seconds() - before) / count * 1e6
 
     shop.start_services()
+    # A fit in the middle of the load would give one side a churn model, and every customer a new profile.
+    time.sleep(NIGHTLY_JOBS_SECONDS)
     shop.records = customers * ORDERS_PER_CUSTOMER
     with cpu_per_event("loading the history", shop.records), open(history, "rb") as lines:
         append = [shop.binary, "topic", "append", TOPIC, "--backfill", "--config", "rfmd.yaml"]
@@ -240,8 +244,7 @@ def measure(shop: Installation, history: pathlib.Path, customers: int) -> dict[s
     began = time.monotonic()
     shop.start_services()
     figures["start until all is ready, s"] = time.monotonic() - began
-    # `rfmd serve` catches up on its nightly jobs 30 s after a start.
-    time.sleep(35)
+    time.sleep(NIGHTLY_JOBS_SECONDS)
     shop.await_rest()
     before = shop.cpu_seconds()
     time.sleep(IDLE_SECONDS)
