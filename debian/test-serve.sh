@@ -10,6 +10,10 @@ property() { systemctl show --property="$1" --value rfmd-serve; }
 finds() { [ "$(rfmd query --config "$config" --count "$1" 2>&1)" = "$2" ]; }
 says() { grep -qF -- "$1" /test/said || { cat /test/said; return 1; }; }
 owns_everything() { is "$(find "$folder" ! -user rfmd)" ""; }
+sells() {
+    curl --silent --fail --output /dev/null --header "Authorization: Bearer $(cat /etc/rfmd/credentials/hook)" "http://127.0.0.1:$receiver/hook" \
+        --data "{\"type\":\"purchase\",\"event_id\":\"$1\",\"customer_id\":\"ann\",\"amount\":\"12.50\",\"occurred_at\":\"$(date -u +%FT%TZ)\"}"
+}
 has_backup() { compgen -G "$1/*.rfmbackup" > /dev/null; }
 
 now="installing neither enables nor starts rfmd-serve"
@@ -52,8 +56,7 @@ receive:
 YAML
 systemctl daemon-reload
 systemctl restart rfmd-serve
-curl --silent --fail --output /dev/null --header "Authorization: Bearer $(cat /etc/rfmd/credentials/hook)" "http://127.0.0.1:$receiver/hook" \
-    --data "{\"type\":\"purchase\",\"event_id\":\"e1\",\"customer_id\":\"ann\",\"amount\":\"12.50\",\"occurred_at\":\"$(date -u +%FT%TZ)\"}"
+sells e1
 systemctl restart rfmd-serve
 within finds "spend_total == 12.50" 1
 rfmd explain --config "$config" ann > /dev/null
@@ -109,16 +112,45 @@ systemctl start rfmd-serve
 within finds "orders_total > 0" 2
 ok
 
-now="the unit takes over a folder that root has set up"
+now="the receiver runs alone during a recount, as the manual says"
 systemctl stop rfmd-serve
-chown -R root:root "$folder"
+systemd-run --quiet --unit=rfmd-alone --uid=rfmd -p LoadCredential=hook:/etc/rfmd/credentials/hook rfmd receive --config "$config"
+within sells e3
+rfmd recount --keep-orders --config "$config" > /test/said 2>&1 || { cat /test/said; false; }
+sells e4
+systemctl stop rfmd-alone
 systemctl start rfmd-serve
-within finds "orders_total > 0" 2
+within finds "spend_total == 37.50" 1
+ok
+
+now="the timer's unit mails the monthly report"
+printf '#!/bin/sh\ncat > /srv/rfmd/mail\n' | command install -m 755 /dev/stdin /usr/local/sbin/sendmail
+sed -i 's/^cockpit:$/&\n  report: { mail: [mei@shop.test] }/' "$config"
+echo "RFMD_CONFIG=$config" > /etc/default/rfmd
+systemctl start rfmd-report.service
+grep -q "^Subject: Monthly report" /srv/rfmd/mail
+rm /usr/local/sbin/sendmail /etc/default/rfmd
+ok
+
+now="the unit takes over a shop that root has started in another folder"
+systemctl stop rfmd-serve
+rm -r "$folder"
+mkdir /root/shop "$folder"
+systemd-run --quiet --unit=rfmd-by-hand -p PrivateNetwork=yes --working-directory=/root/shop \
+    rfmd serve /root/orders.csv --currency EUR --zone Europe/Berlin
+within logged rfmd-by-hand "Other commands find this shop"
+systemctl stop rfmd-by-hand
+mv /root/shop/rfmd* "$folder"
+printf '[Service]\nPrivateNetwork=yes\n' > /etc/systemd/system/rfmd-serve.service.d/test.conf
+systemctl daemon-reload
+systemctl start rfmd-serve
+within finds "orders_total > 0" 1
+rfmd backup --config "$config" > /dev/null
+has_backup "$folder/rfmd-backups"
 owns_everything
 ok
 
 now="remove stops it and keeps its data, and purge keeps only the backups"
-mkdir -p "$folder/rfmd-backups"
 apt-get remove -y -q rfmd > /test/apt.log 2>&1
 is "$(property ActiveState)" inactive
 ls "$config" "$folder/rfmd-data/log.db" > /dev/null
