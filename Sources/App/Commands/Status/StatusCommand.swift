@@ -45,17 +45,15 @@ struct StatusCommand {
                     "http.listen uses port 0, so the port changes on every start. Set a fixed port such as 9469, and restart rfmd"
             )
         }
+        let installation = invocation.installation(configuration.settings)
         // Another shop may have taken the port.
         if let log = configuration.localLog(), log.isStopped {
-            let installation = invocation.installation(configuration.settings)
             let check = installation.unit.map { " ('systemctl status \($0)' may say why)" } ?? ""
             throw TextFailure(
                 text: "rfmd is not running on \(log.folder)\(check). To start it, run: "
                     + invocation.startCommand(configuration.settings))
         }
-        let command = StatusCommand(
-            address: address, settings: configuration.settings,
-            installation: invocation.installation(configuration.settings))
+        let command = StatusCommand(address: address, settings: configuration.settings, installation: installation)
         if invocation.command == "top" {
             try command.top()
             return true
