@@ -1,13 +1,16 @@
 // Numbers the corrections that change what rfmd decides for an unchanged configuration. Each rules version stores its
 // edition, so a batch in the journal is replayed with the behaviour that wrote it.
+// docs/development/formats/version.md lists what each edition corrects.
 
 package enum Edition: UInt8, Comparable, Sendable {
     /// Releases up to 0.3.0.
     case first = 1
-    /// Release 0.4.0. docs/development/formats/version.md lists what it corrects.
+    /// Release 0.4.0.
     case second
+    /// Release 0.5.0.
+    case third
 
-    package static let current = Edition.second
+    package static let current = Edition.third
 
     package static func < (left: Edition, right: Edition) -> Bool { left.rawValue < right.rawValue }
 }
