@@ -26,7 +26,8 @@ import Testing
             options.rules = configuration.version
             options.usesWallClock = configuration.version.clockMode == .wall
             let identity = try IntakeIdentity(options, state, ErasedList(), isRebuild: false)
-            mapper = IntakeMapper(options, state.owners, nil, .murmur2, identity: identity)
+            mapper = IntakeMapper(
+                options, state.owners, nil, .murmur2, identity: identity, watch: SourceWatch(topics: [], now: 0))
             shop = configuration.sources[0].shop
         }
 

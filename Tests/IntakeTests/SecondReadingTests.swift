@@ -48,7 +48,8 @@ private struct Input {
         (options.identity, options.erasure) = (configuration.identity, configuration.erasure)
         let state = IntakeState()
         let identity = try IntakeIdentity(options, state, erased, isRebuild: false)
-        let mapper = IntakeMapper(options, state.owners, nil, .murmur2, identity: identity)
+        let mapper = IntakeMapper(
+            options, state.owners, nil, .murmur2, identity: identity, watch: SourceWatch(topics: [], now: 0))
         let clock = IntakeMapper.ClockReading(TrustedClock(sources: { (real: start + 20_000, monotonic: 0) }))
         var (batch, offsets) = (IntakeBatch(), [Int64(0), 0])
         identity?.router.sourceOffsets = { ["shop": offsets] }

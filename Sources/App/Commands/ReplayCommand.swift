@@ -6,6 +6,7 @@ import Cockpit
 import Codec
 import Config
 import Engine
+import Intake
 import Model
 import Offline
 import Options
@@ -66,6 +67,13 @@ final class ReplayCommand {
         replayer.onEffect = { [unowned self] in emit($0) }
         replayer.onRejection = { [unowned self] in reportRejection($0, $1) }
         replayer.isCancelled = { [output] in output.failure != nil }
+        guard configuration.settings.contact.waitsForOrders != nil else { return }
+        replayer.watch = SourceWatch(topics: configuration.inputSources.map(\.topic), now: 0)
+        replayer.watch?.holdsActions = true
+        replayer.onMissingOrders = { [unowned self] time, flows in
+            let reasons = flows.filter { $0.kind == .orders }.compactMap(\.complaint).joined(separator: "; ")
+            warn("orders_missing", fields: "\"from\":\"\(CivilTime.text(time))\",", "actions wait, because \(reasons)")
+        }
     }
 
     /// Runs the replay. An unwritable state file is reported before the first event is applied. A replay that fails
@@ -140,12 +148,13 @@ final class ReplayCommand {
         errors.flushIfNeeded()
     }
 
+    private func warn(_ name: String, fields: String = "", _ message: String) {
+        errors.buffer.append(text: "{\"warning\":\"\(name)\",\(fields)\"message\":")
+        errors.buffer.appendJSON(message)
+        errors.buffer.append(contentsOf: "}\n")
+    }
+
     private func writeWarnings() {
-        func warn(_ name: String, fields: String = "", _ message: String) {
-            errors.buffer.append(text: "{\"warning\":\"\(name)\",\(fields)\"message\":")
-            errors.buffer.appendJSON(message)
-            errors.buffer.append(contentsOf: "}\n")
-        }
         let rules = configuration.rules
         if rules.needsFit && rules.fit == nil {
             warn(

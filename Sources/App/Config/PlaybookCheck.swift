@@ -25,6 +25,11 @@ struct PlaybookCheck {
                     "unsubscribes cannot be recorded without a consent attribute: \(advice)")
             }
         }
+        if let location = settings.contact.waitsForOrders, settings.inputs.allSatisfy({ $0.intake == nil }) {
+            problems.add(
+                location, "contact.wait_for_orders",
+                "only the intake notices that orders have stopped: set intake: true on the inputs that carry orders")
+        }
         for playbook in settings.playbooks {
             if let trigger = playbook.trigger { check(trigger) }
             check(playbook.consent, is: "consent", among: consents)

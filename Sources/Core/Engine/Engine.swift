@@ -103,6 +103,7 @@ package final class Engine {
     package var contactMemory: (any ContactMemory)?
     /// While this is true, customers keep waiting instead of entering playbooks. It is an input, like a slice's clock.
     package var pausesActions = false
+    var orderOutages = OrderOutages()
     /// True if this slice reads all inputs as of `gapEnd`. It is an input too.
     package var hasReadGap = false
 

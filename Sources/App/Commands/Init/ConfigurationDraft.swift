@@ -79,6 +79,8 @@ struct ConfigurationDraft {
             "visitors: { keep: 30d }",
             "", "# Honours erase requests. Snapshots are then the only full copy, so back them up (docs/erasure.md).",
             "erasure: { within: 30d }",
+            "", "# Nobody gets a win-back because a source has stopped delivering their orders (docs/sources.md).",
+            "contact:", "  wait_for_orders: true",
             "", "# The time zone determines when a calendar day starts.", "time: { zone: \(YAMLText.quoted(zone)) }",
             "",
         ]

@@ -79,6 +79,7 @@ struct ShopSetup {
             "visitors: { keep: 30d }    # anonymous ids are not customers until they log in or buy (docs/visitors.md)",
             "erasure: { within: 30d }   # 'rfmd erase' removes every copy within this time (docs/erasure.md)",
             "outputs: { profiles: true }   # each customer's current state, for a table in PostgreSQL",
+            "", "contact:", "  wait_for_orders: true   # no win-backs while orders may be missing (docs/sources.md)",
         ]
         if !schema.isEmpty {
             lines += ["", "# rfmd collects only these fields (docs/portraits.md). Contact fields hold personal data."]

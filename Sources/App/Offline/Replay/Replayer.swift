@@ -25,6 +25,10 @@ package final class Replayer {
     package var mutesBackfill = false
     /// The customer ids that are already merged when the replay starts.
     package var aliases = AliasTable()
+    /// If set, actions wait while orders may be missing, as in the daemon.
+    package var watch: SourceWatch?
+    /// Receives the sources' problems whenever actions begin to wait, with the time from which they do.
+    package var onMissingOrders: (Int64, [Flow.Status]) -> Void = { _, _ in }
     package private(set) var counts = RecordCounts()
     /// The number of file records whose key differs from the customer id. Such records would be rejected if they came
     /// from a topic.
@@ -77,6 +81,8 @@ package final class Replayer {
         collector?.alsoApplies = plan.inputs.contains { $0.source?.movesOrders == true }
         let records = MergedRecords(try plan.sources(live), configuration, registry)
         while !isCancelled(), let (record, input) = try records.next() { try process(record, input) }
+        watch?.catchUp(to: until)
+        applyAnnouncements()
         finishSlice(advancingTo: until)
         while !engine.isSettled { finishSlice() }
     }
@@ -100,7 +106,10 @@ package final class Replayer {
             return process(disposition, record)
         }
         mapper.defaultUpdateTime = engine.clock ?? .min
-        switch try mapper.read(record, now: now) {
+        let outcome = try mapper.read(record, now: now)
+        watch?.note(outcome, of: mapper.mapper, from: watch?[input.topic], arrivedAt: nil)
+        applyAnnouncements()
+        switch outcome {
         case .events: route(mapper.mapper.events, context) { process($0, record) }
         case .skipped(let reason):
             if reason == .noMatchingRule { recordUnmappedKind(mapper.mapper) }
@@ -109,6 +118,14 @@ package final class Replayer {
         case .waiting(let reason): throw TextFailure(text: "cannot read \(record.location) yet: \(reason)")
         }
         if !mapper.mapper.refusals.isEmpty { route(mapper.mapper.refusals, context) { _ in } }
+    }
+
+    private func applyAnnouncements() {
+        guard let watch, !watch.announcements.isEmpty else { return }
+        for record in exchange(&watch.announcements, with: []) {
+            _ = applier.apply(record, RecordContext(input: 0, key: nil, timestamp: nil, wallTime: now), mute: .none)
+            if record.kind == .ordersMissing, let time = record.time { onMissingOrders(time, watch.status) }
+        }
     }
 
     /// Applies the mapped events of one record, and passes each outcome to `count`.

@@ -162,6 +162,7 @@ extension SettingsLoader {
         if section.flag("requires_consent") == true {
             contact.requiresConsent = section.locationOfKey("requires_consent")
         }
+        if section.flag("wait_for_orders") == true { contact.waitsForOrders = section.locationOfKey("wait_for_orders") }
         section.finish()
         return contact
     }

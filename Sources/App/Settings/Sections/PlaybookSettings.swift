@@ -59,6 +59,8 @@ package struct ContactSettings: Sendable {
     package var consent: Located<String>?
     /// The location of the `requires_consent` key. Set only if its value is true.
     package var requiresConsent: FileLocation?
+    /// The location of the `wait_for_orders` key. Set only if its value is true.
+    package var waitsForOrders: FileLocation?
 }
 
 package struct CampaignsSettings: Sendable {

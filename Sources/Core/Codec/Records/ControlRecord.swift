@@ -1,8 +1,9 @@
-// The control records that erase and merge customers (docs/development/formats/intake.md). They are exchanged between
-// the intake, which routes records to partitions, and the shards, each of which holds one partition's customers.
+// The control records that erase and merge customers, or say that orders are missing (docs/development/formats/intake.md).
+// They are exchanged between the intake, which routes records to partitions, and the shards, each of which holds one
+// partition's customers.
 //
-// A control record's key is a customer id. Its value is never JSON, so an event cannot be mistaken for a control
-// record.
+// A control record's key is a customer id, or empty if it is about nobody. Its value is never JSON, so an event cannot
+// be mistaken for a control record.
 import Model
 
 package struct ControlRecord: Equatable, Sendable {
@@ -25,6 +26,13 @@ package struct ControlRecord: Equatable, Sendable {
         case consent
         /// Tells a shard to erase every customer whose id is another spelling of this email address.
         case eraseSpellings
+        /// Tells a shard that orders may be missing from `time` on.
+        case ordersMissing
+        /// Tells a shard that orders are no longer missing after `time`.
+        case ordersComplete
+
+        /// Whether the record goes to every shard.
+        package var isBroadcast: Bool { self == .eraseSpellings || self == .ordersMissing || self == .ordersComplete }
     }
 
     package var kind: Kind

@@ -146,7 +146,9 @@ private struct PlaybookPass {
             if reasonToSkip(playbook) == nil {
                 state.entries.addUnlessKnown(.init(playbook: playbook.source.name, time: now))
             }
-        } else if engine.pausesActions && decision.mute != .rebuild || isHeld {
+        } else if engine.pausesActions && decision.mute != .rebuild || isHeld
+            || awaitsMissingOrders(state.steps[index], playbook)
+        {
             state.steps[index].until = entryTime(playbook, from: now + 1)
         } else if awaitsPayment(state.steps[index], playbook) {
             state.steps[index].until = entryTime(playbook, from: now + CivilTime.millisecondsPerDay)
@@ -154,6 +156,19 @@ private struct PlaybookPass {
             end(index, reason)
         } else {
             enter(playbook, after: state.steps.remove(at: index))
+        }
+    }
+
+    /// Returns true if orders may be missing, and one of them could show that the customer was not silent after all.
+    private func awaitsMissingOrders(_ wait: PlaybookState.Step, _ playbook: Playbook) -> Bool {
+        guard engine.orderOutages.contain(now) else { return false }
+        switch playbook.trigger {
+        case .once: return false
+        case .warning: return true
+        case .tag(let index): return engine.rules.tags[index].readsSilence
+        case .ladder(let index, _, _):
+            let rung = Int(engine.table.row(decision.ordinal).pointee.rung(index))
+            return wait.lastOrder != .max || engine.rules.ladders[index].source.isLost(rung)
         }
     }
 

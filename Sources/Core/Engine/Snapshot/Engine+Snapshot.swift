@@ -60,6 +60,7 @@ extension Engine {
         if let visitors { buffer.appendSection(HeaderSection.visitors) { visitors.beginSnapshot(into: buffer) } }
         if let catchUp { buffer.appendSection(HeaderSection.catchUp) { catchUp.appendHeader(to: buffer) } }
         appendRetention(to: buffer)
+        appendOrderOutages(to: buffer)
     }
 
     private enum HeaderSection: UInt16 {
@@ -67,6 +68,13 @@ extension Engine {
         case visitors
         case catchUp
         case retention
+        case orderOutages
+    }
+
+    private func appendOrderOutages(to buffer: ByteBuffer) {
+        if !orderOutages.isEmpty {
+            buffer.appendSection(HeaderSection.orderOutages) { orderOutages.append(to: buffer) }
+        }
     }
 
     private func appendRetention(to buffer: ByteBuffer) {
@@ -221,6 +229,7 @@ extension Engine {
         appendCursorAndRates(to: buffer, pruneCursor: pruneCursor)
         appendSuspensions(to: buffer)
         appendRetention(to: buffer)
+        appendOrderOutages(to: buffer)
         if let visitors { buffer.append(visitors.stateDigest()) }
         catchUp?.appendHeader(to: buffer)
         if var records = catchUp?.sortedRecords { CatchUp.appendChunk(of: &records, to: buffer, limit: .max) }
@@ -261,6 +270,7 @@ extension Engine {
                 case .visitors: visitorsHeader = try reader.readBytes(reader.remaining)
                 case .catchUp: catchUp = try CatchUp(header: &reader)
                 case .retention: retention = try EntryRetention(&reader)
+                case .orderOutages: orderOutages = try OrderOutages(&reader)
                 }
             }
             // Unused fields must be 0. A state must have only one encoding, or equal states would have different

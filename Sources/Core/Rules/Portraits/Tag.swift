@@ -13,6 +13,8 @@ package struct Tag: Sendable {
     package let compiled: CompiledRule
     /// Bit n is set if the rule refers to the nth ladder, directly or through a warning or a tag.
     let namedLadders: UInt8
+    /// True if a customer can enter the tag by not ordering.
+    package let readsSilence: Bool
 
     init(_ source: TagSource, _ compiled: CompiledRule, after warnings: [Warning], _ tags: [Tag]) {
         let reads = compiled.reads
@@ -22,6 +24,11 @@ package struct Tag: Sendable {
         }
         for index in tags.indices where reads.tags >> index & 1 == 1 { ladders |= tags[index].namedLadders }
         (self.source, self.compiled, namedLadders) = (source, compiled, ladders)
+        let features = compiled.nodes.filter { $0.kind == .feature && $0.feature != .sinceAction }.map(\.feature)
+        readsSilence =
+            features.contains { [.growing, .windowed, .daily].contains($0.descriptor.timeBehaviour) }
+            || compiled.windows != 0 || reads.orderedSince || ladders != 0 || reads.warnings != 0
+            || tags.indices.contains { reads.tags >> $0 & 1 == 1 && tags[$0].readsSilence }
     }
 }
 

@@ -5,6 +5,7 @@ import Model
 extension RecordMapper {
     /// An event that is ready for its shard. Its buffers are valid until the next record is read.
     package struct PassedEvent {
+        package var kind: SourceMapping.Kind
         package var customer: UnsafeRawBufferPointer
         package var json: UnsafeRawBufferPointer
         package var time: Int64
@@ -23,7 +24,8 @@ extension RecordMapper {
             router?.onlyForwards(customer, mayBeOrder: kind != .click) == true,
             kind == .click || kind.concernsOrder && (try? keepOwner(direct, latestUpdateTime: latestUpdateTime)) == true
         else { return nil }
-        return PassedEvent(customer: customer, json: members.event(kind, in: value), time: time)
+        return PassedEvent(
+            kind: direct.rule?.kind ?? .skip, customer: customer, json: members.event(kind, in: value), time: time)
     }
 
     /// Stores the order's owner. Returns false instead if the order is another customer's or its update needs a time.

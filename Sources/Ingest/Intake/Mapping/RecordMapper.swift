@@ -44,6 +44,8 @@ package final class RecordMapper {
     package internal(set) var events: [Event] = []
     /// The refusals of consent that `events` does not carry. The caller must pass them on, whatever the outcome.
     package internal(set) var refusals: [Event] = []
+    /// The kind of the last rule that the most recently read record matched, even if the record was then rejected.
+    private(set) var matchedKind: SourceMapping.Kind?
     let refusalBytes = ByteBuffer()
     private let hasConsents: Bool
     let direct: DirectReader?
@@ -114,7 +116,7 @@ package final class RecordMapper {
     }
 
     package func read(_ record: SourceRecord) -> Outcome {
-        refusals = []
+        (refusals, matchedKind) = ([], nil)
         let outcome = readEvents(record)
         if hasConsents { findRefusals() }
         return outcome
@@ -261,6 +263,7 @@ package final class RecordMapper {
     /// Maps the current item. Returns the reason if it was skipped, or nil if it produced an event.
     private func readEvent(_ index: Int, of count: Int) throws(Rejection) -> SkipReason? {
         guard let rule = matchingRule else { return .noMatchingRule }
+        matchedKind = rule.kind
         if rule.kind == .skip { return .skipRule }
         if matches(anyOf: mapping.testConditions) { return .test }
         if rule.kind == .erase || rule.kind == .merge { return try readRequest(rule, index) }

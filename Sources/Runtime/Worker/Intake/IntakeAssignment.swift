@@ -93,7 +93,10 @@ final class IntakeAssignment {
             committer.stop()
             throw error
         }
-        mapper = IntakeMapper(options, state.owners, ports.schemas?(), partitioner, identity: identity)
+        let watch = SourceWatch(
+            topics: options.sources.map(\.topic).filter { $0 != options.topics.requests }, records: state.watchRecords,
+            now: ports.clock.now())
+        mapper = IntakeMapper(options, state.owners, ports.schemas?(), partitioner, identity: identity, watch: watch)
         previousCounts = control.statusStore.status.intake ?? IntakeStatus()
         committedCounts = previousCounts
         if let counts = previousCounts.identity { identity?.router.counts = counts }
@@ -365,7 +368,7 @@ final class IntakeAssignment {
             batch.stateRecords.append(.placement(partitioner))
             hasStoredPartitioner = true
         }
-        batch.stateRecords += state.owners.takePendingRecords()
+        batch.stateRecords += state.owners.takePendingRecords() + mapper.watch.takeRecords().map { .watch(key: $0, $1) }
         return batch
     }
 
@@ -408,7 +411,8 @@ final class IntakeAssignment {
         previousCounts = counts
         options = next
         if let router = identity?.router { (router.identity, router.erasure) = (next.identity, next.erasure) }
-        mapper = IntakeMapper(next, state.owners, ports.schemas?(), partitioner, identity: identity)
+        mapper = IntakeMapper(
+            next, state.owners, ports.schemas?(), partitioner, identity: identity, watch: mapper.watch)
     }
 
     private var counts: IntakeStatus {
@@ -421,7 +425,9 @@ final class IntakeAssignment {
 
     private func addReadUntil(_ caughtUpAt: Int64?, _ batch: inout IntakeBatch) {
         // The time may also move backwards, if the clock was ahead and has been corrected.
-        if let caughtUpAt, caughtUpAt != readUntil, records.hasBufferedRecords || isReadUntilDue {
+        if let caughtUpAt, caughtUpAt != readUntil, records.hasBufferedRecords || isReadUntilDue,
+            mapper.catchUp(to: caughtUpAt, &batch)
+        {
             readUntil = caughtUpAt
             isReadUntilDue = false
             batch.stateRecords.append(.readUntil(caughtUpAt))
@@ -442,7 +448,8 @@ final class IntakeAssignment {
         (status.isLocal, status.readUntil) = (true, readUntil)
         (status.sources, status.lag) = records.inputs.lag(member.source)
         status.oldestPendingTimestamp = status.lag == 0 ? nil : records.oldestTimestamp ?? readUntil
-        status.problem = blockedReason
+        (status.problem, status.flows) = (blockedReason, mapper.watch.status)
+        status.areActionsHeld = mapper.watch.areActionsHeld
         identity?.describe(in: &status)
         if let stalled = identity?.stalledEvent(now: ports.clock.now(), elapsed: now) {
             ports.observer.observe(stalled, worker: IntakeAssignment.workerNumber)

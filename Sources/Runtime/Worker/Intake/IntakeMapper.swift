@@ -32,11 +32,14 @@ final class IntakeMapper {
     /// The counts of skipped and rejected records, by topic.
     private(set) var unused: [String: TopicRecordCounts] = [:]
     var reporter = IntakeReporter()
+    let watch: SourceWatch
 
     init(
         _ options: IntakeOptions, _ owners: OrderOwnerIndex, _ schemas: (any SchemaSource)?,
-        _ partitioner: KeyPartitioner, identity: IntakeIdentity? = nil
+        _ partitioner: KeyPartitioner, identity: IntakeIdentity? = nil, watch: SourceWatch
     ) {
+        self.watch = watch
+        watch.holdsActions = options.waitsForOrders
         let mappers = options.sources.map { ($0.topic, RecordMapper($0, owners: owners, schemas: schemas)) }
         self.mappers = Dictionary(uniqueKeysWithValues: mappers)
         (partitions, maxFuture, self.partitioner) = (options.partitions, options.maxFuture, partitioner)
@@ -53,7 +56,7 @@ final class IntakeMapper {
         headers: (RawRecord) -> [RecordHeader], into batch: inout IntakeBatch
     ) -> (done: Int, blockedReason: String?) {
         guard let mapper = mappers[partition.topic] else { preconditionFailure("every source must have a mapping") }
-        let usedBefore = used
+        let (usedBefore, source) = (used, watch[partition.topic])
         defer { reporter.countUsed(partition.topic, records: used - usedBefore) }
         for (count, record) in records.enumerated() {
             // Another thread fetched the records, so they are not in this processor's cache.
@@ -68,11 +71,21 @@ final class IntakeMapper {
             }
             identity?.router.position = (partition.topic, Int(partition.partition), record.offset, timestamp)
             identity?.noteRead(timestamp, now: now.wallTime, &batch)
-            if headers.isEmpty, let value = record.value, passThrough(value, timestamp, now.wallTime, mapper, &batch) {
+            let arrivedAt = usesWallClock ? min(timestamp, now.wallTime) : nil
+            if headers.isEmpty, let value = record.value,
+                let event = passThrough(value, timestamp, now.wallTime, mapper)
+            {
+                watch.note(event.kind, at: event.time, from: source, arrivedAt: arrivedAt)
+                addAnnouncements(timestamp, to: &batch)
+                identity?.advanceClock(to: arrivedAt ?? event.time, &batch)
+                let partition = partitioner.partition(of: event.customer, among: partitions)
+                batch.add(key: event.customer, value: event.json, partition: partition, timestamp: timestamp)
                 used += 1
                 continue
             }
             var outcome = read(record, of: partition, headers, now.wallTime, mapper)
+            watch.note(outcome, of: mapper, from: source, arrivedAt: arrivedAt)
+            addAnnouncements(timestamp, to: &batch)
             if case .events = outcome {
                 let isReimported =
                     partition.topic == requestsTopic && headers.contains(where: IntakeMapper.marksReimport)
@@ -122,18 +135,28 @@ final class IntakeMapper {
         return (min(timestamp, latest) + maxFuture, latest + maxFuture)
     }
 
-    /// Adds a record that needs neither mapping nor routing to the batch. Returns false for any other record.
+    /// Returns the event of a record that needs neither mapping nor routing, and nil for any other record.
     private func passThrough(
-        _ value: UnsafeRawBufferPointer, _ timestamp: Int64, _ wallTime: Int64, _ mapper: RecordMapper,
-        _ batch: inout IntakeBatch
-    ) -> Bool {
+        _ value: UnsafeRawBufferPointer, _ timestamp: Int64, _ wallTime: Int64, _ mapper: RecordMapper
+    ) -> RecordMapper.PassedEvent? {
         let latest = latestTimes(timestamp, wallTime)
-        guard let event = mapper.passThrough(value, latestEventTime: latest.event, latestUpdateTime: latest.update)
-        else { return false }
-        identity?.advanceClock(to: usesWallClock ? min(timestamp, wallTime) : event.time, &batch)
-        let partition = partitioner.partition(of: event.customer, among: partitions)
-        batch.add(key: event.customer, value: event.json, partition: partition, timestamp: timestamp)
-        return true
+        return mapper.passThrough(value, latestEventTime: latest.event, latestUpdateTime: latest.update)
+    }
+
+    /// Tells the watch that every source was read to its end at `time`. Returns false if the shards must first learn
+    /// what the watch has concluded, because their timers would otherwise fire up to that time without it.
+    func catchUp(to time: Int64, _ batch: inout IntakeBatch) -> Bool {
+        watch.catchUp(to: usesWallClock ? time : nil)
+        defer { addAnnouncements(time, to: &batch) }
+        return watch.announcements.isEmpty
+    }
+
+    @inline(__always)
+    private func addAnnouncements(_ timestamp: Int64, to batch: inout IntakeBatch) {
+        if watch.announcements.isEmpty { return }
+        for record in exchange(&watch.announcements, with: []) {
+            add(.control(record, customer: [], isBackfill: false), timestamp, to: &batch)
+        }
     }
 
     private func read(
@@ -211,7 +234,7 @@ final class IntakeMapper {
         switch output {
         case .control(let record, let customer, let isBackfill):
             let own = customer.withUnsafeBytes { partitioner.partition(of: $0, among: partitions) }
-            for partition in record.kind == .eraseSpellings ? 0..<partitions : own..<own + 1 {
+            for partition in record.kind.isBroadcast ? 0..<partitions : own..<own + 1 {
                 batch.add(
                     key: customer, value: record.encoded, partition: partition, timestamp: timestamp,
                     isBackfill: isBackfill)

@@ -26,6 +26,8 @@ package struct IntakeOptions: Sendable {
     package var erasure: ErasurePolicy?
     /// The shards' rules, which declare the consents.
     package var rules: Version?
+    /// Whether the shards are told while orders may be missing.
+    package var waitsForOrders = false
     /// The time limit for committing a transaction, in ms.
     package var commitMilliseconds = Limits.commitMilliseconds
 
@@ -110,6 +112,10 @@ package struct IntakeStatus: Sendable, Equatable {
     package var oldestOpenMerge: Int64?
     /// Why the next record is blocked, for example because the schema registry does not respond.
     package var problem: String?
+    /// When each source last delivered, and which of them have stopped.
+    package var flows: [Flow.Status] = []
+    /// Whether actions wait because orders may be missing.
+    package var areActionsHeld = false
 
     package init() {}
 }

@@ -32,6 +32,8 @@ package enum IntakeStateRecord: Equatable {
     /// A marker that at least one customer has been erased. It lets the intake detect that the topic of erased ids has
     /// lost its records.
     case hasErased
+    /// A record of the `SourceWatch`.
+    case watch(key: String, String)
 
     /// The newest format that this build can read. The intake writes format 1 unless `identity` or `erasure` is
     /// configured.
@@ -53,6 +55,7 @@ package enum IntakeStateRecord: Equatable {
         case .alias(let key, _): Array("alias/\(key)".utf8)
         case .addresses(let key, _): Array("addresses/\(key)".utf8)
         case .hasErased: Array("erased".utf8)
+        case .watch(let key, _): Array("watch/\(key)".utf8)
         }
     }
 
@@ -80,7 +83,7 @@ package enum IntakeStateRecord: Equatable {
         switch self {
         case .format(let number), .readUntil(let number), .clock(let number), .latestRead(let number):
             Array(String(number).utf8)
-        case .group(let name): Array(name.utf8)
+        case .group(let text), .watch(_, let text): Array(text.utf8)
         case .placement(let placement): Array(placement.rawValue.utf8)
         case .positions(_, let offsets): Array(offsets.map { String($0) }.joined(separator: " ").utf8)
         case .owner(_, _, let customer, nil): customer
@@ -165,6 +168,10 @@ package enum IntakeStateRecord: Equatable {
             self = .positions(source: String(name.dropFirst("positions/".count)), offsets.compactMap(\.self))
             return
         }
+        if name.hasPrefix("watch/") {
+            self = .watch(key: String(name.dropFirst("watch/".count)), text)
+            return
+        }
         if name == "group" {
             self = .group(text)
             return
@@ -197,6 +204,7 @@ struct IntakeState {
     let owners = OrderOwnerIndex()
     var aliases: [Digest: AliasTable.Alias] = [:]
     var book: [Digest: AddressBook.Entry] = [:]
+    var watchRecords: [String: String] = [:]
     private(set) var format: Int64 = 0
     private(set) var hasErased = false
     /// True if the topic has no state records.
@@ -236,6 +244,7 @@ struct IntakeState {
                 case .alias(let key, let alias): state.aliases[key] = alias
                 case .addresses(let key, let entry): state.book[key] = entry
                 case .hasErased: state.hasErased = true
+                case .watch(let key, let value): state.watchRecords[key] = value
                 }
             }
         } catch { throw .transport(error) }

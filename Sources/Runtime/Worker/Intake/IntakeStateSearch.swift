@@ -32,6 +32,15 @@ package enum IntakeStateSearch {
         return aliases.values.sorted { $0.id.lexicographicallyPrecedes($1.id) }
     }
 
+    /// Returns the records from which a `SourceWatch` continues.
+    package static func watchRecords(in topic: String, _ reader: any LogReader) throws(TransportFailure) -> [String:
+        String]
+    {
+        var records: [String: String] = [:]
+        try forEachRecord(in: topic, reader) { if case .watch(let key, let value) = $0 { records[key] = value } }
+        return records
+    }
+
     private static func forEachRecord(in topic: String, _ reader: any LogReader, _ body: (IntakeStateRecord) -> Void)
         throws(TransportFailure)
     {

@@ -78,7 +78,7 @@ final class RecordCopier {
         guard let key = raw.key, let record = IntakeStateRecord(key: key, value: raw.value) else { return false }
         var isHeld = record.ids.contains { erased[$0] != nil }
         switch record {
-        case .readUntil, .clock, .latestRead: isHeld = true
+        case .readUntil, .clock, .latestRead, .watch: isHeld = true
         case .positions(let source, let offsets): (positions[source], isHeld) = (offsets, true)
         case .alias(let digest, let alias):
             aliases.set(digest, alias != nil)

@@ -71,8 +71,8 @@ extension Restore {
         try forEachSaved(.events) { record, _ in
             let kind = record.control?.kind
             if isFromCommand(record) { written.insert(record.digest) }
-            // The erased list covers every spelling.
-            if kind == .filler || kind == .eraseSpellings { return }
+            // The erased list covers every spelling, and the intake says again whether orders are missing.
+            if kind == .filler || kind?.isBroadcast == true { return }
             if kind == .erase || record.key?.withUnsafeBytes(isErased) != true { try add(record) }
         }
         try scanGap("events", topics.events) { record, _ in

@@ -1,0 +1,23 @@
+// Says what is wrong with a source, and what to do, in the same words for the log and for every command.
+import Model
+
+extension Flow.Status {
+    /// Nil if the flow has no problem.
+    package var complaint: String? {
+        let since = latest.map { " since \(CivilTime.text($0 - $0 % 1_000))" } ?? ""
+        switch problem {
+        case nil: return nil
+        case .unreadable: return "the latest records of '\(topic)' should hold orders, but none of them could be read"
+        case .quiet where topic == Flow.wholeShop:
+            return "no source has delivered an order\(since), which is unusually long for this shop"
+        case .quiet: return "'\(topic)' has delivered no \(kind.noun)\(since), which is unusually long for this source"
+        }
+    }
+
+    package var remedy: String {
+        problem == .unreadable
+            ? "'rfmd dlq list' shows why; mend the source, and import the orders that it does not send again"
+            : "check that the shop still sends its webhooks, and import the orders that it does not send again; "
+                + "if the shop was closed, run 'rfmd resume --silence-is-real'"
+    }
+}

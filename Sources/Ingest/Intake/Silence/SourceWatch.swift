@@ -1,0 +1,146 @@
+// Notices that a source has stopped delivering, and tells the shards while orders may be missing (docs/sources.md).
+// It sees the sources' records in the order in which the intake maps them, and has no clock of its own.
+import Codec
+import Model
+
+package final class SourceWatch {
+    /// A key and a value in the intake's state.
+    package typealias Record = (key: String, value: String)
+
+    package struct Source {
+        fileprivate let orders: Flow
+        fileprivate let clicks: Flow
+    }
+
+    /// Whether the shards are told that orders may be missing (`contact.wait_for_orders`).
+    package var holdsActions = false
+    /// What the shards have been told last. Nil if they have never been told anything.
+    private var isHolding: Bool?
+    /// The control records for all shards, which must precede the events of the record that caused them.
+    package var announcements: [ControlRecord] = []
+
+    private let sources: [String: Source]
+    private let wholeShop = Flow(.orders, of: Flow.wholeShop)
+    private let flows: [Flow]
+    /// The slot of the latest time that the watch has seen.
+    private var slot: Int64 = 0
+    private var isUnsaved = false
+    /// The slot in which the flows have to be judged again.
+    private var nextJudgement = Int64.min
+
+    /// An order that arrives later than this, in ms, is history. It says when the shop sells, but not that it still does.
+    private static let maxDelay = 2 * CivilTime.millisecondsPerDay
+    private static let ownKey = "clock"
+
+    /// `records` are those that earlier watches have returned from `takeRecords`. `now` is the wall time in ms.
+    package init(topics: [String], records: [String: String] = [:], now: Int64) {
+        let sources = topics.map { ($0, Source(orders: Flow(.orders, of: $0), clicks: Flow(.clicks, of: $0))) }
+        self.sources = Dictionary(uniqueKeysWithValues: sources)
+        flows = sources.flatMap { [$1.orders, $1.clicks] } + [wholeShop]
+        let limit = now + SourceWatch.maxDelay
+        for flow in flows { flow.load(records, limit: limit) }
+        let words = records[SourceWatch.ownKey]?.split(separator: " ").map { Int64($0) ?? 0 } ?? []
+        slot = words.first.map { (0...Rhythm.slot(at: limit)).contains($0) ? $0 : Rhythm.slot(at: now) } ?? 0
+        // A recount or a restore may have replaced the shards' state, so they are told again.
+        if words.count > 1 { announce(isHolding: words[1] == 1, since: slot) }
+        for flow in flows { _ = flow.judge(in: slot) }
+    }
+
+    /// Returns nil for a topic that only carries rfmd's own requests and imports.
+    package subscript(topic: String) -> Source? { sources[topic] }
+
+    // MARK: Watching
+
+    /// Notes that every source has been read to its end. `time` says when, unless the event clock is in use.
+    package func catchUp(to time: Int64?) {
+        nextJudgement = .min
+        advance(to: time ?? 0)
+    }
+
+    @inline(__always)
+    private func advance(to time: Int64) {
+        if Rhythm.slot(at: time) > slot { (slot, isUnsaved) = (Rhythm.slot(at: time), true) }
+        if slot >= nextJudgement { judge() }
+    }
+
+    /// Notes the record that `mapper` has just read. `arrivedAt` is nil with the event clock, on which an event arrives
+    /// when it occurs.
+    package func note(_ outcome: RecordMapper.Outcome, of mapper: RecordMapper, from source: Source?, arrivedAt: Int64?)
+    {
+        switch outcome {
+        case .events:
+            for event in mapper.events {
+                guard let time = event.time else { continue }
+                note(event.kind, at: time, from: event.isBackfill ? nil : source, arrivedAt: arrivedAt)
+            }
+        case .rejected:
+            // A record that cannot even be parsed was meant to be an order, unless the source also sends clicks.
+            let isOrder =
+                mapper.matchedKind.map { $0 == .purchase || $0 == .order } ?? (source?.clicks.rhythm.latest == nil)
+            guard isOrder else { return }
+            if let arrivedAt { advance(to: arrivedAt) }
+            if source?.orders.addRejected() == true { judge() }
+        case .skipped, .waiting: break
+        }
+    }
+
+    /// Notes one event. `source` is nil if the event is backfill.
+    @inline(__always)
+    package func note(_ kind: SourceMapping.Kind, at occurredAt: Int64, from source: Source?, arrivedAt: Int64?) {
+        let arrivedAt = arrivedAt ?? occurredAt
+        if source != nil { advance(to: arrivedAt) }
+        let isHistory = source == nil || arrivedAt - occurredAt > SourceWatch.maxDelay
+        let time = isHistory ? min(occurredAt, arrivedAt) : arrivedAt
+        var hasChanged = kind == .click && source?.clicks.add(time) == true
+        if kind == .purchase || kind == .order {
+            hasChanged = wholeShop.add(time)
+            if source?.orders.add(time) == true { hasChanged = true }
+        }
+        guard hasChanged else { return }
+        // History comes in bulk and in any order, so it is judged once it has been read.
+        if isHistory { nextJudgement = min(nextJudgement, slot + 1) } else { judge() }
+    }
+
+    @inline(never)
+    private func judge() {
+        let overdue = flows.map { $0.judge(in: slot) }
+        nextJudgement = overdue.filter { $0 > slot }.min() ?? .max
+        let missing = zip(flows, overdue).filter { flow, _ in flow.kind == .orders && problem(of: flow) != nil }
+        let mustHold = holdsActions && !missing.isEmpty
+        guard mustHold != (isHolding ?? false) else { return }
+        announce(isHolding: mustHold, since: missing.map { min($1, slot + 1) }.min() ?? slot)
+        isUnsaved = true
+    }
+
+    /// A hold lasts into the next slot, because the orders that a vendor has kept back arrive one by one.
+    private func announce(isHolding: Bool, since start: Int64) {
+        self.isHolding = isHolding
+        let time = (isHolding ? start : slot + 2) * Rhythm.slotMilliseconds
+        announcements.append(ControlRecord(isHolding ? .ordersMissing : .ordersComplete, time: time))
+    }
+
+    /// The silence of the whole shop is no problem of its own while that of a source explains it.
+    private func problem(of flow: Flow) -> Flow.Problem? {
+        flow === wholeShop && sources.values.contains { $0.orders.condition != nil } ? nil : flow.problem
+    }
+
+    // MARK: Results
+
+    package var status: [Flow.Status] {
+        flows.map { Flow.Status(topic: $0.topic, kind: $0.kind, latest: $0.rhythm.latest, problem: problem(of: $0)) }
+    }
+
+    package var areActionsHeld: Bool { isHolding == true }
+
+    /// The records with which an operator declares all present silences real.
+    package var acceptances: [Record] { flows.filter { $0.problem != nil }.map(\.acceptance) }
+
+    /// Returns the records that have changed since the last call.
+    package func takeRecords() -> [Record] {
+        var records = flows.filter { exchange(&$0.isUnsaved, with: false) }.map(\.record)
+        if exchange(&isUnsaved, with: false) {
+            records.append((SourceWatch.ownKey, "\(slot)" + (isHolding.map { $0 ? " 1" : " 0" } ?? "")))
+        }
+        return records
+    }
+}

@@ -1,0 +1,167 @@
+// Tests when a source counts as quiet, on made-up rhythms and on a real shop's year of orders.
+import Codec
+import Intake
+import Model
+import TestSupport
+import Testing
+
+private let (minute, hour, day): (Int64, Int64, Int64) = (60_000, 3_600_000, 86_400_000)
+
+private func time(_ text: String) -> Int64 { CivilTime.parse(text + ":00Z")! }
+
+/// A watch of the sources `shop` and `tracker` that holds actions.
+private func makeWatch(records: [String: String] = [:]) -> SourceWatch {
+    let watch = SourceWatch(topics: ["shop", "tracker"], records: records, now: time("2030-01-01T00:00"))
+    watch.holdsActions = true
+    return watch
+}
+
+extension SourceWatch {
+    fileprivate func deliver(_ times: [Int64], _ kind: SourceMapping.Kind = .purchase, from topic: String = "shop") {
+        for time in times { note(kind, at: time, from: self[topic], arrivedAt: time) }
+    }
+
+    fileprivate func problems(at time: Int64) -> [String] {
+        catchUp(to: time)
+        return status.filter { $0.problem != nil }.map { "\($0.kind) of \($0.topic)" }
+    }
+
+    fileprivate func takeAnnouncements() -> [String] {
+        exchange(&announcements, with: []).map { "\($0.kind) \(CivilTime.text($0.time ?? 0).prefix(16))" }
+    }
+
+    fileprivate func save(to records: inout [String: String]) { records.merge(takeRecords().map { ($0, $1) }) { $1 } }
+}
+
+@Suite struct SourceWatchTests {
+    /// An order every ten minutes from 09:00 to 16:50 on weekdays, from Monday 5 January 2026.
+    private func officeHours(weeks: Int64) -> [Int64] {
+        (0..<7 * weeks).filter { $0 % 7 < 5 }.flatMap { index in
+            (0..<48).map { time("2026-01-05T09:00") + index * day + $0 * 10 * minute }
+        }
+    }
+
+    @Test func nightsAndWeekendsRaiseNothingAndAnOutageIsNoticedAfterEighteenMissedSlots() {
+        let watch = makeWatch()
+        watch.deliver(officeHours(weeks: 4))
+        // The 18th missing order is that of Monday at 11:50.
+        #expect(watch.problems(at: time("2026-02-02T11:54")) == [])
+        #expect(watch.takeAnnouncements() == [])
+        #expect(watch.problems(at: time("2026-02-02T15:00")) == ["orders of shop"])
+        #expect(watch.takeAnnouncements() == ["ordersMissing 2026-02-02T11:55"])
+        watch.deliver([time("2026-02-03T10:01")])
+        #expect(watch.problems(at: time("2026-02-03T10:02")) == [])
+        #expect(watch.takeAnnouncements() == ["ordersComplete 2026-02-03T10:10"])
+    }
+
+    @Test func anotherSourceDoesNotHideTheSilence() {
+        let watch = makeWatch()
+        watch.deliver(officeHours(weeks: 2))
+        watch.deliver([time("2026-01-19T11:00"), time("2026-01-19T13:00")], from: "tracker")
+        #expect(watch.problems(at: time("2026-01-19T13:01")) == ["orders of shop"])
+    }
+
+    @Test func importedHistoryIsTheRhythmOfASourceThatHasNeverDelivered() {
+        let (watch, now) = (makeWatch(), time("2026-01-31T12:00"))
+        for time in officeHours(weeks: 4).reversed() { watch.note(.order, at: time, from: nil, arrivedAt: now) }
+        #expect(watch.problems(at: time("2026-02-02T11:00")) == [])
+        #expect(watch.problems(at: time("2026-02-02T12:00")) == ["orders of *"])
+        watch.deliver([time("2026-02-02T12:01")])
+        #expect(watch.problems(at: time("2026-02-02T12:02")) == [])
+    }
+
+    @Test func updatesOfOldOrdersDoNotEndTheSilence() {
+        let (watch, now) = (makeWatch(), time("2026-02-02T15:00"))
+        watch.deliver(officeHours(weeks: 4))
+        watch.note(.order, at: time("2026-01-20T10:00"), from: watch["shop"], arrivedAt: now)
+        #expect(watch.problems(at: now) == ["orders of shop"])
+    }
+
+    @Test func nightlyBatchIsMissedOnTheThirdNight() {
+        let watch = makeWatch()
+        for night in (0..<21).map({ time("2026-01-05T02:00") + $0 * day }) {
+            for age in 1...20 as ClosedRange<Int64> {
+                watch.note(.purchase, at: night - age * hour, from: watch["shop"], arrivedAt: night)
+            }
+        }
+        #expect(watch.problems(at: time("2026-01-28T02:00")) == [])
+        #expect(watch.takeAnnouncements() == [])
+        #expect(watch.problems(at: time("2026-01-28T02:05")) == ["orders of shop"])
+    }
+
+    @Test func missingClicksAreAProblemButHoldNothing() {
+        let watch = makeWatch()
+        watch.deliver(officeHours(weeks: 2), .click, from: "tracker")
+        #expect(watch.problems(at: time("2026-01-19T12:00")) == ["clicks of tracker"])
+        #expect(watch.takeAnnouncements() == [])
+    }
+
+    @Test func withoutTheSettingTheShardsAreToldNothing() {
+        let watch = makeWatch()
+        watch.holdsActions = false
+        watch.deliver(officeHours(weeks: 2))
+        #expect(watch.problems(at: time("2026-01-19T12:00")) == ["orders of shop"])
+        #expect(watch.takeAnnouncements() == [])
+    }
+
+    @Test func acceptedSilenceEndsTheHoldAcrossRestartsButNotTheNextOne() {
+        var (watch, records) = (makeWatch(), [String: String]())
+        watch.deliver(officeHours(weeks: 4))
+        watch.catchUp(to: time("2026-02-02T15:00"))
+        watch.save(to: &records)
+
+        watch = makeWatch(records: records)
+        #expect(watch.takeAnnouncements() == ["ordersMissing 2026-02-02T15:00"])
+        records.merge(watch.acceptances.map { ($0, $1) }) { $1 }
+
+        watch = makeWatch(records: records)
+        #expect(watch.problems(at: time("2026-02-03T09:00")) == [])
+        #expect(watch.takeAnnouncements().last == "ordersComplete 2026-02-03T09:10")
+        watch.deliver([time("2026-02-03T09:01")])
+        #expect(watch.problems(at: time("2026-02-03T13:00")) == ["orders of shop"])
+    }
+
+    @Test func rhythmFromTheFutureIsDropped() {
+        var records: [String: String] = [:]
+        let ahead = makeWatch()
+        ahead.deliver([time("2040-01-01T00:00")])
+        ahead.save(to: &records)
+        #expect(makeWatch(records: records).status.allSatisfy { $0.latest == nil })
+    }
+}
+
+@Suite(.enabled(if: SampleOrder.dataFolder != nil, "set RFMD_TEST_DATA to the folder that holds online_retail/"))
+struct RealShopSilenceTests {
+    /// The times of the invoices that name a customer, in UTC. The file has London's local time.
+    private func orderTimes() throws -> [Int64] {
+        let script = #"""
+            xz -dc "$1/online_retail/online_retail.csv.xz" | grep -aE '^[0-9].*,[0-9.]+,[^,]*$' |
+            grep -aoE '20[0-9-]{8} [0-9:]{8}' | sort -u | TZ=Europe/London date -f - +%s
+            """#
+        let run = try Command.run("sh", ["-c", script, "sh", SampleOrder.dataFolder ?? "."])
+        return run.outputText.split(separator: "\n").compactMap { Int64($0) }.map { $0 * 1_000 }
+    }
+
+    @Test func onlyHolidaysRaiseAndAMorningsOutageIsNoticedThatDay() throws {
+        let times = try orderTimes()
+        try #require(times.count > 17_000)
+        let watch = makeWatch()
+        watch.deliver(times)
+        let days = watch.takeAnnouncements().filter { $0.hasPrefix("ordersMissing") }.map { $0.suffix(16).prefix(10) }
+        // The shop closed at noon before Christmas. The other days are Good Friday and England's bank holidays.
+        #expect(days == ["2010-12-23", "2011-04-22", "2011-04-29", "2011-05-02", "2011-05-30", "2011-08-29"])
+
+        // The source fails at 09:00 UTC on each weekday on which the shop sold, from its second week on.
+        var (rhythm, missed, planted) = (Rhythm(), [String](), 0)
+        for (time, next) in zip(times, times.dropFirst()) {
+            _ = rhythm.add(time)
+            let morning = next / day * day + 9 * hour
+            guard time < morning, morning <= next, (next / day + 3) % 7 < 5, next > times[0] + 7 * day else { continue }
+            planted += 1
+            let noticedAt = try #require(rhythm.overdueSlot) * Rhythm.slotMilliseconds
+            if noticedAt >= morning + 13 * hour { missed.append(CivilTime.text(morning)) }
+        }
+        #expect(planted > 240)
+        #expect(missed == [])
+    }
+}
