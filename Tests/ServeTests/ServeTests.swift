@@ -18,5 +18,5 @@ import Testing
     @Test func damagedFileNamesARestoreThatWorks() throws { try run("damage") }
 
     /// The schedules only wait, so the other scenarios run meanwhile.
-    @Test func serveSetsUpAndSupervisesAShop() throws { try run("schedules", "first_start", "supervision") }
+    @Test func serveSetsUpAndSupervisesAShop() throws { try run("schedules", "first_start", "supervision", "silence") }
 }

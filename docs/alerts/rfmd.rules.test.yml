@@ -24,6 +24,9 @@ tests:
       - { series: 'rfmd_intake_waits{job="rfmd", instance="a"}', values: '0x120' }
       - { series: 'rfmd_fit_held_back{job="rfmd", instance="a"}', values: '0x120' }
       - { series: 'rfmd_actions_paused{job="rfmd", instance="a"}', values: '0x120' }
+      - { series: 'rfmd_source_quiet{job="rfmd", instance="a", topic="shop", kind="orders"}', values: '0x120' }
+      - { series: 'rfmd_source_unreadable{job="rfmd", instance="a", topic="payments"}', values: '0x120' }
+      - { series: 'rfmd_log_free_disk_bytes{job="rfmd", instance="a"}', values: '2000000000x120' }
       - { series: 'rfmd_edits_unusable{job="rfmd", instance="a"}', values: '0x120' }
       - { series: 'rfmd_config_last_reload_successful{job="rfmd", instance="a"}', values: '1x60 0x5 1x55' }
       - { series: 'rfmd_cockpit_defects_total{job="rfmd-cockpit", instance="b"}', values: '0x120' }
@@ -47,6 +50,9 @@ tests:
       - { series: 'rfmd_intake_waits{job="rfmd", instance="a"}', values: '1x120' }
       - { series: 'rfmd_fit_held_back{job="rfmd", instance="a"}', values: '1x120' }
       - { series: 'rfmd_actions_paused{job="rfmd", instance="a"}', values: '1x120' }
+      - { series: 'rfmd_source_quiet{job="rfmd", instance="a", topic="shop", kind="orders"}', values: '1x120' }
+      - { series: 'rfmd_source_unreadable{job="rfmd", instance="a", topic="payments"}', values: '1x120' }
+      - { series: 'rfmd_log_free_disk_bytes{job="rfmd", instance="a"}', values: '500000000x120' }
       - { series: 'rfmd_edits_unusable{job="rfmd", instance="a"}', values: '1x120' }
       - { series: 'rfmd_config_last_reload_successful{job="rfmd", instance="a"}', values: '0x120' }
       - { series: 'rfmd_cockpit_defects_total{job="rfmd-cockpit", instance="b"}', values: '0x30 1x90' }
@@ -78,6 +84,8 @@ tests:
           - { labels: '{alertname="RfmdConfigurationRefused"}', value: 1 }
           - { labels: '{alertname="RfmdRefitHeldBack"}', value: 1 }
           - { labels: '{alertname="RfmdActionsPaused"}', value: 1 }
+          - { labels: '{alertname="RfmdSourceStopped"}', value: 2 }
+          - { labels: '{alertname="RfmdDiskNearlyFull"}', value: 1 }
           - { labels: '{alertname="RfmdEditUnusable"}', value: 1 }
           - { labels: '{alertname="RfmdRecoversOften"}', value: 1 }
 

@@ -154,6 +154,22 @@ groups:
           summary: playbook actions are paused
           description: "{{ $labels.instance }} may have lost refusals or playbook entries, and contacts nobody until rfmd resume."
           runbook_url: "file:///usr/share/doc/rfmd/tasks/monitor.md#RfmdActionsPaused"
+      - alert: RfmdSourceStopped
+        expr: rfmd_source_quiet == 1 or rfmd_source_unreadable == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: a source has stopped delivering
+          description: "{{ $labels.instance }} gets nothing usable from {{ $labels.topic }}, so customers may look silent although they have ordered."
+          runbook_url: "file:///usr/share/doc/rfmd/tasks/monitor.md#RfmdSourceStopped"
+      - alert: RfmdDiskNearlyFull
+        expr: rfmd_log_free_disk_bytes < 2^30
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: the disk is nearly full
+          description: "{{ $labels.instance }} will refuse webhooks once less than 128 MiB is free."
+          runbook_url: "file:///usr/share/doc/rfmd/tasks/monitor.md#RfmdDiskNearlyFull"
       - alert: RfmdEditUnusable
         expr: rfmd_edits_unusable > 0
         labels: { severity: warning }

@@ -1,15 +1,25 @@
-// `rfmd resume` lets actions continue after rfmd has paused them because refusals or playbook entries may be lost.
+// `rfmd resume` lets actions continue after rfmd has paused them because refusals or playbook entries may be lost. With
+// `--silence-is-real`, it instead declares that the sources that have gone quiet have nothing to deliver.
+import Config
 import Daemon
+import Intake
+import Model
+import Offline
 import Options
+import Settings
 import TextIO
 import Worker
 
 enum ResumeCommand {
     static func run(_ invocation: Invocation) throws {
         let configuration = try invocation.configuration()
+        if invocation.flags.contains("silence-is-real") { return try acceptSilence(configuration, invocation) }
         let topic = try VersionsTopic(configuration)
         guard let topic, case let published = try topic.read(), published.pause.isPaused else {
             printOut("Actions are not paused.\n")
+            if configuration.settings.contact.waitsForOrders != nil {
+                printError("If they wait for a source that has gone quiet, add --silence-is-real.\n")
+            }
             return
         }
         printError("Actions are paused, because \(ActionPause.reason).\n")
@@ -20,5 +30,18 @@ enum ResumeCommand {
         try invocation.confirm("Have all opt-outs, erasures and pauses been repeated, and may customers be contacted?")
         try topic.write([published.pause.confirmation])
         printOut("Actions are resumed. Waiting customers enter their playbooks within an hour, outside quiet hours.\n")
+    }
+
+    private static func acceptSilence(_ configuration: Configuration, _ invocation: Invocation) throws {
+        let client = configuration.brokers(instance: "resume")
+        let topic = IntakeTopic(name: configuration.outputs.intake, client: client)
+        let watch = try client.ask(topic.sourceWatch(configuration))
+        let complaints = watch.status.compactMap(\.complaint)
+        if complaints.isEmpty { return printOut("No source has gone quiet.\n") }
+        printError("rfmd has noticed that:\n" + complaints.map { "  \($0)\n" }.joined())
+        try invocation.confirm("Is it certain that no orders are missing?")
+        try client.ask(topic.write(watch.acceptances.map { .watch(key: $0, $1) }))
+        printOut("The silence is accepted. rfmd watches each of these sources again once it has delivered.\n")
+        if watch.areActionsHeld { printOut("Waiting customers enter their playbooks in about an hour.\n") }
     }
 }

@@ -8,8 +8,14 @@ extension OptionTable {
         details: """
             rfmd pauses all actions if a recount or a rebuild cannot recover who refused to be contacted, or who was \
             contacted recently. Send or import your opt-outs again, and then confirm that with this command.
+
+            With contact.wait_for_orders, actions also wait while a source of orders has gone quiet. If the shop is only \
+            closed, say so with --silence-is-real.
             """,
-        options: [configOption(defaultText: defaultConfig), yes])
+        options: [
+            configOption(defaultText: defaultConfig),
+            Option("silence-is-real", help: "declare that the quiet sources have no orders to deliver"), yes,
+        ])
 
     static let erase = CommandSpec(
         "erase", "erase a person permanently, or search for their remaining data", group: .operations,

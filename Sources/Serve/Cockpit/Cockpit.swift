@@ -48,6 +48,8 @@ package final class Cockpit: Sendable {
 
         /// Returns the status of the daemon on this machine. The closure is nil if there is no way to get that status.
         package var daemonReport: (@Sendable () -> DaemonReport)?
+        /// Returns which sources have stopped, or nil if the daemon does not report that.
+        package var sources: @Sendable () -> SourcesReport? = { nil }
         /// Returns the body of the /status response of the sender, `rfmd deliver`. The closure is nil if no destination
         /// is configured.
         package var senderStatus: SenderStatusFetcher?

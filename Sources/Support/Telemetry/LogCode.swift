@@ -106,6 +106,8 @@ package enum LogCode: String, Sendable, CaseIterable {
     case intakeNoEvents = "intake_no_events"
     case intakeBlocked = "intake_blocked"
     case actionsPaused = "actions_paused"
+    case sourceStopped = "source_stopped"
+    case sourceResumed = "source_resumed"
     case linkStopped = "link_stopped"
     case mergesStalled = "merges_stalled"
     case mergeOverflowed = "merge_overflowed"

@@ -13,8 +13,6 @@ struct ImportOwnerRegistration {
     /// The shop that the orders belong to. Nil if there are several shops and none was specified. Also nil if no input
     /// looks up or changes an order's owner, because there is then nothing to register.
     private let shop: String?
-    private static let timeoutMilliseconds: Int64 = 30_000
-    private static let messageBytes = 1 << 20
 
     /// Whether an order update can move an order to another customer. If it can, each order is registered with its
     /// update time, so that an older update cannot move it.
@@ -55,7 +53,7 @@ struct ImportOwnerRegistration {
             }
             if count == 0 { return true }
             try producer.flush()
-            try restartIntake()
+            try IntakeTopic(name: topic, client: client).restartIntake()
             return true
         } catch {
             if case .denied = error { return false }
@@ -79,15 +77,5 @@ struct ImportOwnerRegistration {
             if let time, time > exported[order] ?? .max { outdated.insert(order) }
         }
         return outdated
-    }
-
-    /// Fences the intake by initialising a producer with its transactional id. The intake restarts at once and reloads
-    /// its topic, including the new records.
-    private func restartIntake() throws(TransportFailure) {
-        let producer = try client.transactionalProducer(
-            name: "intake", messageBytes: ImportOwnerRegistration.messageBytes)
-        defer { producer.close() }
-        let until = TrustedClock.monotonic() + ImportOwnerRegistration.timeoutMilliseconds
-        try producer.initialize { TrustedClock.monotonic() > until }
     }
 }

@@ -3,9 +3,11 @@
 //
 // The output uses three rfmd terms. A shard is the customer state of one partition. The intake is the stage that maps
 // source records and repartitions them by customer. A fit is a trained churn model plus population statistics.
+import Cockpit
 import Codec
 import Config
 import Daemon
+import Intake
 import Model
 import TextIO
 import Worker
@@ -14,6 +16,8 @@ struct DaemonStatus {
     /// The time of the scrape, in seconds on the monotonic clock.
     var scrapedAt: Double
     var scraped: ScrapedMetrics
+    /// The metrics of the receiver, if it runs on this machine.
+    var receiver: ScrapedMetrics?
     /// The failed /readyz checks, which explain why records are not being processed. The list is empty if the daemon is
     /// ready.
     var failedChecks: [String]
@@ -45,6 +49,19 @@ struct DaemonStatus {
     /// Whether the brokers respond, but do not know a topic that the daemon reads. The words are librdkafka's.
     var lacksTopic: Bool { failedChecks.contains { $0.contains("Unknown topic or partition") } }
 
+    private var sources: SourcesReport? { SourcesReport(daemon: scraped, receiver: receiver) }
+
+    /// These do not keep the daemon from being ready.
+    private var otherProblems: [String] {
+        var problems = sources?.flows.compactMap { flow in flow.complaint.map { "\($0): \(flow.remedy)" } } ?? []
+        if let free = scraped["log_free_disk_bytes"], free < 1_073_741_824 {
+            problems.append(
+                "only \(DaemonStatus.formatBytes(free)) is free on the disk: free some space before webhooks are refused"
+            )
+        }
+        return problems
+    }
+
     // MARK: Terminal output
 
     /// Renders the status as text that lists at most `rows` shards. Rates per second are computed against `previous`,
@@ -60,6 +77,7 @@ struct DaemonStatus {
         let up =
             scraped.process("start_time_seconds").map { ", up \(DaemonStatus.formatDuration(nowSeconds - $0))" } ?? ""
         var lines = ["rfmd \(scraped.version) at \(address)\(up)", state]
+        lines += otherProblems.map { "problem: \($0)" }
         if scraped["config_last_reload_successful"] == 0 {
             lines.append("the last reload was rejected and the previous configuration is still active; see the log")
         }
@@ -141,6 +159,7 @@ struct DaemonStatus {
         }
         if scraped["fit_missing"] != nil { rows += fitRows }
         if scraped["actions_paused"] == 1 { rows.append(["actions", "paused: \(ActionPause.remedy)"]) }
+        rows += sources.map(sourceRows) ?? []
         if let runsHere = scraped["intake_here"] {
             let intakeSummary =
                 "lag \(lag("intake_lag_records", "intake_lag_seconds")); \(counted("intake_records_total", "record")): "
@@ -162,6 +181,26 @@ struct DaemonStatus {
         }
         if scraped["erased_ids"] != nil { rows.append(["erasure", counted("erased_ids", "erased id")]) }
         return rows
+    }
+
+    private func sourceRows(_ sources: SourcesReport) -> [[String]] {
+        let held =
+            sources.areActionsHeld ? [["actions", "those that silence triggered wait for the missing orders"]] : []
+        let topics = sources.flows.filter { $0.kind == .orders && $0.topic != Flow.wholeShop }.map(\.topic)
+        return held
+            + topics.map { topic in
+                let deliveries = sources.flows.filter { $0.topic == topic }.compactMap { flow in
+                    flow.latest.map {
+                        "the latest \(flow.kind.noun) \(DaemonStatus.formatDuration(nowSeconds - Double($0) / 1_000)) ago"
+                    }
+                }
+                let refusals = sources.refusals.filter { $0.topic == topic }.map { "\($0.count) \($0.reason)" }
+                return [
+                    "source",
+                    "\(topic): " + (deliveries.isEmpty ? "no live order yet" : deliveries.joined(separator: ", "))
+                        + (refusals.isEmpty ? "" : "; refused \(refusals.joined(separator: ", "))"),
+                ]
+            }
     }
 
     private var fitRows: [[String]] {
@@ -295,7 +334,7 @@ struct DaemonStatus {
         buffer.append(contentsOf: "{\"ready\":")
         buffer.append(text: failedChecks.isEmpty ? "true" : "false")
         buffer.append(contentsOf: ",\"problems\":[")
-        for (index, problem) in failedChecks.enumerated() {
+        for (index, problem) in (failedChecks + otherProblems).enumerated() {
             if index > 0 { buffer.append(UInt8(ascii: ",")) }
             buffer.appendJSON(problem)
         }

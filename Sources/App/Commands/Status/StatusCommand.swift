@@ -3,7 +3,6 @@
 import Config
 import Daemon
 import Glibc
-import HTTPClient
 import HTTPServer
 import LocalLog
 import Model
@@ -83,16 +82,16 @@ struct StatusCommand {
             : NextStep("watch the daemon", invocation.suggestedCommand(["top"]))
     }
 
-    private static let maxResponseBytes = 16 << 20
     /// The timeout of one HTTP request, in milliseconds.
     private static let timeoutMilliseconds = 5_000
 
     private func fetch() throws(TextFailure) -> DaemonStatus {
         do throws(TextFailure) {
             let metrics = try fetch("/metrics")
-            let status = DaemonStatus(
+            var status = DaemonStatus(
                 scrapedAt: Double(TrustedClock.monotonic()) / 1_000, metrics: metrics,
                 readiness: try fetch("/readyz?verbose"), isEmbedded: settings.data != nil)
+            status.receiver = ScrapedMetrics.ofReceiver(settings)
             // While its daemon is not running, `rfmd serve` answers without metrics.
             guard metrics.contains("rfmd_build_info") || status.isDaemonStopped else {
                 throw TextFailure(text: "the server at this address is not rfmd")
@@ -108,10 +107,7 @@ struct StatusCommand {
     }
 
     private func fetch(_ path: String) throws(TextFailure) -> String {
-        var options = WebClient.Options(maxResponseBytes: StatusCommand.maxResponseBytes)
-        options.timeoutMilliseconds = StatusCommand.timeoutMilliseconds
-        let response = try WebClient.response(to: url + path, options, clock: TrustedClock.monotonic)
-        return String(decoding: response.body, as: UTF8.self)
+        try address.fetch(path, timeoutMilliseconds: StatusCommand.timeoutMilliseconds)
     }
 
     // MARK: rfmd top

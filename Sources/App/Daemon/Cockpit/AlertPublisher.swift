@@ -1,6 +1,7 @@
-// Evaluates alerts once an hour on a dedicated thread, and publishes an event when one is raised or resolved. An alert
-// reports an unusual change in the shop's metrics. This runs in the cockpit (rfmd's web UI and query server). Each
-// event is stored in an outbox before it is produced, so it can be resent unchanged after a crash or an outage.
+// Evaluates alerts on a dedicated thread, and publishes an event when one is raised or resolved. An alert reports an
+// unusual change in the shop's metrics, which is checked once an hour, or a source that has stopped, which is checked
+// once a minute. This runs in the cockpit (rfmd's web UI and query server). Each event is stored in an outbox before it
+// is produced, so it can be resent unchanged after a crash or an outage.
 import Cockpit
 import Codec
 import Config
@@ -23,6 +24,8 @@ final class AlertPublisher: Sendable {
     /// The delays in ms: `interval` between evaluations, `dataWait` while the data is incomplete, and `failureWait`
     /// after a failure.
     private static let (interval, dataWait, failureWait): (Int64, Int64, Int64) = (3_600_000, 2_000, 15_000)
+    /// The time between two looks at the sources, in ms.
+    private static let sourceInterval: Int64 = 60_000
 
     private struct Progress {
         /// The CloudEvents source. It is nil until a broker has reported the cluster's id.
@@ -61,8 +64,8 @@ final class AlertPublisher: Sendable {
                     id: "alerts \(problem)")
             }
             let now = TrustedClock.monotonic()
-            let wakeAt =
-                problem == nil ? max(progress.dueAt, now + AlertPublisher.dataWait) : now + AlertPublisher.failureWait
+            let dueAt = min(progress.dueAt, now + AlertPublisher.sourceInterval)
+            let wakeAt = problem == nil ? max(dueAt, now + AlertPublisher.dataWait) : now + AlertPublisher.failureWait
             while thread.shouldRun && TrustedClock.monotonic() < wakeAt { sleep(1) }
         }
     }
@@ -74,6 +77,13 @@ final class AlertPublisher: Sendable {
             let store = try AlertStore(path)
             let source = try progress.source ?? fetchSource()
             progress.source = source
+            func decide(_ readings: AlertReadings) throws -> AlertDecision {
+                let decision = AlertDecision(
+                    open: try store.openAlerts(), readings, source: source, now: TrustedClock.systemClocks().real)
+                if !decision.records.isEmpty { try store.save(open: decision.open, appending: decision.records) }
+                return decision
+            }
+            _ = try decide(cockpit.sourceReadings())
             var historyProblem: String?
             var readings: AlertReadings?
             if TrustedClock.monotonic() >= progress.dueAt {
@@ -84,9 +94,7 @@ final class AlertPublisher: Sendable {
                 }
             }
             if let readings, thread.shouldRun {
-                let decision = AlertDecision(
-                    open: try store.openAlerts(), readings, source: source, now: TrustedClock.systemClocks().real)
-                if !decision.records.isEmpty { try store.save(open: decision.open, appending: decision.records) }
+                let decision = try decide(readings)
                 progress.dueAt = TrustedClock.monotonic() + AlertPublisher.interval
                 logger.notice(
                     .alertsEvaluated, "alerts evaluated",

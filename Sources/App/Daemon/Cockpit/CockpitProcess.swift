@@ -35,7 +35,7 @@ package struct CockpitProcess {
             [("version", programVersion), ("group", configuration.settings.kafka.group)])
         if let problem = ProcessSetup.checkResourceLimits() { return fail(problem) }
         if configuration.settings.data == nil { ProcessSetup.keepFreedMemory() }
-        let monitor = DaemonMonitor(configuration.settings.listen.flatMap { ListenAddress($0.value) })
+        let monitor = DaemonMonitor(configuration.settings)
         let pathAdvice =
             ProcessSetup.isSystemdService || configuration.settings.data != nil
             ? nil : CockpitPathAdvice.text(configuration.settings, configuration: configPath)

@@ -53,6 +53,7 @@ package final class CockpitService {
         options.source = source
         options.commands = commands
         options.daemonReport = { monitor.report }
+        options.sources = { monitor.sources }
         options.senderStatus = senderStatus
         let fits = FitCatalog()
         let client = configuration.brokers(instance: "\(configuration.instance)-cockpit")

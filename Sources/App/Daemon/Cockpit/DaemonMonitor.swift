@@ -1,9 +1,9 @@
 // Polls the local daemon's /metrics and /readyz and keeps the last hour of samples. They feed the operations view in
 // the cockpit (rfmd's web UI).
 import Cockpit
-import HTTPClient
 import HTTPServer
 import Model
+import Settings
 import Synchronization
 import Worker
 
@@ -13,31 +13,44 @@ package final class DaemonMonitor: Sendable {
         /// The daemon's record count at the previous sample.
         var records: Double?
         var sampledAt: Int64 = .min / 2
+        var sources: (report: SourcesReport?, fetchedAt: Int64) = (nil, .min / 2)
     }
 
     /// Fetches a path, such as /metrics, from the daemon.
     private let fetch: @Sendable (String) throws(TextFailure) -> String
+    private let fetchReceiver: @Sendable () -> ScrapedMetrics?
     private let address: String
     private let state = Mutex(State())
     /// The sampling interval in milliseconds.
     private static let sampleIntervalMilliseconds: Int64 = 60_000
-    private static let timeoutMilliseconds = 2_000
-    private static let maxResponseBytes = 16 << 20
+    /// How long the state of the sources is reused, in milliseconds.
+    private static let sourcesLifetime: Int64 = 5_000
 
-    /// Monitors the daemon at `address`, which is nil if the configuration has no `http.listen`.
-    convenience init(_ address: ListenAddress?) {
-        let text = address.map { $0.text(port: $0.port) }
-        self.init(at: text ?? "") { (path: String) throws(TextFailure) in
-            guard let text else { throw .init(text: "the daemon's configuration has no http.listen") }
-            var options = WebClient.Options(maxResponseBytes: DaemonMonitor.maxResponseBytes)
-            options.timeoutMilliseconds = DaemonMonitor.timeoutMilliseconds
-            let response = try WebClient.response(to: "http://\(text)\(path)", options, clock: TrustedClock.monotonic)
-            return String(decoding: response.body, as: UTF8.self)
-        }
+    /// Monitors the daemon at `http.listen`, and the receiver.
+    convenience init(_ settings: Settings) {
+        let address = settings.listen.flatMap { ListenAddress($0.value) }
+        self.init(
+            at: address.map { $0.text(port: $0.port) } ?? "",
+            { (path: String) throws(TextFailure) in
+                guard let address else { throw .init(text: "the daemon's configuration has no http.listen") }
+                return try address.fetch(path)
+            }, fetchReceiver: { ScrapedMetrics.ofReceiver(settings) })
     }
 
-    package init(at address: String, _ fetch: @escaping @Sendable (String) throws(TextFailure) -> String) {
-        (self.address, self.fetch) = (address, fetch)
+    package init(
+        at address: String, _ fetch: @escaping @Sendable (String) throws(TextFailure) -> String,
+        fetchReceiver: @escaping @Sendable () -> ScrapedMetrics? = { nil }
+    ) {
+        (self.address, self.fetch, self.fetchReceiver) = (address, fetch, fetchReceiver)
+    }
+
+    /// The state of the sources without their refusals, or nil if the daemon does not report it.
+    var sources: SourcesReport? {
+        let (known, now) = (state.withLock { $0.sources }, TrustedClock.monotonic())
+        if now < known.fetchedAt + DaemonMonitor.sourcesLifetime { return known.report }
+        let report = (try? fetch("/metrics")).flatMap { SourcesReport(daemon: ScrapedMetrics($0)) }
+        state.withLock { $0.sources = (report, now) }
+        return report
     }
 
     var report: DaemonReport {
@@ -47,6 +60,7 @@ package final class DaemonMonitor: Sendable {
             let metrics = ScrapedMetrics(try fetch("/metrics"))
             let failedChecks = try fetch("/readyz?verbose").split(separator: "\n").filter { $0.hasPrefix("[-]") }
             report.address = address
+            report.sources = SourcesReport(daemon: metrics, receiver: fetchReceiver())
             report.version = metrics.version
             report.failedChecks = failedChecks.map { String($0.dropFirst(3)) }
             let now = Double(TrustedClock.systemClocks().real) / 1_000

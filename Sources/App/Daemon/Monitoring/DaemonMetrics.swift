@@ -1,6 +1,7 @@
 // The daemon's Prometheus metrics, as listed in docs/metrics.md. The names are a public interface that dashboards and
 // alerts rely on. A shard is the customer state of one partition, and the intake is the stage that maps source records
 // and repartitions them by customer.
+import Cockpit
 import Codec
 import Config
 import Engine
@@ -235,6 +236,7 @@ struct DaemonMetrics {
             "rfmd_intake_events_total", .counter, "Events that the intake produced from source records.",
             Double(intake.events))
         guard intake.isLocal else { return }
+        SourcesReport(intake)?.add(to: &metrics)
         metrics.add(
             "rfmd_intake_waits", .gauge, "1 if the intake is blocked by a record that it cannot read yet.",
             intake.problem == nil ? 0 : 1)

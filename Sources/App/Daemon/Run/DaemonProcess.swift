@@ -1,4 +1,5 @@
 // `rfmd run`: starts and supervises the workers, and reports to the service manager and the log.
+import Cockpit
 import Codec
 import Config
 import Disk
@@ -240,6 +241,7 @@ package final class DaemonProcess {
         var nextNotifyAt: Int64 = 0
         var loggedFits: FitStatus?
         var loggedEdits: EditStatus?
+        var loggedSources: SourcesReport?
         var wasPaused = false
         while true {
             let isResting = hasWorked && !isStopping && !reload.isUnderWay
@@ -274,6 +276,10 @@ package final class DaemonProcess {
                 loggedFits = fits
                 let edits = service.editStatus
                 edits?.log(after: exchange(&loggedEdits, with: edits), to: logger)
+                // The silences within a backlog are over.
+                if let intake = service.intake?.status.intake, intake.lag == 0, let sources = SourcesReport(intake) {
+                    sources.log(after: exchange(&loggedSources, with: sources), to: logger)
+                }
                 service.updateFitWatcher()
                 let isPaused = service.areActionsPaused == true
                 if !exchange(&wasPaused, with: isPaused) && isPaused {

@@ -63,7 +63,7 @@ extension Cockpit {
         let overview = Overview(
             daily: try readHistory { () throws(DatabaseFailure) in try daily.showing(period) }, period: period,
             comparison: comparison,
-            heldBackRefit: options.heldBackRefit(),
+            heldBackRefit: options.heldBackRefit(), sourceAlerts: options.sources()?.alerts(now: options.now()) ?? [],
             change: try revenueChange(daily.aggregates, period.days, earlier: period.days(comparedBy: comparison)))
         let past = try reconstructedPast()
         return try readHistory { () throws(DatabaseFailure) in
@@ -213,6 +213,11 @@ extension Cockpit {
                 followers.flatMap(\.shards).compactMap(\.lagMilliseconds).max().map { Double($0) / 1_000 })
             json.string("problem", shards.problem)
             report.write(to: json)
+            if let sources = report.sources {
+                json.object("sources") { sources.write(to: json, now: options.now()) }
+            } else {
+                json.string("sources", nil)
+            }
             if let fetch = options.senderStatus {
                 DestinationsReport(status: fetch()).write(to: json)
             } else {

@@ -35,7 +35,8 @@ package struct AlertDecision {
                 let values =
                     own?.alert
                     ?? Alerts.Alert(
-                        id: alert.id, severity: alert.severity, value: 0, ladder: episode.ladder, rung: episode.rung)
+                        id: alert.id, severity: alert.severity, value: 0, ladder: episode.ladder, rung: episode.rung,
+                        isAboutSource: alert.isAboutSource)
                 records.append(Self.record(.alertResolved, open.remove(at: index), values, source: source, now: now))
             }
             guard reading.isUnusual else { continue }
@@ -62,9 +63,9 @@ package struct AlertDecision {
                 json.string("episode", episode)
                 json.timestamp("raised_at", open.raisedAt)
                 alert.writeMeasurement(to: json)
-                let isRegion = open.name == RegionOrders.alertID
-                json.string("ladder", isRegion ? nil : open.ladder)
-                json.string("rung", isRegion ? nil : open.rung)
+                let hasNoRung = open.name == RegionOrders.alertID || alert.isAboutSource
+                json.string("ladder", hasNoRung ? nil : open.ladder)
+                json.string("rung", hasNoRung ? nil : open.rung)
                 alert.writeDetails(to: json)
             }
         }
@@ -73,6 +74,11 @@ package struct AlertDecision {
 }
 
 extension Cockpit {
+    /// Measures the alerts about sources, which need neither the shards nor the history.
+    package func sourceReadings() -> AlertReadings {
+        AlertReadings(readings: options.sources()?.readings(now: options.now()) ?? [])
+    }
+
     /// Measures the alerts. Returns nil while the shards or the history are incomplete, because missing data could
     /// lower a value and wrongly resolve an alert. One alert reports that a newly fitted churn model is being held
     /// back. That alert has no reading until the published models have been read, which `hasLoadedFits` indicates.

@@ -2,6 +2,7 @@
 // compared with a baseline from earlier days. The alerts about segments and churn are not raised until the stored
 // history has enough weeks for their baseline.
 import History
+import Intake
 import Model
 import Rules
 import Worker
@@ -21,11 +22,13 @@ struct Alerts {
         var condition: String?
         var link: Link?
         /// The ladder (segmentation) and rung (segment) that the alert is about, if any. For a region alert, `ladder`
-        /// holds the attribute's name and `rung` holds its value.
+        /// holds the attribute's name and `rung` holds its value. For an alert about a source, `rung` holds its topic.
         var ladder: String?
         var rung: String?
         /// The relative change in clicks per customer, for the alert about clicks.
         var clicksRise: Double?
+        var isAboutSource = false
+        var lastDelivery: Int64?
 
         func write(to json: JSONWriter) {
             json.object {
@@ -49,6 +52,9 @@ struct Alerts {
             } else if id == RegionOrders.alertID {
                 json.string("attribute", ladder)
                 json.string("region", rung)
+            } else if isAboutSource {
+                json.string("input", rung == Flow.wholeShop ? nil : rung)
+                json.timestamp("last_delivery", lastDelivery)
             }
         }
 

@@ -33,6 +33,7 @@ package struct DaemonReport: Sendable {
     package var records: [(result: String, count: Double?)] = []
     package var shards: [Int32: Shard] = [:]
     package var minutes: [MinuteSample] = []
+    package var sources: SourcesReport?
 
     package init() {}
 

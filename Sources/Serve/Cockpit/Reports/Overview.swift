@@ -10,6 +10,8 @@ struct Overview {
     /// The share of customers who would change rung if a newly fitted churn model that is being held back were applied,
     /// or nil if no model is held back.
     var heldBackRefit: Double?
+    /// These apply under any filter, because the figures of every selection may lack orders.
+    var sourceAlerts: [Alerts.Alert] = []
     var change: RevenueChange?
 
     /// A KPI and its past values.
@@ -62,7 +64,7 @@ struct Overview {
         json.bool("former_basis", !daily.archivedLadders.isEmpty)
         aggregates.writeNonBuyers(to: json)
         let alerts = try Alerts.heldBackRefit(aggregates.filter == nil ? heldBackRefit : nil) + Alerts(daily).alerts
-        json.array("alerts") { for alert in alerts { alert.write(to: json) } }
+        json.array("alerts") { for alert in sourceAlerts + alerts { alert.write(to: json) } }
     }
 
     private func write(

@@ -35,6 +35,8 @@ struct ChatWording {
         let tier = rung(event.stringField("rung"), of: event.stringField("ladder") ?? "")
         // A region is a value from the customers' records, so it is escaped like an id.
         let region = event.stringField("region")?.chatID ?? ""
+        let input =
+            event.stringField("input").map { pick($0.chatLabel, "“\($0.chatLabel)”") } ?? pick("any source", "任何来源")
         if event.kind == .alertResolved {
             let subject =
                 switch name {
@@ -44,6 +46,9 @@ struct ChatWording {
                 case "refit_held_back": pick("a model update that was held back", "模型更新暂缓生效")
                 case "clicks_without_orders": pick("more clicks but fewer orders in \(tier)", "“\(tier)”客户点击增多但下单减少")
                 case "region_orders_fell": pick("unusually few orders from \(region)", "“\(region)”的订单偏少")
+                case "orders_stopped": pick("no orders from \(input)", "没有收到\(input)的订单")
+                case "orders_unreadable": pick("unreadable orders from \(input)", "\(input)的订单无法读取")
+                case "clicks_stopped": pick("no clicks from \(input)", "没有收到\(input)的点击")
                 default: name.chatLabel
                 }
             return pick("Resolved: ", "已解除：") + subject
@@ -72,6 +77,9 @@ struct ChatWording {
                     "Customers in \(tier) are clicking more but ordering less: \(orders)",
                     "“\(tier)”客户点击增多但下单减少：\(orders)")
             case "region_orders_fell": pick("Orders from \(region) fell: \(orders)", "“\(region)”的订单下降：\(orders)")
+            case "orders_stopped": pick("No orders from \(input) for \(value) hours", "已有 \(value) 小时没有收到\(input)的订单")
+            case "orders_unreadable": pick("The latest orders from \(input) cannot be read", "\(input)最近的订单无法读取")
+            case "clicks_stopped": pick("No clicks from \(input) for \(value) hours", "已有 \(value) 小时没有收到\(input)的点击")
             default: name.chatLabel + colon + value
             }
         guard let usual = event.numberField("usual") else { return text }

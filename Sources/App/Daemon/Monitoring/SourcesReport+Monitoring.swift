@@ -1,0 +1,73 @@
+// Reports in the daemon's log and metrics when each source last delivered, and which sources have stopped. Commands and
+// the cockpit read the report back from the metrics.
+import Cockpit
+import Intake
+import Model
+import Telemetry
+import Worker
+
+extension SourcesReport {
+    /// Returns nil unless this process runs the intake.
+    init?(_ intake: IntakeStatus?) {
+        guard let intake, intake.isLocal else { return nil }
+        self.init(flows: intake.flows, areActionsHeld: intake.areActionsHeld)
+    }
+
+    /// Returns nil unless the process with the metrics `daemon` runs the intake.
+    package init?(daemon: ScrapedMetrics, receiver: ScrapedMetrics? = nil) {
+        guard let areActionsHeld = daemon["actions_waiting_for_orders"] else { return nil }
+        func topicAndName(_ label: String) -> (topic: String, name: String) {
+            (String(label.prefix { $0 != "/" }), String(label.drop { $0 != "/" }.dropFirst()))
+        }
+        let flows = daemon.all("source_quiet").compactMap { label, isQuiet -> Flow.Status? in
+            let (topic, name) = topicAndName(label)
+            guard let kind = Flow.Kind(rawValue: name) else { return nil }
+            let isUnreadable = kind == .orders && daemon["source_unreadable", topic] == 1
+            let latest = daemon["source_last_delivery_timestamp_seconds", label].flatMap { Int64(exactly: $0 * 1_000) }
+            return Flow.Status(
+                topic: topic, kind: kind, latest: latest,
+                problem: isUnreadable ? .unreadable : isQuiet == 1 ? .quiet : nil)
+        }
+        self.init(flows: flows, areActionsHeld: areActionsHeld == 1)
+        for (label, value) in (receiver?.all("receive_refused_total") ?? []) + daemon.all("events_rejected_total") {
+            let (topic, reason) = topicAndName(label)
+            if let count = Int64(exactly: value), count > 0 { refusals.append((topic, reason, count)) }
+        }
+    }
+
+    func add(to metrics: inout MetricsText) {
+        func labels(_ flow: Flow.Status) -> [(String, String)] {
+            [("topic", flow.topic), ("kind", flow.kind.rawValue)]
+        }
+        metrics.add(
+            "rfmd_source_last_delivery_timestamp_seconds", .gauge, "When a source last delivered an order or a click.",
+            flows.compactMap { flow in flow.latest.map { (labels(flow), Double($0 / 1_000)) } })
+        metrics.add(
+            "rfmd_source_quiet", .gauge, "1 if a source has been silent for longer than its rhythm allows.",
+            flows.map { (labels($0), $0.problem == .quiet ? 1 : 0) })
+        metrics.add(
+            "rfmd_source_unreadable", .gauge, "1 if a source's latest records should hold orders, but were rejected.",
+            flows.filter { $0.kind == .orders && $0.topic != Flow.wholeShop }
+                .map { ([("topic", $0.topic)], $0.problem == .unreadable ? 1 : 0) })
+        metrics.add(
+            "rfmd_actions_waiting_for_orders", .gauge, "1 if actions wait because orders may be missing.",
+            areActionsHeld ? 1 : 0)
+    }
+
+    /// Logs the problems that have begun or ended since `previous`.
+    func log(after previous: SourcesReport?, to logger: Logger) {
+        for flow in flows {
+            let before = previous?.flows.first { $0.topic == flow.topic && $0.kind == flow.kind }
+            guard flow.problem != before?.problem else { continue }
+            let (fields, id) = ([("topic", flow.topic), ("kind", flow.kind.rawValue)], "\(flow.kind) of \(flow.topic)")
+            if let reason = flow.complaint {
+                logger.log(
+                    .warning, .sourceStopped, "a source has stopped delivering",
+                    fields + [("reason", reason), ("remedy", flow.remedy)], id: "stopped \(id)")
+            } else if let before, before.latest != flow.latest {
+                let gap = before.latest.map { [("silent_since", CivilTime.text($0))] } ?? []
+                logger.log(.notice, .sourceResumed, "a source delivers again", fields + gap, id: "resumed \(id)")
+            }
+        }
+    }
+}

@@ -1,0 +1,122 @@
+"""Lets a shop's source stop, and looks at the status, the cockpit, the alerts and the win-backs."""
+
+import datetime
+import json
+import time
+
+from ledger import Destination
+from processes import request
+from served_shop import Shop, expect, expect_words
+
+HOUR, DAY = 3600, 86_400
+# A Monday. The shop sells every ten minutes, round the clock.
+START = int(datetime.datetime(2025, 3, 3, tzinfo=datetime.UTC).timestamp())
+
+
+def instant(seconds: float) -> str:
+    return datetime.datetime.fromtimestamp(seconds, datetime.UTC).strftime("%FT%TZ")
+
+
+def purchase(customer: str, seconds: int) -> dict:
+    name = f"{customer}-{seconds}"
+    return {
+        "type": "purchase", "event_id": name, "order_id": name, "customer_id": customer, "amount": "10.00",
+        "occurred_at": instant(seconds)}
+
+
+def append(shop: Shop, events: list[dict]) -> None:
+    (shop.folder / "events.ndjson").write_text("".join(json.dumps(event) + "\n" for event in events))
+    shop.rfmd(f"topic append shop.events < {shop.folder}/events.ndjson")
+
+
+def cockpit(shop: Shop, path: str) -> dict:
+    status, text = request(shop.data / "cockpit.socket", f"/v1/{path}")
+    return json.loads(text) if status == 200 else {}
+
+
+def problems(shop: Shop) -> list[str]:
+    return json.loads(shop.rfmd("status --json").splitlines()[0])["problems"]
+
+
+def source_alerts(shop: Shop) -> list[tuple]:
+    return [(each["id"], each["input"]) for each in cockpit(shop, "overview").get("alerts", []) if "input" in each]
+
+
+def test_a_quiet_shop_is_a_problem_until_it_is_accepted(shop: Shop) -> None:
+    chat, now = Destination(), int(time.time())
+    rows = [f"{n},c{n % 50},{instant(now - 6 * HOUR - 600 * n)},10.00" for n in range(2 * 7 * 144)]
+    (shop.folder / "orders.csv").write_text("\n".join(["order_id,customer_id,date,amount", *rows]) + "\n")
+    shop.start(
+        contact={"wait_for_orders": True}, cockpit=shop.settings["cockpit"] | {"alerts": True},
+        destinations=[shop.destination("chat", chat, events=["rfm.alert.raised.v1", "rfm.alert.resolved.v1"])])
+    expect(problems(shop), [])
+    shop.rfmd(f"import {shop.folder}/orders.csv --send --yes")
+    complaint = f"no source has delivered an order since {instant(now - 6 * HOUR)[:16]}"
+    shop.wait_for("the problem in the status", lambda: complaint in "".join(problems(shop)))
+    shop.wait_for("the problem on Overview", lambda: source_alerts(shop) == [("orders_stopped", None)])
+
+    # The problem outlives a kill, and the alert is evaluated at a start.
+    shop.kill()
+    shop.launch()
+    shop.await_ready()
+    shop.await_log("code=source_stopped")
+    expect_words(shop.rfmd("status"), complaint, "wait for the missing orders", "rfmd resume --silence-is-real")
+    shop.wait_for("the alert", lambda: chat.bodies)
+    alert = json.loads(next(iter(chat.bodies)))["data"]
+    expect((alert["alert"], alert["input"], alert["value"]), ("orders_stopped", None, 6))
+
+    expect_words(shop.rfmd("resume --silence-is-real --yes"), complaint, "The silence is accepted")
+    shop.wait_for("a status without problems", lambda: "actions" not in shop.rfmd("status") and not problems(shop))
+    expect_words(shop.rfmd("resume --silence-is-real --yes"), "No source has gone quiet")
+
+
+def test_operations_shows_the_latest_order_and_what_was_refused(shop: Shop) -> None:
+    def source() -> dict:
+        return (cockpit(shop, "operations").get("sources") or {"inputs": [{}]})["inputs"][0]
+
+    shop.start()
+    shop.wait_for("the source", source)
+    expect(source(), {"topic": "shop.events", "last_order": None, "last_click": None, "refused": []})
+    expect(request(shop.ports["receiver"], "/orders", b"{}", {"Authorization": "Bearer wrong"})[0], 401)
+    for number in range(3):
+        expect(shop.post(purchase("ann", START + number) | {"amount": None}), 200)
+    shop.wait_for("the problem on Overview", lambda: source_alerts(shop) == [("orders_unreadable", "shop.events")])
+    expect(source()["refused"], [{"reason": "forged", "count": 1}, {"reason": "missing_field", "count": 3}])
+    expect_words(shop.rfmd("status"), "should hold orders", "refused 1 forged, 3 missing_field")
+
+    began = instant(time.time())
+    shop.sell(1)
+    shop.wait_for("the end of the problem", lambda: not problems(shop))
+    assert began <= source()["last_order"][:19] + "Z" <= instant(time.time()), source()
+
+
+def test_a_buyer_whose_order_is_missing_gets_no_win_back(shop: Shop) -> None:
+    """Both customers become overdue during the outage. Only one of them has in fact ordered."""
+    outage = START + 14 * DAY
+
+    def click(seconds: int) -> dict:
+        return {"type": "click", "event_id": str(seconds), "customer_id": "browser", "occurred_at": instant(seconds)}
+
+    def actions() -> list[tuple[str, str]]:
+        lines = shop.rfmd("topic read rfm.actions").splitlines()
+        return [(event["subject"], event["time"]) for event in map(json.loads, filter(lambda x: x[:1] == "{", lines))]
+
+    shop.start(
+        time={"zone": "UTC", "clock": "event"}, contact={"wait_for_orders": True}, partitions=1, destinations=[],
+        warnings=[{"name": "silent", "when": "since_order > 10d"}],
+        playbooks=[{"name": "win_back", "trigger": {"warning": "silent"}, "holdout": "0%"}])
+    orders = [purchase("regular", at) for at in range(START, outage, 600)]
+    orders += [purchase(name, outage - 9 * DAY) for name in ("buyer", "gone")]
+    append(shop, [*sorted(orders, key=lambda order: order["occurred_at"]), click(outage + DAY + 12 * HOUR)])
+    shop.wait_for("the warnings", lambda: shop.rfmd("topic read rfm.churn-warnings").count('"silent"') >= 2)
+    shop.kill()
+    shop.launch()
+    shop.await_ready()
+
+    resumed = outage + 2 * DAY
+    late = [purchase("regular", resumed), purchase("buyer", outage + HOUR), purchase("regular", resumed + 2 * HOUR)]
+    append(shop, [click(resumed - HOUR), *late])
+    shop.wait_for("the win-back", actions)
+    [(customer, due)] = actions()
+    expect(customer, "gone")
+    assert instant(resumed + 600) < due < instant(resumed + 600 + HOUR), due
