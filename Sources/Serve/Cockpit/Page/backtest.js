@@ -1,12 +1,11 @@
 // Shows how the churn model, the warnings and the ladders would have done on the shop's own past.
 import { ask, Refusal } from './api.js';
-import { h, s, t, card, table, num, pct, money, dated, tip, rung, ordered, ladderName, warningName } from './ui.js';
+import { h, s, t, small, card, table, num, pct, money, dated, tip, rung, ordered, ladderName, warningName } from './ui.js';
 import { asTable, path, plot, text } from './charts.js';
 import { caution } from './fit.js';
 
 const share = x => (x === null ? '–' : pct(x));
 const measure = x => (x === null ? '–' : x.toFixed(3));
-const small = words => h('p', { class: 'small' }, words);
 const plain = (caption, columns, rows) => table(columns, rows, { caption, kind: 'plain' });
 const estimate = ({ estimated }) =>
   estimated.length ? [' ', h('span', { class: 'tag' }, t('origin.estimated'))] : null;

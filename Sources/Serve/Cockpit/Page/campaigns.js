@@ -1,6 +1,6 @@
 // The Campaigns view: which playbooks and campaigns pay. It also has the card of a customer's playbooks.
 import { names, ask, href, isFiles, scope, Refusal } from './api.js';
-import { h, t, about, icon, card, table, num, pct, money, day, clock, playbookName } from './ui.js';
+import { h, t, small, about, icon, card, table, num, pct, money, day, clock, playbookName } from './ui.js';
 import { audience } from './audience.js';
 import { cardsOf, isChanging, statusNotes } from './campaign-status.js';
 import { campaignTools, mayEditCampaigns, sendButton } from './one-off.js';
@@ -130,7 +130,7 @@ function reach(name, version) {
   if (reachCache.version !== version || Date.now() - reachCache.at > REACH_MAX_AGE_MS)
     Object.assign(reachCache, { version, at: Date.now(), response: ask('playbooks/reach') });
   const title = h('h3', {}, t('reach.title')),
-    node = h('div', { class: 'arm reach' }, title, h('p', { class: 'small' }, t('loading')));
+    node = h('div', { class: 'arm reach' }, title, small(t('loading')));
   const show = ({ estimate, playbooks }) => {
     const found = playbooks.find(playbook => playbook.name === name);
     if (!found) return node.remove();
@@ -139,7 +139,7 @@ function reach(name, version) {
   reachCache.response.then(show, error => {
     if (!(error instanceof Refusal)) throw error;
     reachCache.at = 0;
-    node.replaceChildren(title, h('p', { class: 'small' }, error.status ? error.message : t('unanswered')));
+    node.replaceChildren(title, small(error.status ? error.message : t('unanswered')));
   });
   return node;
 }
@@ -240,7 +240,7 @@ export default {
       { class: 'stack' },
       headline(shown.flatMap(({ phases }) => phases.slice(0, 1))),
       buttons,
-      hidden > 0 && h('p', { class: 'small' }, t('campaign.hidden', { n: hidden })),
+      hidden > 0 && small(t('campaign.hidden', { n: hidden })),
       shown.map(each => campaignCard(each, answer)),
       about(t('campaign.method'), campaigns.map(assumptions)),
     );

@@ -4,6 +4,7 @@ import {
   h,
   s,
   t,
+  small,
   rich,
   icon,
   about,
@@ -153,7 +154,7 @@ function why(stand, isFirst, { fit, as_of: now }) {
           ? t('why.margin', { x: num(margin, 3) })
           : null;
   return [
-    delay && h('p', { class: 'small' }, delay),
+    delay && small(delay),
     own?.rule ? bars(own.rule, own.conditions, fit) : delay ? null : h('p', { class: 'quiet-text' }, t('why.rest')),
     isFirst && better
       ? [
@@ -231,8 +232,8 @@ function title(c, ladder) {
 function merges(c) {
   const ids = Array.isArray(c.former_ids) ? c.former_ids.map((id, i) => [i ? ', ' : '', h('bdi', {}, id)]) : [];
   return [
-    ids.length ? h('p', { class: 'small' }, rich('customer.former', { ids: h('span', {}, ids) })) : null,
-    c.being_merged === true ? h('p', { class: 'small' }, t('customer.merging')) : null,
+    ids.length ? small(rich('customer.former', { ids: h('span', {}, ids) })) : null,
+    c.being_merged === true ? small(t('customer.merging')) : null,
   ];
 }
 
@@ -351,7 +352,7 @@ export default {
     const held = a =>
       card(
         { kind: 'held', title: t('why.held', { warning: warningName(a.warning) }) },
-        h('p', { class: 'small' }, t('why.held.note', { day: day(a.held_until) })),
+        small(t('why.held.note', { day: day(a.held_until) })),
         bars(a.rule, a.conditions, c.fit),
       );
     const fold = o =>

@@ -16,6 +16,7 @@ import {
 import {
   h,
   t,
+  small,
   icon,
   table,
   pages,
@@ -106,7 +107,7 @@ function ruleField(q, refusal) {
           fault(q.rule.trim(), refusal.offset),
           h('p', {}, refusal.detail),
         )
-      : [q.rule ? h('p', {}, inWords(q.rule)) : null, h('p', { class: 'small' }, t('rule.hint'))],
+      : [q.rule ? h('p', {}, inWords(q.rule)) : null, small(t('rule.hint'))],
   );
 }
 

@@ -1,6 +1,6 @@
 // Coming in and going out: by a link that an administrator made, or by name and password where people have them.
 import { ask } from './api.js';
-import { h, t, icon } from './ui.js';
+import { h, t, small, icon } from './ui.js';
 
 export const leave = () => ask('session/end', {}, {}).catch(() => null);
 
@@ -50,6 +50,6 @@ export function form(enter) {
     h('span', { class: 'notice-icon' }, icon('key', 22)),
     h('h1', {}, t('enter.title')),
     node,
-    h('p', { class: 'small' }, t('enter.note')),
+    small(t('enter.note')),
   );
 }

@@ -167,7 +167,7 @@ export function meaning(rule, field, { isSentence = false, isInForce = false } =
         ? field(rights[0], unit(described, all[rights[0]]))
         : (threshold(right, i => field(rights[i], '')) ??
           written(to - right.length, to, isArithmetic(right) ? arithmetic : undefined));
-    return [rich(`takes.${sign}`, { what: [cased(begin), ...rest], x }), horizonDays(text) ?? ''];
+    return [rich('takes', { what: [cased(begin), ...rest], x: rich(`sign.${sign}`, { x }) }), horizonDays(text) ?? ''];
   }
   function told(node, isFilter = false, isFirst = false) {
     if (node.span) return comparison(node.span, isFilter, isFirst);

@@ -1,6 +1,6 @@
 // One-off campaigns: creating one from a selection, sending it or downloading its recipients, and deleting it.
 import { names, segments, session, address, ask, href, isFiles, learn, loadSegments, may, renew, url } from './api.js';
-import { h, t, clock, day, icon, note, ownName, playbookName } from './ui.js';
+import { h, t, small, clock, day, icon, note, ownName, playbookName } from './ui.js';
 import { download, inputField, InvalidField, openDialog, selectField } from './dialog.js';
 import { editButton, loadEdits, mayManage } from './edits.js';
 import { inWords } from './meaning.js';
@@ -96,7 +96,7 @@ function settingFields({ window_days: days, margin }) {
     amount('margin', '%', +(margin * 100).toFixed(2)),
     ['cost', 'cost_per_order'].map(name => amount(name, names.currency, 0)),
   ];
-  const more = [h('div', { class: 'pairs' }, pairs), h('p', { class: 'small' }, t('oneoff.advice'))];
+  const more = [h('div', { class: 'pairs' }, pairs), small(t('oneoff.advice'))];
   return [holdoutField(), fold(t('oneoff.more'), t('kind.one_off'), more)];
 }
 

@@ -1,7 +1,7 @@
 // Is it well, and if not, what do I do?
 import { ask, isDemo, isFiles, rfmd, service, session } from './api.js';
-import { h, t, icon, card, copier, table, num, pct, clock, day, moment, ownName } from './ui.js';
-import { minutes } from './charts.js';
+import { h, t, small, icon, card, copier, table, num, pct, clock, day, moment, ownName } from './ui.js';
+import { minutes, scrolling } from './charts.js';
 import { fileReport } from './source.js';
 
 const MINUTE = 60,
@@ -25,9 +25,11 @@ const span = seconds =>
           ? t('n.hours', { n: Math.round(seconds / HOUR) })
           : t('n.days', { n: Math.floor(seconds / HOUR / 24) });
 const known = (x, words) => (x === null || x === undefined ? '–' : words(x));
+/** @type {(at: ?string) => string} */
+const fullTime = at => known(at, x => `${day(x)} ${clock(x)}`);
 
-// Nothing came for as long as there are minutes to tell of: an hour.
-const isQuiet = minutes => minutes.length >= 55 && minutes.every(m => m.records_per_second === 0);
+/** @type {(alert: {input: ?string, last_delivery: ?string}) => {input: string, time: string}} */
+export const stopWords = ({ input, last_delivery: at }) => ({ input: input ?? t('input.any'), time: fullTime(at) });
 
 // What is wrong, the worst first: what, why, and what to do about it.
 function troubles(x) {
@@ -55,6 +57,12 @@ function troubles(x) {
       null,
       { x: pct(full) },
     ],
+    ...(x.sources?.alerts ?? []).map(a => [
+      'source',
+      x.sources.actions_waiting && t('trouble.source.why'),
+      rfmd('resume --silence-is-real'),
+      { x: t(`alert.${a.id}`, stopWords(a)) },
+    ]),
     stuck.length && ['destinations', stuck.map(each => each.name).join(', '), null, { n: stuck.length }],
     orphaned.length && [
       'orphaned',
@@ -62,7 +70,6 @@ function troubles(x) {
       null,
       { n: orphaned.reduce((sum, each) => sum + each.messages, 0) },
     ],
-    isQuiet(x.minutes) && ['quiet', t('trouble.quiet.why'), rfmd('status'), {}],
     lost && ['rejected', t(isDemo() ? 'rejected.demo' : 'trouble.rejected.why'), null, { n: lost }],
   ].filter(Boolean);
 }
@@ -145,7 +152,7 @@ const rejected = x =>
             {
               head: t('reason'),
               class: 'wide m-a',
-              cell: r => [h('b', {}, t(`reject.${r.reason}`)), h('p', { class: 'small' }, t(`mend.${r.reason}`))],
+              cell: r => [h('b', {}, t(`reject.${r.reason}`)), small(t(`mend.${r.reason}`))],
             },
             { head: t('last.day'), num: true, class: 'm-b', cell: r => num(r.last_24h) },
             { head: t('last.time'), class: 'hide-s', cell: r => known(r.last, at => moment(at, x.as_of)) },
@@ -179,7 +186,7 @@ const remedies = ({ name, state, counts, is_full }) => {
 const deliveryFact = (key, value) => h('div', {}, h('dt', { class: 'small' }, t(`delivery.${key}`)), h('dd', {}, value));
 
 /** @type {(text: string, line: ?string) => HTMLElement} What to do, with its command if there is one. */
-const remedy = (text, line) => h('div', {}, h('p', { class: 'small' }, text), line && command(line));
+const remedy = (text, line) => h('div', {}, small(text), line && command(line));
 
 function destination(d) {
   const fact = (key, value = num(d.counts[key])) => deliveryFact(key, value);
@@ -219,7 +226,7 @@ function orphan({ name, messages, actions, first_expires_at: expiry, moves_to: s
       'dl',
       {},
       deliveryFact('waiting', num(messages)),
-      expiry ? [deliveryFact('actions', num(actions)), deliveryFact('expiry', `${day(expiry)} ${clock(expiry)}`)] : null,
+      expiry ? [deliveryFact('actions', num(actions)), deliveryFact('expiry', fullTime(expiry))] : null,
     ),
     successor
       ? remedy(t('remedy.moving', { name: successor }), null)
@@ -234,12 +241,24 @@ const destinations = ({ problem, destinations: all, orphaned = [] }) =>
     problem ? h('p', { class: 'quiet-text' }, t('trouble.sender')) : [...orphaned.map(orphan), ...all.map(destination)],
   );
 
+/** @type {(heading: {title: string}, rows: object[], columns: object[]) => HTMLElement} */
+function topicCard(heading, rows, columns) {
+  const topic = { head: t('topic'), cell: row => h('code', {}, row.topic) };
+  return card(heading, table([topic, ...columns], rows, { caption: heading.title, kind: 'plain' }));
+}
+
+/** @type {(inputs: object[]) => HTMLElement} */
+const sources = inputs =>
+  topicCard({ title: t('inputs') }, inputs, [
+    { head: t('input.order'), cell: i => fullTime(i.last_order) },
+    { head: t('input.refused'), cell: i => i.refused.map(r => h('div', {}, h('code', {}, r.reason), ` ${num(r.count)}`)) },
+  ]);
+
 const shards = x =>
   card(
     { title: t('shards'), note: t('shards.note') },
-    h(
-      'div',
-      { class: 'scroll', tabindex: 0, role: 'group', 'aria-label': t('shards') },
+    scrolling(
+      t('shards'),
       table(
         [
           { head: t('shard'), cell: s => num(s.shard) },
@@ -260,18 +279,10 @@ const shards = x =>
   );
 
 const outputs = x =>
-  card(
-    { title: t('outputs'), note: t('outputs.note') },
-    table(
-      [
-        { head: t('topic'), cell: o => h('code', {}, o.topic) },
-        { head: t('last.day'), num: true, cell: o => num(o.last_24h) },
-        { head: t('last.time'), num: true, cell: o => known(o.last, at => moment(at, x.as_of)) },
-      ],
-      x.outputs,
-      { caption: t('outputs'), kind: 'plain' },
-    ),
-  );
+  topicCard({ title: t('outputs'), note: t('outputs.note') }, x.outputs, [
+    { head: t('last.day'), num: true, cell: o => num(o.last_24h) },
+    { head: t('last.time'), num: true, cell: o => known(o.last, at => moment(at, x.as_of)) },
+  ]);
 
 export default {
   every: 10000,
@@ -287,7 +298,7 @@ export default {
     if (isFiles()) return fileReport();
     const all = troubles(x),
       [worst] = all,
-      isGrave = all.some(([name]) => !['quiet', 'rejected'].includes(name)),
+      isGrave = all.some(([name]) => name !== 'rejected'),
       charts = [hour(x, 'lag_seconds', t('lag'), span), hour(x, 'records_per_second', t('pace'), n => num(n))],
       sent = x.outputs.length ? outputs(x) : null,
       delay = x.daemon?.lag_seconds ?? null;
@@ -297,11 +308,7 @@ export default {
       h(
         'header',
         {},
-        h('h1', {}, isGrave || worst?.[0] === 'quiet'
-            ? t(`trouble.${worst[0]}`, worst[3])
-            : worst
-              ? t('well.but', worst[3])
-              : t('well')),
+        h('h1', {}, worst ? t(isGrave ? `trouble.${worst[0]}` : 'well.but', worst[3]) : t('well')),
         h(
           'p',
           { class: 'lead' },
@@ -311,6 +318,7 @@ export default {
       all.length ? card({ title: t('do') }, h('ol', { class: 'lines alerts still' }, all.map(advice))) : null,
       x.daemon ? facts(x) : null,
       charts.some(Boolean) ? h('div', { class: 'columns half' }, charts) : null,
+      x.sources ? sources(x.sources.inputs) : null,
       x.delivery ? destinations(x.delivery) : null,
       rejected(x),
       session.embedded ? sent : h('div', { class: 'columns' }, shards(x), sent),

@@ -23,6 +23,7 @@ import {
 import { amount, spark, sum, trend } from './charts.js';
 import { begun, changes } from './changes.js';
 import { reason, stake } from './follow-up.js';
+import { stopWords } from './operations.js';
 import { during, period, periodBar, periodName } from './periods.js';
 import { beginsWithData, originDetails, originOf, originTag, runningNotice } from './reconstruction.js';
 import { shiftCard, shiftNotes, shiftSentence } from './shift.js';
@@ -161,9 +162,10 @@ function alerts(x, q) {
         days,
         n: a.unit === 'count' ? a.value : 0,
         x: worth(a.value, a.unit),
+        ...stopWords(a),
       },
       rise = a.clicks_rise ? [t('full.stop'), t('alert.clicks.rise', { x: pct(a.clicks_rise) })] : null,
-      usual = a.usual ? t('alert.usual', { x: worth(a.usual, a.unit) }) : t(`alert.${a.id}.note`);
+      usual = a.usual ? t('alert.usual', { x: worth(a.usual, a.unit) }) : t(`alert.${'input' in a ? 'source' : a.id}.note`);
     return h(
       'li',
       { class: a.severity },

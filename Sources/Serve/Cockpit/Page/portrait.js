@@ -1,6 +1,6 @@
 // One customer's portrait: their attributes and tags, their indices, and what they like.
 import { names } from './api.js';
-import { h, t, icon, card, fieldName, tagName, actionName, dated, day, num } from './ui.js';
+import { h, t, small, icon, card, fieldName, tagName, actionName, dated, day, num } from './ui.js';
 import { hourName, truthName, weekdayName } from './labels.js';
 import { bars } from './why.js';
 
@@ -95,7 +95,7 @@ function attributesCard(customer) {
     { title: t('portrait'), kind: 'portrait' },
     rows.length ? pairs(rows) : null,
     rules.length ? h('h3', {}, t('tags')) : null,
-    rules.length && !active.length ? h('p', { class: 'small' }, t('portrait.no.tags')) : active.map(reason),
+    rules.length && !active.length ? small(t('portrait.no.tags')) : active.map(reason),
   );
 }
 

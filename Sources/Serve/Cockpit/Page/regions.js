@@ -1,6 +1,6 @@
 // Compares regions by revenue, repeat rate and risk, on a tile map where there is one, and as ranked bars.
 import { literal } from './api.js';
-import { h, t, card, choices, table, fieldName, num, pct, money, roundMoney, zh } from './ui.js';
+import { h, t, small, card, choices, table, fieldName, num, pct, money, roundMoney, zh } from './ui.js';
 import { arrowKeys, explain, folded, scrolling } from './charts.js';
 import { changeFrom } from './periods.js';
 import { riskText } from './risk.js';
@@ -100,7 +100,7 @@ function tileMap(map, regions, measure, available) {
     { class: `map ${measure}` },
     arrowKeys(h('div', { class: `tiles ${map.name}`, style: { '--columns': map.columns } }, map.tiles.map(draw))),
     values.length ? h('p', { class: 'scale small' }, text(least), h('i', {}), text(most)) : null,
-    others.length ? h('p', { class: 'small' }, t('regions.off.map')) : null,
+    others.length ? small(t('regions.off.map')) : null,
     others.length ? folded(others, 8, some => h('p', { class: 'tags off-map' }, some.map(other))) : null,
   );
 }

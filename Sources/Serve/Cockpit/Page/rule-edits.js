@@ -1,6 +1,6 @@
 // A manager's tools in the Rules view: Apply, labels, presets, removal, and the history with Undo.
 import { address, ask, href, keep, typed } from './api.js';
-import { h, t, card, clock, day, rungName, topTier, zh, DAY } from './ui.js';
+import { h, t, small, card, clock, day, rungName, topTier, zh, DAY } from './ui.js';
 import { inputField, openDialog, selectField } from './dialog.js';
 import { difference, differs, isOneOff, objectName } from './difference.js';
 import { apply, editButton, review } from './edits.js';
@@ -166,10 +166,10 @@ function historyEntry(entry, history) {
     'li',
     {},
     h('div', { class: 'rule-head' }, h('span', {}, `#${revision} · `, when), undo),
-    h('p', { class: 'small' }, h('bdi', {}, authorName(author)), comment && [t('colon'), comment]),
-    isOverride(entry) && h('p', { class: 'small' }, t('edit.retired')),
-    changes.some(each => each.state === 'overridden') && h('p', { class: 'small' }, t('edit.outdated')),
-    undoes && !changes.some(isOneOff) && h('p', { class: 'small' }, t('edit.undoes', { n: undoes })),
+    small(h('bdi', {}, authorName(author)), comment && [t('colon'), comment]),
+    isOverride(entry) && small(t('edit.retired')),
+    changes.some(each => each.state === 'overridden') && small(t('edit.outdated')),
+    undoes && !changes.some(isOneOff) && small(t('edit.undoes', { n: undoes })),
     changes.map(difference),
   );
 }

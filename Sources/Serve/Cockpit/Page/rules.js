@@ -3,6 +3,7 @@ import { names, address, ask, behind, href, isFiles, keep, loadSegments, typed, 
 import {
   h,
   t,
+  small,
   about,
   icon,
   card,
@@ -269,11 +270,11 @@ function effects(x) {
     { title: t('preview'), note: t('preview.note'), kind: 'draft' },
     p.fit?.private && !x.edits ? caution(t('preview.refit')) : null,
     p.incomplete_customers ? caution(t('incomplete.text', { n: p.incomplete_customers })) : null,
-    ladders.map(ladder => [sizes(ladder), h('p', { class: 'small' }, delays({ ...ladder, hold: 0 }) || '')]),
+    ladders.map(ladder => [sizes(ladder), small(delays({ ...ladder, hold: 0 }) || '')]),
     p.moves.length
       ? [h('h3', {}, t('preview.moves')), h('ul', { class: 'moves' }, p.moves.slice(0, 12).map(move))]
       : null,
-    p.prospects_moved ? h('p', { class: 'small' }, t('preview.prospects', { n: p.prospects_moved })) : null,
+    p.prospects_moved ? small(t('preview.prospects', { n: p.prospects_moved })) : null,
     p.tags?.length ? [h('h3', {}, t('tags')), h('ul', { class: 'moves' }, p.tags.map(tagChange))] : null,
     p.events && !isFiles() ? h('p', { class: 'warning' }, icon('alert'), t('preview.events', { n: p.events })) : null,
     h(
@@ -283,12 +284,12 @@ function effects(x) {
       copier(p.configuration, t('rules.copy'), x.edits ? 'button' : 'primary'),
       discard(),
     ),
-    !x.edits && h('p', { class: 'small' }, t('preview.how')),
+    !x.edits && small(t('preview.how')),
     h(
       'details',
       {},
       h('summary', {}, icon('right', 12), t('rules.configuration')),
-      h('p', { class: 'small' }, t('preview.replaces')),
+      small(t('preview.replaces')),
       h('pre', { tabindex: 0 }, p.configuration),
     ),
   );
@@ -435,7 +436,7 @@ export default {
     if (tags.length) add(tags, folded(t('tags'), tags, list(tags, tag => tagName(tag.tag)), 'tag-rules'));
     for (const l of more) {
       const own = rules.filter(r => r.ladder === l.name),
-        body = [h('p', { class: 'small' }, evaluation(l)), rungs(l), ruleButton(x.edits, { ladder: l.name })];
+        body = [small(evaluation(l)), rungs(l), ruleButton(x.edits, { ladder: l.name })];
       add(own, folded(ladderName(l.name), own, body));
     }
     const backtest = backtestParts(x.rules_version);

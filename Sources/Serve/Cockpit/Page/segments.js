@@ -1,6 +1,6 @@
 // Saved segments: choosing one as the filter, and saving, comparing and deleting it.
 import { session, segments, ask, change, chosenSegment, filter, href, isFiles, may, renew, unscoped } from './api.js';
-import { h, t, day, identifier, money, num, ordered, pct, rung, table } from './ui.js';
+import { h, t, small, day, identifier, money, num, ordered, pct, rung, table } from './ui.js';
 import { builder } from './builder.js';
 import { inputField, InvalidField, openDialog } from './dialog.js';
 import { editButton, loadEdits, mayManage, review } from './edits.js';
@@ -96,7 +96,7 @@ async function compare({ name, where }) {
 
 /** @type {(segment: Segment) => HTMLElement} */
 const description = ({ where, author, time }) =>
-  h('p', { class: 'small' }, inWords(where), ' · ', author, ' ', day(time));
+  small(inWords(where), ' · ', author, ' ', day(time));
 
 /** @type {(address: {view: string, q: Object<string, string>}) => ?HTMLElement} */
 export function segmentBar({ view, q }) {

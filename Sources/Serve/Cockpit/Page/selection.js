@@ -1,6 +1,6 @@
 // The filter by attribute and tag, which stands above every view that follows it.
 import { names, ask, href, change, scope, scopeKeys, unscoped, spellings, Refusal } from './api.js';
-import { h, t, icon, tagName, zh } from './ui.js';
+import { h, t, small, icon, tagName, zh } from './ui.js';
 import { groupingName, groupName } from './labels.js';
 import { grouped } from './regions.js';
 
@@ -138,7 +138,7 @@ export function scopeBar({ view, q }, report) {
     picker(Object.fromEntries(keys.map(key => [key, q[key]]))),
     keys.map(chip),
     keys.length > 1 ? h('a', { class: 'text', href: without(unscoped()) }, t('scope.clear')) : null,
-    report && h('p', { class: 'small' }, t('scope.count', { n: report.customers }), omitted),
+    report && small(t('scope.count', { n: report.customers }), omitted),
   );
 }
 

@@ -1,6 +1,6 @@
 // What stands in a view's place when there are no figures, or none yet.
 import { address, href, isDemo, isFiles, rfmd, service, session, unscoped } from './api.js';
-import { h, t, icon } from './ui.js';
+import { h, t, small, icon } from './ui.js';
 import { form } from './entry.js';
 
 const bone = (width, height) => h('i', { class: 'bone', style: { width, height: `${height}px` } });
@@ -52,7 +52,7 @@ export function refused(error, again) {
       t('entry.title'),
       t('entry.text'),
       commands('rfmd cockpit link'),
-      h('p', { class: 'small' }, t('entry.note')),
+      small(t('entry.note')),
     );
   if (error.status === 503)
     return notice(
@@ -65,7 +65,7 @@ export function refused(error, again) {
           ? t('recovering.of', { a: restored, n: all })
           : t('recovering.some', { n: restored }),
       h('progress', { max: all || null, value: all ? restored : null, 'aria-label': t('recovering.title') }),
-      h('p', { class: 'small' }, error.problem.detail ?? t('recovering.note')),
+      small(error.problem.detail ?? t('recovering.note')),
     );
   if (!error.isPassing)
     return notice(

@@ -185,7 +185,7 @@ export function portraitCondition(rule, from, to, tools) {
     const isMoney = /^(spend|average_order)\b/.test(subject) && !outermost(masked(subject)).includes('/'),
       isNumber = /^\d[\d.]*[a-z]*$/.test(right),
       x = isNumber ? tools.number(rightStart, isMoney ? names.currency : undefined) : other.words;
-    return rich(tools.isFilter ? `clause.${sign}` : `takes.${sign}`, { what, x });
+    return rich(tools.isFilter ? 'clause' : 'takes', { what, x: rich(`sign.${sign}`, { x }) });
   }
   if (type === 'date' && /^["']?\d{4}-\d\d?-\d\d?["']?$/.test(right))
     return [what, t('colon'), t(`date.${sign}`, { x: ruleDate(unquoted(right)) })];

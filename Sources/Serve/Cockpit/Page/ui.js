@@ -422,3 +422,4 @@ export const copier = (text, label, kind = 'quiet square') =>
     icon('copy', 14),
     kind === 'quiet square' ? null : label,
   );
+export const small = (...words) => h('p', { class: 'small' }, words);

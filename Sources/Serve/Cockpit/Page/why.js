@@ -169,7 +169,9 @@ function line(c, mustStop) {
       c.threshold === null
         ? t('needs.absent')
         : words
-          ? t(isDate ? `date.${sign}` : mustStop ? `applies.${sign}` : `needs.${sign}`, { x: name(c.threshold) })
+          ? isDate
+            ? t(`date.${sign}`, { x: name(c.threshold) })
+            : t(mustStop ? 'applies' : 'needs', { x: t(`sign.${sign}`, { x: name(c.threshold) }) })
           : t('compared', { x: name(c.threshold) }),
       origin ? t('aside', { x: [origin].flat(Infinity).join('') }) : '',
     ),

@@ -1,0 +1,35 @@
+"""Checks what Overview and Operations say about sources."""
+
+from see_risks import alter, expect_text
+from visit import Place, Visit
+
+LATEST = "2031-03-04T12:00:00.000Z"
+ALERT = {
+    "id": "orders_stopped", "severity": "high", "since": None, "value": 5, "usual": None, "unit": "count",
+    "view": "operations", "where": None, "moved": None, "input": "webhooks.woocommerce", "last_delivery": LATEST}
+INPUT = {
+    "topic": "webhooks.woocommerce", "last_order": LATEST, "last_click": None,
+    "refused": [{"reason": "forged", "count": 1_200}]}
+SOURCES = {"actions_waiting": True, "alerts": [ALERT], "inputs": [INPUT]}
+
+
+def own_source_that_has_stopped(place: Place) -> None:
+    """Overview names the source and leads to Operations, which says what waits and what to do."""
+    for language, width, title, waiting in (
+        ("en-US", 1280, "No orders from webhooks.woocommerce since", "Win-backs wait"),
+        ("zh-CN", 390, "webhooks.woocommerce的订单", "挽回消息暂缓发送"),
+    ):
+        with Visit(place, language, width=width) as visit:
+            alter(visit, "overview", lambda answer: answer["alerts"].insert(0, ALERT))
+            alter(visit, "operations", lambda answer: answer.update(sources=SOURCES))
+            visit.open("overview", ".alerts")
+            expect_text(visit, ".alerts li", title, "2031")
+            visit.picture(f"silence-overview-{language}")
+            visit.page.locator(".alerts a").first.click()
+            visit.page.wait_for_selector(".alerts .command")
+            expect_text(visit, "main h1", title)
+            expect_text(visit, "main", waiting, "rfmd resume --silence-is-real", "forged", "1,200")
+            visit.picture(f"silence-operations-{language}")
+            visit.fits()
+            visit.usable()
+            visit.quiet()
