@@ -97,11 +97,13 @@ import Testing
         let yaml = kafka + "identity: {}\ninputs:\n  - { topic: hooks, format: shopify }\n" + tracker
         _ = try folder.write(yaml, to: "shop.yaml")
         let warning = try rfmd("validate -c shop.yaml").errorText
-        let line = try #require(warning.split(separator: "\n").first { $0.hasPrefix("    events: ") }, "\(warning)")
+        try #require(warning.contains("counts twice") && warning.contains("set overlap: all"), "\(warning)")
+        let line = "    overlap: all\n"
         _ = try folder.write(yaml + line, to: "shop.yaml")
         let check = try rfmd("validate -c shop.yaml")
         #expect(check.status == 0 && !check.errorText.contains("counts twice"), "\(check.errorText)")
-        _ = try folder.write("identity: {}\ninputs:\n" + tracker + line, to: "shop.yaml")
+        _ = try folder.write(
+            "identity: {}\ninputs:\n" + tracker + line + "  - { topic: hooks, format: shopify }\n", to: "shop.yaml")
         _ = try folder.write(
             """
             {"type":"track","event":"Product Viewed","messageId":"1","anonymousId":"ck","timestamp":"\(time(0))"}

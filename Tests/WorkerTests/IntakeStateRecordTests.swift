@@ -11,6 +11,7 @@ import Testing
         .owner(source: "north", order: Array("1001".utf8), customer: Array("c1".utf8)),
         .owner(source: "a/b%2F", order: Array("1001/2".utf8), customer: Array("小满".utf8)),
         .owner(source: "", order: [0xFF, 0x2F], customer: nil),
+        .sale(key: .max, value: [0x61, 0xFE, 0xFF, 0xFF]), .sale(key: 7, value: nil),
     ]
 
     @Test(arguments: records) func stateRecordsSurviveARoundTrip(record: IntakeStateRecord) {

@@ -171,6 +171,12 @@ final class ReplayCommand {
                 "some attribute or dimension values were dropped because they have the wrong type or exceed a limit (docs/portraits.md)"
             )
         }
+        if let sales = replayer.owners.sales?.suspectedSales, let example = sales.first {
+            warn(
+                "possible_overlap", fields: "\"sales\":\(sales.count),",
+                "some sales, such as '\(example.orderID)', have the same buyer, amount and time as a sale in another input, and both were counted: if they are the same, set overlap: likely on the input of the payment provider or the tracker"
+            )
+        }
         if replayer.keyMismatches > 0 {
             warn(
                 "key_mismatch", fields: "\"records\":\(replayer.keyMismatches),",

@@ -17,6 +17,7 @@ extension Settings {
         policy.staff = identity.staff.map { TextPattern($0) }
         policy.ignored = identity.ignored.map { TextPattern($0) }
         policy.keepsRoomForAddresses = visitors != nil
+        policy.joinsPayers = inputs.contains(where: \.hasPayerIDs) && inputs.contains { $0.saleRole != .payments }
         return policy
     }
 

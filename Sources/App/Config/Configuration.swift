@@ -95,6 +95,7 @@ package struct Configuration: Sendable {
         }
         if let requests = Configuration.requestsSource(settings, money, zone, problems) { sources.append(requests) }
         sources = Configuration.connectShops(sources, settings, problems)
+        sources = Configuration.connectSales(sources, settings, problems)
         if isForKafka {
             let environment = EnvironmentCheck(problems: problems)
             environment.properties(settings.kafka)

@@ -265,6 +265,9 @@ final class MappingCompiler {
         }
         var result = event
         result.also = ids("also")
+        // Other inputs name an order without this input's prefix, which an event id does not get either.
+        result.orderNumbers = written("order_number").compactMap { source($0, .eventID) }
+        result.references = written("references").compactMap { source($0, .eventID) }
         // The first layer replaces the others. A format's translated flags describe only the format's own ids.
         let marks = layers.lazy.compactMap { $0[Written.identityPrefix + "anonymous"] }.first ?? []
         result.anonymous = marks.filter { usesFormatIDs || $0.isInConfiguration || $0.words.isEmpty }

@@ -14,6 +14,7 @@ package enum BuiltInFormats: EmbeddedFiles {
     package static let folder = "Formats"
     /// RudderStack uses the same event format as Segment.
     package static let aliases = ["rudderstack": "segment"]
+    package static let trackers = ["segment", "rudderstack", "sensors"]
 }
 
 /// The presets, which are predefined ladders (customer segmentations), warnings and tags.

@@ -120,7 +120,10 @@ final class KeptOrders {
 
     func kept(_ record: CopiedRecord) -> CopiedRecord? {
         switch record.intakeState {
-        case .alias(_, nil), .addresses(_, nil), .watch: return record
+        case .alias(_, nil), .addresses(_, nil), .sale(_, nil), .watch: return record
+        case .sale:
+            let order = record.intakeState?.saleOrderID ?? []
+            return keys.contains(order.withUnsafeBytes(HeldOrders.key)) ? record : nil
         case .owner(_, let order, _, _) where keys.contains(order.withUnsafeBytes(HeldOrders.key)): return record
         case .addresses(_, let entry?) where ids.contains(entry.id): return record
         case .alias(let digest, var alias?) where ids.contains(alias.id):

@@ -8,24 +8,10 @@ import Rules
 import Settings
 import TextIO
 
-extension BuiltInFormats {
-    static let trackers = ["segment", "rudderstack", "sensors"]
-}
-
-extension InputSettings {
-    /// Whether the input has a tracker's format, or the user's own mapping marks anonymous ids.
-    fileprivate var isTracker: Bool {
-        let name = intake?.formatName ?? format.rawValue
-        let ownMappings = [intake?.inlineMapping, BuiltInFormats.names.contains(name) ? nil : intake?.format]
-        return BuiltInFormats.trackers.contains(name) || fields["anonymous"] != nil
-            || ownMappings.contains { $0?.fields[MappingSettings.identityPrefix + "anonymous"] != nil }
-    }
-}
-
 extension Configuration {
     /// Each message has the location and the key that it is about.
     var advice: [Located<String>] {
-        visitorAdvice + consentAdvice + severalConsentsAdvice + doubleOrderAdvice
+        visitorAdvice + consentAdvice + severalConsentsAdvice + overlapAdvice
             + settings.destinations.compactMap(identifierAdvice)
     }
 

@@ -82,6 +82,8 @@ final class RecordInspector {
     /// unmapped ones.
     private(set) var missing: (fields: [Field], names: [String])?
     private(set) var patterns = ShopPatterns()
+    /// The number of payments that a shop's input may report too, and how many of them name an order.
+    private(set) var payments = (count: 0, withOrder: 0)
 
     init(_ configuration: Configuration, _ input: OfflineInput) {
         money = configuration.version.money
@@ -126,6 +128,9 @@ final class RecordInspector {
             let (findings, probes) = (mapper.mapper.explanations, mapper.mapper.probes)
             return mapper.mapper.events.map { event -> RecordReport in
                 let finding = findings[event.index]
+                if let sale = event.sale, sale.role == .payments, sale.status == .counts {
+                    payments = (payments.count + 1, payments.withOrder + (sale.numbers.isEmpty ? 0 : 1))
+                }
                 if event.kind == .erase || event.kind == .merge || event.isLinkOnly {
                     return identityReport(event, finding)
                 }
@@ -224,6 +229,7 @@ final class RecordInspector {
             case .excluded: "its entire amount is excluded"
             case .unusableProfile: "a customer record without a usable customer id or time"
             case .erased: "the customer has been erased"
+            case .leftToShop: "it counts only once the shop reports the sale"
             }
         return RecordReport(outcome: .skipped(explanation))
     }

@@ -229,6 +229,7 @@ struct ValidateCommand {
             printOut("\(padding)\(number)  \(TextTable.wrapped(ShellText.escaped(category), indent: 8))\n")
         }
         advise(inspector)
+        printOut(configuration.overlapAdvice(for: input.topic, payments: inspector.payments))
         printOut(inspector.patterns.advice)
         if eventCount == 0 { throw TextFailure(text: "none of these records can be used") }
     }

@@ -59,6 +59,10 @@ package final class Replayer {
         var version = configuration.version
         version.clockMode = .event
         applier = RecordApplier(engine: engine, version: version, controlTopic: configuration.outputs.events)
+        if configuration.sources.contains(where: { $0.sales?.hasOtherSources == true }) {
+            owners.sales?.indexesAmounts = true
+            owners.sales?.suspects = [:]
+        }
         for input in plan.inputs {
             guard let source = input.source else { continue }
             input.mapper = OfflineMapper(source, owners: owners, registry)

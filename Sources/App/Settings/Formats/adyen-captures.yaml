@@ -73,6 +73,8 @@ events:
 fields:
   event_id: /pspReference
   order_id: /originalReference
+  # The shop's own name for the payment, which is usually its order number.
+  order_number: /merchantReference
   # The shop's own gift cards count when they are bought, because a payment does not say what it was for.
   excluded:
     sum: ["/[paymentMethod=givex]/amount/value", "/[paymentMethod=svs]/amount/value", "/[paymentMethod=valuelink]/amount/value"]

@@ -45,6 +45,9 @@ events:
         phone: "/addresses/[default_billing=true]/telephone"
 fields:
   order_id: /entity_id
+  # Payment providers, trackers and exports may know the order by these names instead.
+  order_number: /increment_id
+  references: [/payment/last_trans_id, /payment/cc_trans_id]
   # Guests have no customer id. They are identified by their e-mail address.
   customer_id: [/customer_id, { at: /customer_email, case: lower }, { of: order }]
   also: { at: /customer_email, case: lower }

@@ -127,6 +127,8 @@ events:
 fields:
   # GraphQL uses ids such as gid://shopify/Order/5830114402561, and the field displayFinancialStatus.
   order_id: { at: /id, after: / }
+  # Trackers and exports may know the order by its name, such as #1001.
+  order_number: [/name, /order_number]
   # A guest has no account and is identified by e-mail address. A point-of-sale buyer may have neither.
   customer_id:
     - { at: /customer/id, after: / }

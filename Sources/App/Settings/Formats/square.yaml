@@ -5,6 +5,8 @@ events:
     fields:
       # A Square order may be paid in several parts. Each payment counts as an order.
       order_id: /data/object/payment/id
+      # WooCommerce's gateway writes the order's number here.
+      order_number: /data/object/payment/reference_id
       # Most point-of-sale buyers are anonymous.
       customer_id:
         - /data/object/payment/customer_id

@@ -51,6 +51,10 @@ events:
         phone: /data/object/phone
 fields:
   order_id: /data/object/id
+  # The shop's order. WooCommerce's gateway writes its number as order_id, WooPayments as order_number, and Magento's
+  # module as "Order #".
+  order_number: [/data/object/metadata/order_number, /data/object/metadata/order_id, "/data/object/metadata/Order #"]
+  references: [/data/object/payment_intent, /data/object/metadata/order_key]
   # A buyer who pays at a terminal may be anonymous.
   customer_id:
     - /data/object/customer/id

@@ -26,6 +26,9 @@ events:
         email: /email
 fields:
   order_id: /id
+  # Payment providers, trackers and exports may know the order by these names instead.
+  order_number: /number
+  references: [/transaction_id, /order_key, "/meta_data/[key=_stripe_intent_id]/value"]
   # Guests have the customer id 0. They are identified by their e-mail address. An order
   # that the shop enters manually may have neither.
   customer_id: [/customer_id, { at: /billing/email, case: lower }, { of: order }, { of: nobody }]

@@ -35,6 +35,7 @@ struct MappingReader {
             mapping.deletionMarks = recordPaths(node, section.fullKey("deleted"), section)
         }
         mapping.skipsFreeOrders = section.choice("free_orders", FreeOrders.self).map { $0 == .skip }
+        mapping.overlap = section.choice("overlap", MappingSettings.Overlap.self)
         if var kind = section.section("kind") {
             readKind(&kind, into: &mapping)
             kind.finish()
@@ -320,7 +321,7 @@ struct MappingReader {
                 for code in digits.namesWithValue { source.digits[code] = digits.integer(code, in: 0...4) }
                 digits.finish()
             }
-        case "event_id", "customer_id", "order_id", "also", "into":
+        case "event_id", "customer_id", "order_id", "also", "into", "order_number", "references":
             source.isLowercased = section.checked("case") { $0 == "lower" ? nil : "expected 'lower'" } != nil
             source.prefix = section.nonEmpty("prefix")
             source.after =

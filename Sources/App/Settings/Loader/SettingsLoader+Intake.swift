@@ -6,7 +6,7 @@ import Model
 extension SettingsLoader {
     /// The input keys that only the intake supports.
     private static let intakeOnlyKeys = [
-        "each", "events", "test", "backfill", "zone", "names", "shop", "prefix", "deleted", "free_orders",
+        "each", "events", "test", "backfill", "zone", "names", "shop", "prefix", "deleted", "free_orders", "overlap",
     ]
 
     /// Reads the intake settings of an input. Returns nil if the input does not need the intake, in which case it is a

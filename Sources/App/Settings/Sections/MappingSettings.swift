@@ -58,6 +58,12 @@ package struct MappingSettings: Sendable {
         }
     }
 
+    /// Which of an input's sales another input reports too.
+    package enum Overlap: String, CaseIterable, Sendable {
+        case proven, likely, all
+        case separate = "none"
+    }
+
     /// A value to compare against in a condition. A nil value matches a missing one.
     package typealias Value = Located<String?>
 
@@ -104,6 +110,7 @@ package struct MappingSettings: Sendable {
     package var deletionMarks: [Located<String>]?
     /// Whether purchases and orders with an amount of zero are left out (`free_orders: skip`).
     package var skipsFreeOrders: Bool?
+    package var overlap: Overlap?
     package var events: [Event] = []
     /// The paths of the value that identifies a record's kind. Together with `kinds`, this is the short form of
     /// `events`.
@@ -130,9 +137,9 @@ package struct MappingSettings: Sendable {
     /// the same name.
     package static let feedbackFields = ["campaign", "feedback", "arm"]
     package static let feedbackPrefix = "feedback."
-    /// The fields that say more about the customer id. Their keys start with `identityPrefix`, again to avoid clashes
-    /// with dimensions.
-    package static let identityFields = ["also", "into", "person", "anonymous"]
+    /// The fields that say more about the customer id or the order id. Their keys start with `identityPrefix`, again to
+    /// avoid clashes with dimensions.
+    package static let identityFields = ["also", "into", "person", "anonymous", "order_number", "references"]
     package static let identityPrefix = "identity."
     /// The field that points to a JSON object with one member per declared attribute.
     package static let anyAttributeField = "attributes_in"

@@ -5,7 +5,7 @@ import Model
 
 extension RecordDecoder {
     /// What the intake writes as the currency of a refund that is in minor units of its order's currency.
-    private static let minorUnitsOfOrder = "minor"
+    package static let minorUnitsOfOrder = "minor"
 
     /// The amount of the decoded event, as a native event must state it to mean the same.
     package var nativeAmount: (units: Int64, places: Int, currency: String?)? {

@@ -12,6 +12,8 @@ package struct AliasTable: Sendable {
         package var isExplicit: Bool
         /// True if an input's event asked for the merge, rather than `rfmd merge`. Release 0.3.0 did not record this.
         package var isFromInput = false
+        /// True if `into` is an id that a payment provider has made up.
+        package var isOfPayer = false
         /// The merge number while the merge is open, or nil once it is closed.
         package var openMerge: Int64?
 

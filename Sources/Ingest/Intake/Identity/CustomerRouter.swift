@@ -149,7 +149,7 @@ package final class CustomerRouter {
             if !drops(erased[guest], at: time) { emit(.event(event, survivor: guest)) }
         }
         noteSpelling(event.customer)
-        if event.isOrder && identity?.linksAccounts == false { noteAccount(of: event) }
+        if event.isOrder && identity?.linksAccounts == false && !event.isPayer { noteAccount(of: event) }
         if aliases.isEmpty && event.also.isEmpty && event.formerOwner == nil && !event.isLinkOnly && consents == nil {
             return emit(.event(event, survivor: nil))
         }
@@ -211,11 +211,11 @@ package final class CustomerRouter {
         _ id: [UInt8], to namedID: [UInt8], _ event: RecordMapper.Event, at time: Int64, now: Int64,
         _ emit: (Output) -> Void
     ) {
-        let survivor = aliases.survivor(of: namedID)
-        guard let identity, !isStaff(namedID), aliases.survivor(of: id) != survivor else { return }
+        let (id, survivor) = link(of: id, to: namedID, event)
+        guard let identity, !isStaff(namedID), !isStaff(survivor), aliases.survivor(of: id) != survivor else { return }
         guard aliases[id] == nil, !aliases.aliases(of: id).contains(where: { aliases[$0]?.isExplicit == true }),
             aliases.hasRoom(for: id, in: survivor, isExplicit: false, identity),
-            identity.linksAccounts || book[id]?.isAccount != true
+            identity.linksAccounts || book[id]?.isAccount != true || isPayer(id)
         else {
             counts.refusedLinks += 1
             return
@@ -271,6 +271,7 @@ package final class CustomerRouter {
         lastMerge = max(lastMerge + 1, now * 1_000)
         var alias = AliasTable.Alias(id: id, into: survivor, isExplicit: event.kind == .merge, openMerge: lastMerge)
         alias.isFromInput = alias.isExplicit && position?.topic != requestsTopic
+        alias.isOfPayer = event.isPayer && event.customer.elementsEqual(survivor)
         aliases.add(alias)
         changes.aliases.append((id, alias))
         var leave = ControlRecord(.leave, time: event.time)

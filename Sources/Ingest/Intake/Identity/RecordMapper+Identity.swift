@@ -11,7 +11,7 @@ extension RecordMapper {
         if rule.kind == .erase && !mapping.erases { throw Rejection(.erasureOff) }
         if rule.kind == .merge && mapping.identity == nil { return .skipRule }
         var named = try fields.identifier(rule, .customerID)
-        if named == nil, let order = try fields.identifier(rule, .orderID) {
+        if named == nil, let order = try orderID(rule) {
             named = owner(of: order, isProvisional: false) ?? owner(of: order, isProvisional: true)
             // The order's customer has been erased already, or was never known.
             if let named, fields.bytes(named).isPlaceholderCustomer { return .anonymousCustomer }

@@ -11,6 +11,8 @@ final class MappingRule: Sendable {
     let portrait: PortraitRule
     let feedback: [FeedbackField: [SourceMapping.Source]]
     let also: [SourceMapping.Source]
+    let orderNumbers: [SourceMapping.Source]
+    let references: [SourceMapping.Source]
     let into: [SourceMapping.Source]
     let person: [SourceMapping.Source]
     let anonymous: AnonymousRule?
@@ -25,6 +27,7 @@ final class MappingRule: Sendable {
         (also, into, person) = (event.also, event.into, event.person)
         (addsToOrder, when, excluded) = (event.addsToOrder, event.when, event.excluded)
         (portrait, feedback, isOptional) = (PortraitRule(event, schema), event.feedback, event.isOptional)
+        (orderNumbers, references) = (event.orderNumbers, event.references)
         anonymous = AnonymousRule(event)
         sources = Field.allCases.map { event.fields[$0] ?? [] }
     }
@@ -42,6 +45,7 @@ final class MappingRule: Sendable {
         guard kind == .order || kind == .purchase && !addsToOrder else { return nil }
         var event = SourceMapping.Event(kind: .order)
         for field in Field.allCases { event.fields[field] = sources(field) }
+        (event.orderNumbers, event.references) = (orderNumbers, references)
         event.fields[.status] = [.constant("gone")]
         event.fields[.occurredAt] = sources(.occurredAt) + [MappingRule.recordTime]
         // A purchase without an order id is identified by its event id.

@@ -34,9 +34,15 @@ extension RecordMapper {
         package var guests: [[UInt8]] = []
         /// The email addresses in the record, if a consent is declared. They share refusals, but are not linked.
         package var addresses: [[UInt8]] = []
-        /// True for a profile update if the configuration declares no attributes. The event then serves only to merge
-        /// the ids in `also` into the customer.
+        /// True for a profile update if the configuration declares no attributes, and for a sale that is left to the
+        /// shop. The event then serves only to merge the ids in `also` into the customer.
         package var isLinkOnly = false
+        /// True if a payment provider has made up the customer id, and other inputs may know the same person.
+        package var isPayer = false
+        /// True if such a payer's address has ordered as a guest.
+        package var hasGuestAddress = false
+        /// What the record says about a sale that another source or an import may have too.
+        package var sale: SaleReport?
         /// For a merge, the id that survives.
         package var into: [UInt8] = []
         /// True if an erase request applies to the whole person, even when the id that it names was merged into another

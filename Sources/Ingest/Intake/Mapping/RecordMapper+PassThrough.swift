@@ -21,6 +21,7 @@ extension RecordMapper {
         }
         let (kind, customer, time) = (direct.event.kind, direct.event.customer, direct.event.occurredAt)
         guard time <= latestEventTime, !fields.isIgnored(customer),
+            kind == .click || mapping.sales?.hasOtherSources != true,
             router?.onlyForwards(customer, mayBeOrder: kind != .click) == true,
             kind == .click || kind.concernsOrder && (try? keepOwner(direct, latestUpdateTime: latestUpdateTime)) == true
         else { return nil }

@@ -29,6 +29,8 @@ package final class RecordMapper {
         case unusableProfile
         /// The customer has been erased.
         case erased
+        /// The sale counts only once the shop reports it.
+        case leftToShop
     }
 
     package enum Outcome {
@@ -61,6 +63,9 @@ package final class RecordMapper {
         /// and merge requests, for unpaid orders, and if `identity` is configured and the order's owner overrides the
         /// customer in the record.
         var portraitRule: MappingRule?
+        /// The event's rule, and its id as a range in `json`. They are needed only if the event has a `sale`.
+        var rule: MappingRule?
+        var eventID = 0..<0
     }
 
     let mapping: SourceMapping
@@ -112,7 +117,8 @@ package final class RecordMapper {
         hasConsents = !mapping.schema.fields(of: .consent).isEmpty
         direct = DirectReader(mapping)
         tracksOwners = mapping.tracksOwners
-        pendingShop = mapping.shop + "/pending"
+        pendingShop = Self.pendingShop(of: mapping.shop)
+        if mapping.sales?.needsAmountIndex == true { owners.sales?.indexesAmounts = true }
     }
 
     package func read(_ record: SourceRecord) -> Outcome {
@@ -173,6 +179,7 @@ package final class RecordMapper {
             // The caller rejects a record that is dated too far in the future, and then does not remove the order from
             // its former owner. Such a record must therefore not change the stored owner.
             let isTooFarInFuture = pendingEvents.contains { $0.event.occurredAt > record.latestEventTime }
+            if !isTooFarInFuture { reason = joinSales() ?? reason }
             if !(mapping.movesOrders && isTooFarInFuture) { storeNewOwners() }
             if pendingEvents.isEmpty {
                 if let rejection = directRejection(of: items, skippedFor: reason ?? .noMatchingRule) { throw rejection }
@@ -295,18 +302,18 @@ package final class RecordMapper {
     /// imported order may count even though the mapper has seen no record for it.
     private func wasNeverPaid(_ rule: MappingRule) throws(Rejection) -> Bool {
         guard rule.kind == .order, (try? fields.status(rule)) == "pending" else { return false }
-        let order = try fields.identifier(rule, .orderID)
+        let order = try orderID(rule)
         return !mayHaveCounted(order)
     }
 
     private func write(_ rule: MappingRule, _ status: String?, _ index: Int, of count: Int) throws(Rejection)
         -> SkipReason?
     {
-        let order = rule.concernsOrder ? try fields.identifier(rule, .orderID) : nil
+        let order = rule.concernsOrder ? try orderID(rule) : nil
         if order == nil && (rule.kind == .refund || rule.kind == .order) { throw fields.missing(rule, .orderID) }
         if let order { _ = try lengthChecked(order, .orderID) }
         let latest = try latestOwner(rule, order, status)
-        let found: Range<Int>? = if let latest { latest.customer } else { try customer(rule, order) }
+        let found: Range<Int>? = if let latest { latest.customer } else { try customerOfSale(rule, order) }
         guard let customer = found else {
             if let order { addOwner(anonymousOwner(), of: order, rule, status) }
             return .anonymousCustomer
@@ -363,7 +370,9 @@ package final class RecordMapper {
         json.append(contentsOf: "{\"type\":\"")
         json.append(text: rule.kind.rawValue)
         json.append(contentsOf: "\",\"event_id\":")
+        let idStart = json.count
         try writeEventID(rule, order, statedUpdateTime, index, of: count)
+        let eventID = idStart..<json.count
         let isAnonymous = writeCustomer(customer, rule)
         if let order {
             json.append(contentsOf: ",\"order_id\":")
@@ -401,7 +410,11 @@ package final class RecordMapper {
             } else {
                 event.also = ids
             }
+            markPayer(in: &event, customer)
         }
+        event.sale = saleReport(
+            rule, order, customer, amounts, status: status, eventID: eventID, occurredAt: occurredAt,
+            updatedAt: updatedAt)
         if let order, let former = latest?.former {
             let removal = removal(
                 of: order, from: former, currency: amounts?.currency.code, occurredAt: occurredAt, updatedAt: updatedAt)
@@ -410,7 +423,7 @@ package final class RecordMapper {
         pendingEvents.append(
             PendingEvent(
                 event: event, customer: customer, json: start..<json.count, item: fields.item,
-                portraitRule: status == "pending" || isOverruled ? nil : rule))
+                portraitRule: status == "pending" || isOverruled ? nil : rule, rule: rule, eventID: eventID))
         if let order, !isErased { addOwner(customer, of: order, rule, status, updatedAt: updatedAt) }
         return nil
     }

@@ -164,6 +164,9 @@ package struct SourceMapping: Sendable {
         /// The sources of the customer's other ids, from the strongest id to the weakest. Every value of every source
         /// is used, not only the first.
         package var also: [Source] = []
+        /// The sources of the shop's numbers for the order, and of the ids that are unique to the sale. Every value is used.
+        package var orderNumbers: [Source] = []
+        package var references: [Source] = []
         /// The sources of the id that survives a merge.
         package var into: [Source] = []
         /// The sources of an erase request's `person` flag. If the flag is true, the whole person is erased even if the
@@ -207,6 +210,8 @@ package struct SourceMapping: Sendable {
     package var identity: IdentityPolicy?
     /// True if an order moves to another customer when its latest update names that customer.
     package var movesOrders = false
+    /// The input's part in sales that other inputs report too. It is nil if the input takes no part in them.
+    package var sales: SalePolicy?
     /// True if erase requests are accepted. Otherwise they are rejected.
     package var erases = false
     /// True if feedback is read only because a consent is declared.

@@ -21,6 +21,7 @@ struct UsedPaths {
             for field in Field.allCases { essential += rule.sources(field).flatMap(\.allPaths) }
             for source in rule.excluded + rule.into { essential += source.allPaths }
             for source in rule.also + rule.person + (rule.anonymous?.flags ?? []) { supplementary += source.allPaths }
+            for source in rule.orderNumbers + rule.references { supplementary += source.allPaths }
             for source in rule.feedback.values.joined() { supplementary += source.allPaths }
             supplementary += rule.portrait.paths
         }

@@ -74,6 +74,8 @@ package protocol OrderOwners: AnyObject {
     func updateTime(of order: UnsafeRawBufferPointer, source: String) -> Int64?
     /// Returns true if the id is or was the owner of an order.
     func hasOrdered(_ id: [UInt8]) -> Bool
+    /// The sales that several sources may report. If it is nil, every event stays as it is.
+    var sales: SaleLedger? { get }
 }
 
 extension OrderOwners {
@@ -85,4 +87,6 @@ extension OrderOwners {
     package func updateTime(of order: UnsafeRawBufferPointer, source: String) -> Int64? { nil }
 
     package func hasOrdered(_ id: [UInt8]) -> Bool { false }
+
+    package var sales: SaleLedger? { nil }
 }

@@ -24,6 +24,8 @@ package enum IntakeStateRecord: Equatable {
     /// The customer who placed an order. A nil customer is written as a tombstone. If `identity` is configured,
     /// `updatedAt` is the time of the order update that named the customer.
     case owner(source: String, order: [UInt8], customer: [UInt8]?, updatedAt: Int64? = nil)
+    /// A sale that several sources may report, as `Sale.encoded` writes it. It holds no customer id.
+    case sale(key: UInt64, value: [UInt8]?)
     /// A customer id that was merged into another. The key is the id's digest, because a tombstone keeps its key and
     /// must not reveal an erased id.
     case alias(key: Digest, AliasTable.Alias?)
@@ -52,6 +54,7 @@ package enum IntakeStateRecord: Equatable {
         case .positions(let source, _): Array("positions/\(source)".utf8)
         case .owner(let source, let order, _, _):
             IntakeStateRecord.appendOwnerKey(source, order, to: ByteBuffer()).array
+        case .sale(let key, _): Array("sale/\(key)".utf8)
         case .alias(let key, _): Array("alias/\(key)".utf8)
         case .addresses(let key, _): Array("addresses/\(key)".utf8)
         case .hasErased: Array("erased".utf8)
@@ -88,10 +91,12 @@ package enum IntakeStateRecord: Equatable {
         case .positions(_, let offsets): Array(offsets.map { String($0) }.joined(separator: " ").utf8)
         case .owner(_, _, let customer, nil): customer
         case .owner(_, _, let customer, let time?): customer.map { $0 + [Self.separator] + String(time).utf8 }
+        case .sale(_, let value): value
         case .alias(_, let alias):
             alias.map {
                 var words = [$0.isExplicit ? "merge" : "link"] + ($0.openMerge.map { [String($0)] } ?? [])
                 if $0.isFromInput { words.append("input") }
+                if $0.isOfPayer { words.append("payer") }
                 return Array(([$0.id, $0.into] + words.map { Array($0.utf8) }).joined(separator: [Self.separator]))
             }
         case .addresses(_, let entry):
@@ -113,6 +118,12 @@ package enum IntakeStateRecord: Equatable {
         }
     }
 
+    /// The id under which the record's sale counts, or nil for any other record.
+    package var saleOrderID: [UInt8]? {
+        guard case .sale(let key, let value?) = self else { return nil }
+        return Sale(key: key, encoded: value).map { Array($0.orderID.utf8) }
+    }
+
     /// Returns true for an order of an erased person, unless they placed it after they had returned.
     package func hasErasedOwner(_ erased: ErasedList, writtenAt: Int64) -> Bool {
         guard case .owner(_, _, let customer?, _) = self, let erasure = erased[customer] else { return false }
@@ -122,6 +133,11 @@ package enum IntakeStateRecord: Equatable {
     /// Decodes a record. Returns nil for anything else, such as another program's record or the placeholder that an
     /// aborted transaction writes.
     package init?(key: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer?) {
+        if key.starts(with: "sale/".utf8) {
+            guard let number = UInt64(String(decoding: key.dropFirst("sale/".count), as: UTF8.self)) else { return nil }
+            self = .sale(key: number, value: value.map { Array($0) })
+            return
+        }
         let parts = value?.split(separator: Self.separator).map { Array($0) } ?? []
         func number(at index: Int) -> Int64? {
             index < parts.count ? Int64(String(decoding: parts[index], as: UTF8.self)) : nil
@@ -137,6 +153,7 @@ package enum IntakeStateRecord: Equatable {
                     openMerge: number(at: 3).map { (0..<1 << 62).contains($0) ? $0 : 0 })
             }
             alias?.isFromInput = parts.last == Array("input".utf8)
+            alias?.isOfPayer = parts.last == Array("payer".utf8)
             self = .alias(key: digest, alias)
             return
         }
@@ -241,6 +258,8 @@ struct IntakeState {
                     } else if !erasedOwners.isEmpty {
                         erasedOwners[Array(key)] = nil
                     }
+                case .sale(let key, let value):
+                    state.owners.load(sale: value, as: key, at: record.timestamp ?? now, now: now)
                 case .alias(let key, let alias): state.aliases[key] = alias
                 case .addresses(let key, let entry): state.book[key] = entry
                 case .hasErased: state.hasErased = true

@@ -23,6 +23,13 @@ package enum IntakeStateSearch {
         }
     }
 
+    /// Returns the sales that several sources may report.
+    package static func sales(in topic: String, _ reader: any LogReader) throws(TransportFailure) -> SaleLedger {
+        let ledger = SaleLedger()
+        try forEachRecord(in: topic, reader) { if case .sale(let key, let value) = $0 { ledger.load(value, as: key) } }
+        return ledger
+    }
+
     /// Returns all current aliases, sorted bytewise by id. An alias is an id that was merged into another.
     package static func aliases(in topic: String, _ reader: any LogReader) throws(TransportFailure) -> [AliasTable
         .Alias]

@@ -27,12 +27,13 @@ package final class OrderOwnerIndex: OrderOwners {
     /// The new owners and tombstones that have not been written to the state topic yet.
     private var pendingRecords: [IntakeStateRecord] = []
     private let isStored: Bool
+    package let sales: SaleLedger?
 
     /// The owner of an anonymous order.
     package static let nobody = Array("-".utf8)
 
     /// If `isStored` is false, the index lives only in memory and queues no records for the state topic.
-    package init(isStored: Bool = true) { self.isStored = isStored }
+    package init(isStored: Bool = true) { (self.isStored, sales) = (isStored, SaleLedger(isStored: isStored)) }
 
     var count: Int { owners.count }
 
@@ -41,7 +42,13 @@ package final class OrderOwnerIndex: OrderOwners {
     func takePendingRecords(limit: Int = 150_000) -> [IntakeStateRecord] {
         let taken = pendingRecords.prefix(limit)
         pendingRecords.removeFirst(taken.count)
-        return taken.filter { !isOutdatedTombstone($0) }
+        let changedSales = sales?.takeChanges(limit: limit) ?? []
+        return taken.filter { !isOutdatedTombstone($0) } + changedSales.map { .sale(key: $0.key, value: $0.value) }
+    }
+
+    /// Loads a sale that was written at `at`. It expires like an owner.
+    func load(sale: [UInt8]?, as key: UInt64, at: Int64, now: Int64) {
+        sales?.load(sale, as: key, isExpired: at < now - OrderOwnerIndex.retentionMilliseconds)
     }
 
     /// Returns true for the tombstone of an order that has an owner again. Until the state topic is compacted, an

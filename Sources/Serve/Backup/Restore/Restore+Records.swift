@@ -119,8 +119,9 @@ extension Restore {
         let buffer = ByteBuffer()
         var coder = FieldCoder(output: buffer)
         try scanGap("intake", topics.intake) { record, _ in
-            guard case .owner(_, let order, _, _)? = record.intakeState else { return }
-            if orders.contains(Digest(of: order)) { _ = coder.coded(record) }
+            var order = record.intakeState?.saleOrderID
+            if case .owner(_, let id, _, _)? = record.intakeState { order = id }
+            if let order, orders.contains(Digest(of: order)) { _ = coder.coded(record) }
         }
         try ports.keep(buffer.array).withUnsafeBytes {
             coder = FieldCoder(input: ByteReader($0))

@@ -1,0 +1,76 @@
+// Decides which inputs are shops, payment providers and trackers, so that a sale that several of them report counts once.
+import Intake
+import Settings
+
+extension InputSettings {
+    package var formatName: String { intake?.formatName ?? format.rawValue }
+
+    /// The input's `overlap`, or nil if it is not set.
+    package var overlap: MappingSettings.Overlap? { intake?.inlineMapping.overlap ?? intake?.format?.overlap }
+
+    /// Whether the input has a tracker's format, or the user's own mapping marks anonymous ids.
+    package var isTracker: Bool {
+        let ownMappings = [intake?.inlineMapping, BuiltInFormats.names.contains(formatName) ? nil : intake?.format]
+        return BuiltInFormats.trackers.contains(formatName) || fields["anonymous"] != nil
+            || ownMappings.contains { $0?.fields[MappingSettings.identityPrefix + "anonymous"] != nil }
+    }
+
+    /// Whether the format is one for any kind of event, and nothing marks the input as a shop's.
+    package var isGeneral: Bool {
+        ["native", "cloudevents"].contains(formatName) && intake?.inlineMapping.shop == nil
+    }
+
+    /// Any other input that sets `overlap` says that it repeats a shop's orders, as a payment provider does.
+    package var saleRole: SaleRole {
+        if isTracker { return .tracker }
+        let isProvider = ["stripe", "square", "adyen", "adyen-captures"].contains(formatName)
+        return isProvider || overlap != nil && overlap != .separate ? .payments : .shop
+    }
+
+    /// Adyen is not listed, because the shop chooses the ids that Adyen reports.
+    var hasPayerIDs: Bool {
+        ["stripe", "square"].contains(formatName)
+            && intake?.inlineMapping.fields["customer_id"]?.contains(where: \.isInConfiguration) != true
+    }
+}
+
+extension Configuration {
+    /// Gives each source that supplies orders its `SalePolicy`.
+    static func connectSales(_ sources: [SourceMapping], _ settings: Settings, _ problems: Problems) -> [SourceMapping]
+    {
+        var members: [(index: Int, input: InputSettings, policy: SalePolicy)] = []
+        for (index, source) in sources.enumerated() {
+            guard let input = settings.inputs.first(where: { $0.topic.value == source.topic }),
+                input.overlap != .separate, source.events.contains(where: { $0.kind == .order || $0.kind == .purchase })
+            else { continue }
+            var policy = SalePolicy(role: input.saleRole)
+            policy.overlap = input.overlap.flatMap { SaleOverlap(rawValue: $0.rawValue) } ?? .proven
+            policy.prefix = (input.intake?.inlineMapping.prefix ?? input.intake?.format?.prefix)?.value ?? ""
+            policy.hasPayerIDs = input.hasPayerIDs
+            members.append((index, input, policy))
+        }
+        checkOverlap(settings.inputs, problems)
+        let shops = members.filter { $0.policy.role == .shop }
+        var sources = sources
+        for (index, _, policy) in members {
+            var policy = policy
+            policy.hasOtherSources = policy.overlap == .all || members.contains { $0.policy.role != policy.role }
+            policy.needsAmountIndex = members.contains { $0.policy.overlap != .proven }
+            policy.shops = shops.map { (sources[$0.index].shop, $0.policy.prefix) }
+            policy.isOnlyShop = Set(shops.filter { !$0.input.isGeneral }.map { sources[$0.index].shop }).count <= 1
+            sources[index].sales = policy
+        }
+        return sources
+    }
+
+    private static func checkOverlap(_ inputs: [InputSettings], _ problems: Problems) {
+        for (index, input) in inputs.enumerated() where input.overlap != nil && input.overlap != .separate {
+            func add(_ message: String) { problems.add(input.topic.location, "inputs[\(index)].overlap", message) }
+            if ["woocommerce", "shopify", "magento"].contains(input.formatName) {
+                add("a shop's own orders always count: set this on the input of the payment provider or the tracker")
+            } else if input.overlap == .all && !inputs.contains(where: { $0.saleRole < input.saleRole }) {
+                add("'all' leaves this input's sales to a shop, but no input is a shop's, so none of them would count")
+            }
+        }
+    }
+}

@@ -1,0 +1,227 @@
+// Tests that a sale counts once and its buyer is one customer, in whichever order its sources report it.
+import Config
+import Foundation
+import Intake
+import Offline
+import Settings
+import Testing
+import Worker
+
+@Suite struct SeveralSourcesTests {
+    private typealias S = SeveralSources
+
+    /// Expects the same customers from every order of arrival, and never more than `peak` orders on the way.
+    private func expect(
+        _ records: [S.Record], _ customers: [String], peak: Int? = nil, _ sources: S = S(), first: [S.Record] = [],
+        location: SourceLocation = #_sourceLocation, prepare: (Replayer) -> Void = { _ in }
+    ) throws {
+        let orders = S.permutations(records).map { first + $0 }
+        for (order, result) in zip(orders, try sources.replay(orders, prepare: prepare)) {
+            let isRight = result.customers == customers && result.rejected == 0 && result.peak <= peak ?? .max
+            try #require(
+                isRight, "\(result) from\n\(order.map(\.json).joined(separator: "\n"))", sourceLocation: location)
+        }
+    }
+
+    private func sources(_ more: String) -> S {
+        S(inputs: ["{ topic: shop, format: woocommerce }", "{ topic: stripe, format: stripe, \(more) }"])
+    }
+
+    @Test func threeSourcesReportOneSale() throws {
+        let unpaid = S.order(status: "pending", charge: "", updated: 0)
+        try expect([unpaid, S.order(), S.charge(), S.tracked(total: "42.95")], ["7 1 4295"], peak: 1)
+        try expect([S.order(), S.charge(), S.tracked(), S.charge()], ["7 1 4295"], peak: 1)
+        try expect([S.order(), S.charge(), S.tracked(order: "600195", user: "7")], ["7 1 4295"])
+        try expect([S.order(), S.tracked(order: "#2502", user: "auth0|ann")], ["7 1 4295"], peak: 1)
+    }
+
+    @Test func eitherRecordMayNameTheOther() throws {
+        try expect([S.order(), S.charge(number: nil, email: nil, cents: 2_000)], ["7 1 4295"], peak: 1)
+        try expect([S.order(charge: ""), S.charge(email: nil)], ["7 1 4295"], peak: 1)
+        try expect([S.order(), S.charge(number: nil), S.tracked()], ["7 1 4295"])
+        try expect([S.order(customer: 0), S.charge(customer: nil), S.tracked()], ["ann@example.org 1 4295"], peak: 1)
+        try expect([S.order(customer: 0), S.tracked(user: "7")], ["7 1 4295"], peak: 1)
+    }
+
+    @Test func otherPlatformsNameTheirOrdersToo() throws {
+        let magento = S.Record(
+            topic: "shop",
+            json:
+                #"{"entity_id":5,"increment_id":"000000031","state":"processing","customer_id":7,"grand_total":42.95,"order_currency_code":"EUR","payment":{"last_trans_id":"PSP1"},"created_at":"\#(S.time(0))","updated_at":"\#(S.time(9))"}"#
+        )
+        let adyen = S.Record(
+            topic: "pay",
+            json:
+                #"{"live":"true","notificationItems":[{"NotificationRequestItem":{"eventCode":"AUTHORISATION","success":"true","pspReference":"PSP1","merchantReference":"000000031","amount":{"value":4295,"currency":"EUR"},"eventDate":"\#(S.time(5))","additionalData":{"shopperEmail":"ann@example.org"}}}]}"#
+        )
+        try expect(
+            [magento, adyen], ["7 1 4295"], peak: 1,
+            S(inputs: ["{ topic: shop, format: magento }", "{ topic: pay, format: adyen }"]))
+        var charge = S.charge(number: "000000031")
+        charge.json.replace("order_id", with: "Order #")
+        try expect(
+            [magento, charge], ["7 1 4295"], peak: 1,
+            S(inputs: ["{ topic: shop, format: magento }", "{ topic: stripe, format: stripe }"]))
+        func square(_ id: String, _ reference: String) -> S.Record {
+            S.Record(
+                topic: "pay",
+                json:
+                    #"{"type":"payment.updated","data":{"object":{"payment":{"id":"\#(id)","reference_id":"\#(reference)","customer_id":"SQ1","buyer_email_address":"ann@example.org","status":"COMPLETED","total_money":{"amount":4295,"currency":"EUR"},"created_at":"\#(S.time(5))","updated_at":"\#(S.time(5))"}}}}"#
+            )
+        }
+        let withSquare = S(inputs: ["{ topic: shop, format: woocommerce }", "{ topic: pay, format: square }"])
+        try expect([S.order(charge: ""), square("p1", "2502")], ["7 1 4295"], peak: 1, withSquare)
+        try expect([S.order(charge: ""), square("p2", "")], ["7 2 8590"], withSquare)
+    }
+
+    @Test func aShopifyRefundIsALowerAmount() throws {
+        func order(_ total: String, updated: Int) -> S.Record {
+            S.Record(
+                topic: "shop",
+                json:
+                    ##"{"id":5830114402561,"name":"#2502","financial_status":"paid","customer":{"id":7},"current_total_price":"\##(total)","currency":"EUR","created_at":"\##(S.time(0))","updated_at":"\##(S.time(updated))"}"##
+            )
+        }
+        try expect(
+            [order("32.95", updated: 900), S.tracked(), S.tracked("Order Refunded", total: "10", at: 950)],
+            ["7 1 3295"],
+            peak: 1, S(inputs: ["{ topic: shop, format: shopify }", "{ topic: web, format: segment }"]),
+            first: [order("42.95", updated: 1)])
+    }
+
+    @Test func aRefundCountsOnceWhoeverReportsIt() throws {
+        let (byShop, byStripe) = (S.order(refunded: "10.00", updated: 900), S.charge(refunded: 1_000, at: 905))
+        let byTracker = S.tracked("Order Refunded", total: "10", at: 910)
+        try expect([S.order(), byShop, byStripe, byTracker], ["7 1 3295"], peak: 1)
+        try expect([S.charge(), byShop, S.tracked()], ["7 1 3295"], peak: 1)
+        try expect([S.order(), S.order(status: "completed", updated: 2_000), byStripe], ["7 1 3295"], peak: 1)
+        try expect([S.order(), S.tracked(), byTracker, byTracker], ["7 1 3295"], peak: 1)
+        try expect([S.order(), S.tracked(), S.tracked("Order Cancelled", total: "null", at: 910)], ["7 0 0"])
+    }
+
+    @Test func aLostDisputeOutlastsTheShopsUpdates() throws {
+        let (dispute, later) = (S.lostDispute(at: 5_000), S.order(status: "completed", updated: 9_000))
+        try expect([S.order(), dispute, later, dispute], ["7 0 0"], first: [S.charge()])
+        // The order shows whose the charge is, even if the charge is missing or anonymous.
+        try expect([dispute, later], ["7 0 0"], first: [S.order()])
+        try expect([dispute, later], ["7 0 0"], first: [S.charge(customer: nil, email: nil), S.order()])
+    }
+
+    @Test func aPaymentCountsWhileItsOrderIsMissing() throws {
+        let earlier = S.order(1, number: "1", total: "5.00", charge: "")
+        try expect([earlier, S.charge(), S.tracked(total: "42.95")], ["7 2 4795"], peak: 2)
+        try expect([S.order(status: "failed", charge: "", updated: 5), S.charge()], ["7 1 4295"])
+        try expect([S.order(status: "cancelled", updated: 500), S.charge()], ["7 0 0"])
+        try expect([S.charge()], ["cus_1 1 4295"], S(inputs: ["{ topic: stripe, format: stripe }"]))
+    }
+
+    @Test func aTrackerCannotPayAnOrder() throws {
+        try expect([S.tracked()], [], first: [S.order(status: "on-hold", charge: "")])
+    }
+
+    @Test func aSubscriberIsTheAccountWithTheirAddress() throws {
+        let renewal = S.charge("ch_2", number: nil, email: nil, cents: 900)
+        let order = S.order(charge: "")
+        for settings in ["identity: {}", "identity: { link_accounts: false }"] {
+            try expect([order, S.payer(), renewal], ["7 2 5195"], S(settings: settings))
+        }
+        try expect([S.payer(), renewal], ["cus_1 1 900"])
+        try expect([order, S.payer(), S.payer("cus_2"), renewal], ["7 2 5195"])
+        try expect([S.payer(), renewal], ["ann@example.org 2 5195"], first: [S.order(customer: 0, charge: "")])
+        let other = S.order(2, number: "2", customer: 8, total: "5.00", charge: "")
+        try expect([other, S.payer(), renewal], ["7 2 5195", "8 1 500"], first: [order])
+        try expect([other, renewal], ["7 2 5195", "8 1 500"], first: [S.payer(), order])
+    }
+
+    @Test func twoSubscribersOfAShopWithOnlyStripeStayApart() throws {
+        try expect(
+            [S.charge(), S.charge("ch_2", customer: "cus_2")], ["cus_1 1 4295", "cus_2 1 4295"],
+            S(inputs: ["{ topic: stripe, format: stripe }"]))
+    }
+
+    @Test func aNumberAloneProvesNothing() throws {
+        let stranger = S.charge("ch_9", customer: "cus_9", email: "bo@example.org")
+        try expect([S.order(), stranger], ["7 1 4295", "cus_9 1 4295"])
+        // This order's id is the other's number.
+        let older = S.order(2_502, number: "1800", customer: 8, email: "bo@example.org", charge: "")
+        try expect([older, S.order(), S.charge()], ["7 1 4295", "8 1 4295"], peak: 2)
+    }
+
+    @Test func twoShopsMayUseTheSameNumbers() throws {
+        let shops = ["de", "fr"].map { "{ topic: \($0), format: woocommerce, shop: \($0), prefix: \($0)- }" }
+        let records = [
+            S.order(charge: "", topic: "de"), S.charge(),
+            S.order(email: "bo@example.org", charge: "ch_2", topic: "fr"),
+            S.charge("ch_2", customer: "cus_2", email: "bo@example.org"),
+        ]
+        try expect(
+            records, ["de-7 1 4295", "fr-7 1 4295"], peak: 2, S(inputs: shops + ["{ topic: stripe, format: stripe }"]))
+    }
+
+    @Test func withoutIdentityTheSaleMovesToTheShopsCustomer() throws {
+        let plain = S(settings: "")
+        try expect([S.order()], ["7 1 4295", "cus_1 0 0"], plain, first: [S.charge()])
+        try expect([S.charge(), S.charge(refunded: 1_000, at: 905)], ["7 1 3295"], plain, first: [S.order()])
+    }
+
+    @Test func anOrderThatMovesJoinsNoAccounts() throws {
+        let moved = S.order(customer: 8, email: "bo@example.org", updated: 900)
+        try expect(
+            [moved, S.charge(refunded: 1_000, at: 950)], ["7 0 0", "8 1 3295"], first: [S.charge(), S.order()])
+    }
+
+    @Test func anErasedBuyersSaleStaysErased() throws {
+        let request = S.Record(topic: "web", json: #"{"type":"delete","userId":"7"}"#)
+        let late = S.charge(customer: "cus_2", email: nil, refunded: 1_000, at: 905)
+        try expect([late], [], S(settings: "identity: {}\nerasure: {}"), first: [S.order(), request])
+    }
+
+    @Test func theSettingDecidesWhatRecordsOnlySuggest() throws {
+        let records = [S.order(charge: ""), S.charge(number: nil), S.charge("ch_2", number: nil, cents: 900)]
+        try expect(records, ["7 3 9490"])
+        #expect(try S().replay(S.permutations(records)).allSatisfy { $0.suspected == ["ch_1"] })
+        try expect(records, ["7 2 5195"], peak: 2, sources("overlap: likely"))
+        try expect(records + [S.charge("ch_3", number: nil)], ["7 3 9490"], sources("overlap: likely"))
+        try expect(records, ["7 1 4295"], peak: 1, sources("overlap: all"))
+        try expect([S.order(), S.charge()], ["7 2 8590"], sources("overlap: none"))
+        #expect(throws: SettingsProblems.self) {
+            try S(inputs: ["{ topic: stripe, format: stripe, overlap: all }"]).configuration
+        }
+    }
+
+    /// The import is a native event here, and `register` stores what `rfmd import --send` would.
+    @Test(arguments: [false, true]) func anOrderKeepsTheNumberUnderWhichItWasImported(hasReport: Bool) throws {
+        let imported = S.Record(
+            topic: "history",
+            json:
+                #"{"type":"order","event_id":"e","order_id":"2502","customer_id":"7","amount":"42.95","status":"counts","occurred_at":"\#(S.time(0))","updated_at":"\#(S.time(30))"}"#
+        )
+        func register(_ replayer: Replayer) {
+            guard hasReport else { return }
+            var report = SaleReport(role: .shop, shop: "", id: "2502", occurredAt: Int64(S.start) * 1_000)
+            (report.numbers, report.currency, report.amount, report.isImported) = (["2502"], "EUR", 4_295, true)
+            replayer.owners.sales?.add(report) { _ in false }
+            Array("2502".utf8).withUnsafeBytes { order in
+                Array("7".utf8).withUnsafeBytes { replayer.owners.remember(owner: $0, of: order, source: "") }
+            }
+        }
+        let shop = S(inputs: ["{ topic: shop, format: woocommerce }", "{ topic: history }"])
+        let updates = [S.order(status: "completed", updated: 100), S.order(refunded: "10.00", updated: 900)]
+        try expect(updates, ["7 1 3295"], peak: 1, shop, first: [imported], prepare: register)
+        let sameID = S.order(2_502, number: "1800", total: "5.00", charge: "")
+        try expect([sameID], ["7 2 3795"], shop, first: [imported, updates[1]], prepare: register)
+    }
+
+    @Test func aSaleSurvivesItsStoredForm() throws {
+        var report = SaleReport(role: .payments, shop: "a/b", id: "de-ch_1", occurredAt: 5)
+        (report.ownID, report.numbers, report.references, report.returned) = ("ch_1", ["1", "小满"], ["pi_1"], 3)
+        let ledger = SaleLedger()
+        let sale = ledger.add(report) { _ in false }.sale
+        let restarted = SaleLedger()
+        for change in ledger.takeChanges() { restarted.load(change.value, as: change.key) }
+        #expect(sale.reports == [report] && restarted.sales(named: "小满") == [sale] && restarted.takeChanges().isEmpty)
+        for length in 0..<20 { #expect(Sale(key: 1, encoded: Array(sale.encoded.prefix(length))) == nil) }
+        restarted.load(sale.encoded, as: sale.key, isExpired: true)
+        #expect(restarted.sales(named: "pi_1").isEmpty && restarted.takeChanges().map(\.value) == [nil])
+    }
+}
