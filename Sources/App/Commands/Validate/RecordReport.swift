@@ -230,6 +230,7 @@ final class RecordInspector {
             case .unusableProfile: "a customer record without a usable customer id or time"
             case .erased: "the customer has been erased"
             case .leftToShop: "it counts only once the shop reports the sale"
+            case .notAClick: "its route is limited to clicks"
             }
         return RecordReport(outcome: .skipped(explanation))
     }

@@ -44,7 +44,7 @@ final class PortraitWriter {
     /// Appends the portrait data of the event that `fields` is reading. Each JSON member is preceded by a comma.
     func write(_ rule: MappingRule, to json: ByteBuffer) {
         var isFirst = true
-        for attribute in rule.portrait.attributes {
+        for attribute in rule.portrait.attributes where !fields.view.record.isLimitedToClicks {
             let start = json.count
             json.append(text: isFirst ? ",\"attributes\":{" : ",")
             appendKey(attribute.name, to: json)

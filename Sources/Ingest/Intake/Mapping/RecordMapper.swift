@@ -6,42 +6,6 @@ import Model
 
 /// Maps the records of one source to native events. Not thread-safe.
 package final class RecordMapper {
-    package enum SkipReason: Sendable {
-        /// The record has no value.
-        case tombstone
-        /// The record matches none of the mapping's rules.
-        case noMatchingRule
-        /// The record matches a `skip` rule.
-        case skipRule
-        /// The record is a test order.
-        case test
-        /// The order is a basket, or is not paid yet and lacks a required field.
-        case pending
-        /// The customer is anonymous.
-        case anonymousCustomer
-        /// The row is marked as deleted, and there is no order to remove.
-        case deleted
-        /// The amount is zero, and the mapping skips free orders.
-        case free
-        /// The mapping excludes the whole amount, as in an order of gift cards only.
-        case excluded
-        /// The record describes a customer, but lacks a usable id or time.
-        case unusableProfile
-        /// The customer has been erased.
-        case erased
-        /// The sale counts only once the shop reports it.
-        case leftToShop
-    }
-
-    package enum Outcome {
-        /// The results are in `events`.
-        case events
-        case skipped(SkipReason)
-        case rejected(Rejection)
-        /// The record cannot be read yet and must be retried later. The string gives the reason.
-        case waiting(String)
-    }
-
     /// The events of the most recently read record.
     package internal(set) var events: [Event] = []
     /// The refusals of consent that `events` does not carry. The caller must pass them on, whatever the outcome.
@@ -124,7 +88,7 @@ package final class RecordMapper {
     package func read(_ record: SourceRecord) -> Outcome {
         (refusals, matchedKind) = ([], nil)
         let outcome = readEvents(record)
-        if hasConsents { findRefusals() }
+        if hasConsents && !record.isLimitedToClicks { findRefusals() }
         return outcome
     }
 
@@ -272,6 +236,7 @@ package final class RecordMapper {
         guard let rule = matchingRule else { return .noMatchingRule }
         matchedKind = rule.kind
         if rule.kind == .skip { return .skipRule }
+        if rule.kind != .click && view.record.isLimitedToClicks { return .notAClick }
         if matches(anyOf: mapping.testConditions) { return .test }
         if rule.kind == .erase || rule.kind == .merge { return try readRequest(rule, index) }
         do throws(Rejection) { return try readEvent(rule, index, of: count) } catch {
@@ -403,7 +368,7 @@ package final class RecordMapper {
         let namedID = mapping.identity == nil ? nil : try? fields.identifier(rule, .customerID)
         let isOverruled = namedID.map { !fields.bytes($0).hasSameBytes(as: fields.bytes(customer)) } ?? false
         // An unpaid order links no ids, because its customer may still be corrected.
-        if namedID != nil && !isOverruled {
+        if namedID != nil && !isOverruled && !view.record.isLimitedToClicks {
             let ids = fields.customerIDs(rule.also, rule)
             if status == "pending" {
                 event.guests = ids.filter { $0.plainAddress != nil && owners.hasOrdered($0) }

@@ -47,10 +47,17 @@ package struct SourceRecord {
     package static let originalOffsetHeader = "rfmd-original-offset"
     /// The header of a replayed dead letter that holds its topic, partition and offset.
     package static let replayHeader = "rfmd-replayed-from"
-    /// The header of a record that a restore has copied, with its first timestamp.
+    /// The header of a record that a restore has copied or the receiver's spool has delayed, with its first timestamp.
     package static let copyHeader = "rfmd-original-timestamp"
     /// The header by which a restore recognises the events of `rfmd import --send`.
     package static let importHeader = "rfmd-import"
+
+    /// The header that the receiver gives each record of a route that is limited to clicks.
+    package static let limitHeader = "rfm-only"
+
+    /// True if anybody may have written the record. Only its clicks are read, and they link no ids and change no
+    /// attribute or consent.
+    var isLimitedToClicks: Bool { headers.contains { $0.name.elementsEqual(SourceRecord.limitHeader.utf8) } }
 
     /// The offset from which event ids are derived. A replayed dead letter uses the offset of its original record. The
     /// two records then get the same event ids, so the duplicate is recognised when `rfmd recount` reads both of them
