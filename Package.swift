@@ -99,7 +99,7 @@ let package = Package(
         library(
             "Serve/Delivery",
             [
-                "CCrypto", "CPostgres", "CSodium", "Model", "Rules", "Codec", "Intake", "Worker", "HTTPClient",
+                "CCrypto", "CPostgres", "CSodium", "CZlib", "Model", "Rules", "Codec", "Intake", "Worker", "HTTPClient",
                 "History", "Feed",
             ]),
 
@@ -167,6 +167,7 @@ let package = Package(
         debianLibrary("CYAML", pkgConfig: "yaml-0.1", package: "libyaml-dev"),
         debianLibrary("CXXHash", pkgConfig: "libxxhash", package: "libxxhash-dev"),
         debianLibrary("CLZ4", pkgConfig: "liblz4", package: "liblz4-dev"),
+        debianLibrary("CZlib", pkgConfig: "zlib", package: "zlib1g-dev"),
         debianLibrary("CZstd", pkgConfig: "libzstd", package: "libzstd-dev"),
         debianLibrary("CSystemd", pkgConfig: "libsystemd", package: "libsystemd-dev"),
         debianLibrary("CZip", pkgConfig: "libzip", package: "libzip-dev"),
@@ -252,7 +253,7 @@ let package = Package(
             [
                 "TextIO", "Config", "Offline", "Daemon", "Commands", "Analysis", "Cockpit", "Codec", "HTTPServer",
                 "KafkaTransport", "Model", "Options", "Rules", "Settings", "Telemetry", "Worker", "Delivery",
-                "History", "Intake", "TestSupport",
+                "History", "Intake", "LocalLog", "TestSupport",
             ]),
         tests(
             "DeliveryTests",

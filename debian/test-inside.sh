@@ -223,7 +223,7 @@ is "$(systemctl is-enabled rfmd-receive || true)" disabled
 (umask 077 && head -c 24 /dev/urandom | base64 > /etc/rfmd/credentials/hook)
 printf '[Service]\nLoadCredential=hook:/etc/rfmd/credentials/hook\n' > /etc/systemd/system/rfmd-receive.service.d/routes.conf
 sed -i 's/^inputs: .*/inputs: [{ topic: shop.events, intake: true }]/' /etc/rfmd/rfmd.yaml
-sed -i '/^instance: mine/i receive: { listen: "127.0.0.1:0", monitor: "127.0.0.1:0", routes: [{ path: /hook, topic: shop.events, kind: bearer, secrets: [{ credential: hook }] }] }' /etc/rfmd/rfmd.yaml
+sed -i '/^instance: mine/i receive: { listen: "127.0.0.1:0", monitor: "127.0.0.1:0", spool: { folder: /var/lib/rfmd-receive }, routes: [{ path: /hook, topic: shop.events, kind: bearer, secrets: [{ credential: hook }] }] }' /etc/rfmd/rfmd.yaml
 systemctl daemon-reload
 systemctl start rfmd-receive
 within logged rfmd-receive code=ready
@@ -233,6 +233,7 @@ is "$(post forged)" 401
 systemctl reload rfmd-receive
 is "$(post "$(cat /etc/rfmd/credentials/hook)")" 200
 is "$(stat -c %U "/proc/$(systemctl show --property=MainPID --value rfmd-receive)")" rfmd-receive
+is "$(stat -c %U /var/lib/rfmd-receive/log.db)" rfmd-receive
 ok
 
 now="remove stops the service, and leaves configuration and state"
@@ -253,4 +254,5 @@ not ls /etc/rfmd 2> /dev/null
 not ls /var/lib/rfmd 2> /dev/null
 not ls /var/lib/rfmd-cockpit 2> /dev/null
 not ls /var/lib/rfmd-deliver 2> /dev/null
+not ls /var/lib/rfmd-receive 2> /dev/null
 ok

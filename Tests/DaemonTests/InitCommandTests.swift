@@ -63,6 +63,12 @@ import TextIO
         #expect(draft.text.contains("secrets: [{ credential: shopify }]"))
     }
 
+    @Test func theServicesSpoolIsInTheUnitsStateDirectory() throws {
+        let draft = ConfigurationDraft(brokers: "b", topic: "t", zone: "UTC", chosenFormat: "woocommerce")
+        #expect(draft.text.contains(/spool: \{ folder: "?\/var\/lib\/rfmd-receive"? \}/))
+        #expect(try Repository.text("systemd/rfmd-receive.service").contains("\nStateDirectory=rfmd-receive\n"))
+    }
+
     @Test func statePathsSuitTheFolder() throws {
         #expect(StatePaths(folder: "/etc/rfmd", name: "rfmd.yaml") == nil)
         #expect(StatePaths(folder: "/etc/rfmd/eu", name: "rfmd.yaml") == nil)

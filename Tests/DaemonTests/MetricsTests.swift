@@ -2,8 +2,10 @@
 // match the exported metrics.
 import Codec
 import Foundation
+import LocalLog
 import Model
 import Rules
+import Synchronization
 import TestSupport
 import Testing
 
@@ -203,12 +205,25 @@ import Testing
         #expect(ScrapedMetrics(Self.text { $0.shards[1].tiers = nil }).all("tier_customers").isEmpty)
     }
 
+    /// The metrics of a receiver that has refused one webhook, and has another in its spool.
+    private func receiverText() throws -> String {
+        let (folder, status) = (try TemporaryFolder(), ReceiverStatus())
+        let (spool, lock) = try Spool.claim(folder: folder.url("spool").path, maxBytes: 1 << 20)
+        let (producer, partition) = (spool.makeProducer(), try spool.partition(for: "t", hasPublicKey: false))
+        var isAnswered = false
+        producer.send(CopiedRecord(value: [1]), to: partition) { _ in isAnswered = true }
+        while !isAnswered { producer.poll(timeout: 100, orReadable: -1) }
+        status.state.withLock { $0.spool = spool }
+        for outcome in ["stored", "forged"] { status.count(outcome, at: "/t", topic: "t") }
+        return withExtendedLifetime((folder, lock)) { status.metrics }
+    }
+
     /// Renaming a metric would otherwise silence its alert permanently.
     @Test func alertsAndDashboardUseExistingMetrics() throws {
         let orphan = OrphanedMessages(destination: "b", count: 1, actions: 1, expiry: 1...1)
         let destination = DestinationStatus(name: "a", kind: "webhook", state: "ok", counts: .init(), lag: 0, lostAt: 0)
         let sender = DeliveryEndpoints(statuses: [destination], hasStartingOffsets: true, orphans: [orphan])
-        let existing = names(Self.text() + Self.cockpitText + sender.metrics + ReceiverStatus().metrics)
+        let existing = names(Self.text() + Self.cockpitText + sender.metrics + (try receiverText()))
         var count = 0
         for file in ["rfmd.rules.yml", "rfmd.rules.test.yml", "rfmd.json"] {
             for match in try Repository.text("docs/alerts/\(file)").matches(of: #/\b(rfmd|process)_[a-z_]+/#) {
@@ -230,7 +245,7 @@ import Testing
 
     @Test func manualDocumentsEveryMetricAndAlert() throws {
         let page = try Repository.text("docs/metrics.md")
-        for name in names(Self.text()) where name.hasPrefix("rfmd_") {
+        for name in names(Self.text() + (try receiverText())) where name.hasPrefix("rfmd_") {
             let family = name.replacing(#/_(bucket|sum|count)$/#, with: "")
             #expect(page.contains("`\(family)`") || page.contains("`\(family){"), "docs/metrics.md: \(family)")
         }

@@ -1,13 +1,13 @@
-// Runs the scenarios of Tests/Receive/service.py, which send webhooks to the real `rfmd receive`.
+// Runs the scenarios in Tests/Receive, which send webhooks to the real `rfmd receive`.
 import Foundation
 import TestSupport
 import Testing
 
 @Suite struct ReceiverProcessTests {
-    private func run(_ scenario: String) throws {
-        let script = Repository.root.appending(path: "Tests/Receive/service.py").path
+    private func run(_ scenario: String, in file: String = "service", python: String = "python3") throws {
+        let script = Repository.root.appending(path: "Tests/Receive/\(file).py").path
         let run = try Command.run(
-            "env", ["RFMD_BINARY=\(try Repository.binary())", "python3", script, "Receiver.test_\(scenario)"])
+            "env", ["RFMD_BINARY=\(try Repository.binary())", python, "-B", script, "-k", "test_\(scenario)"])
         #expect(run.status == 0, "\(run.errorText)")
     }
 
@@ -16,4 +16,17 @@ import Testing
     @Test func noWebhookIsAcknowledgedUnlessKafkaHasIt() throws { try run("kafka_faults") }
     @Test func stoppingReceiverAnswersWaitingRequests() throws { try run("stop") }
     @Test func receiverReloadsAllOfItsRoutesOrNone() throws { try run("reload") }
+
+    /// These scenarios need the libraries that `make packages-test` installs.
+    private static let python = Repository.root.appending(path: ".build/receivers/bin/python").path
+
+    @Test(arguments: ["libraries", "gzip", "public_key"])
+    func trackersSendStraightToTheReceiver(scenario: String) throws {
+        try run(scenario, in: "trackers", python: Self.python)
+    }
+
+    @Test(arguments: ["outage_and_kill", "rejected_record", "full_spool", "foreign_folder"])
+    func theSpoolKeepsWebhooksUntilKafkaHasThem(scenario: String) throws {
+        try run(scenario, in: "spool", python: Self.python)
+    }
 }

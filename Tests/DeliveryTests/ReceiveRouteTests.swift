@@ -92,6 +92,44 @@ import Testing
         #expect(post(route, whole, body: batch) == [Self.body, #"{"id":2}"#])
     }
 
+    @Test func shopifysNewerHeadersAreReadLikeTheOlderOnes() throws {
+        let route = try route(.shopify, input: "format: shopify")
+        var sent = ["shopify-topic": "orders/create", "shopify-shop-domain": "a.myshopify.com"]
+        sent["shopify-hmac-sha256"] = Self.signed[.shopify]?["x-shopify-hmac-sha256"]
+        #expect(
+            post(route, sent, isSigned: false) == [
+                Self.body, "X-Shopify-Topic=orders/create", "X-Shopify-Shop-Domain=a.myshopify.com",
+            ])
+        #expect(post(route, sent, body: Self.body + " ", isSigned: false) == ["forged"])
+    }
+
+    @Test(arguments: [ReceiveRoute.Kind.segment, .rudderstack, .bearer])
+    func aWriteKeyAdmitsABatchAndIsNotStored(kind: ReceiveRoute.Kind) throws {
+        let route = try route(kind, secrets: "0123456789/abcdef")
+        func send(_ body: String, basic: String? = nil) -> [String] {
+            post(route, basic.map { ["authorization": "Basic \($0)"] } ?? [:], body: body, isSigned: false)
+        }
+        let (basic, key) = ("MDEyMzQ1Njc4OS9hYmNkZWY6", #""writeKey" : "0123456789\/abcdef""#)
+        #expect(send(#"{"batch":[{"a":1},{}]}"#, basic: basic) == [#"{"a":1}"#, "{}"])
+        #expect(send(#"{"batch":[{\#(key)}],\#(key)}"#) == [#"{"writeKey" : ""}"#])
+        #expect(send(#"{"batch":[{"a":NaN}],\#(key)}"#) == [#"{"batch":[{"a":NaN}],"writeKey" : ""}"#])
+        #expect(send(#"{"batch":[]}"#, basic: basic) == ["ping"])
+        for wrong in ["Og==", "MDEyMzQ1Njc4OS9hYmNkZTo="] { #expect(send("{}", basic: wrong) == ["forged"]) }
+        for wrong in [#"{"writeKey":""}"#, #"{"writeKey":"0\"#, #"{\#(key),"writeKey":"a"}"#] {
+            #expect(send(wrong) == ["forged"])
+        }
+        let calls = Array(repeating: "{}", count: 10_001).joined(separator: ",")
+        #expect(send(#"{"batch":[\#(calls)]}"#, basic: basic) == ["too_large"])
+    }
+
+    @Test func onlyATrackersRouteTakesWriteKeys() throws {
+        let body = #"{"writeKey":"\#(Self.secret)"}"#
+        #expect(post(try route(.stripe), body: body, isSigned: false) == ["unsigned"])
+        #expect(try !route(.stripe).takesBatches(at: "/a/v1/batch"))
+        let paths = ["/a/v1/batch", "/a/v1/import", "/v1/batch", "/ab/v1/batch"]
+        #expect(try paths.map(route(.segment).takesBatches) == [true, true, false, false])
+    }
+
     @Test func anArrayIsSplitUnlessTheMappingReadsIt() throws {
         let splitting = try route(.bearer)
         let item = #"{"a": ["}\"\u00e9", 1.10]}"#
@@ -122,6 +160,8 @@ import Testing
         ("kind: shopify", "kind: segment", "an input of its own"),
         ("format: shopify", "format: native", "intake: true"),
         ("format: shopify", "fields: { customer_id: key }", "no key of their own"),
+        ("hunter2", "hunter2, only: click", "did you mean 'clicks'"),
+        ("hunter2", "hunter2, only: clicks }, { path: /b, topic: t, kind: shopify, secrets: hunter2", "/b must have"),
         ("hunter2", "hunter2 }, { path: /a, topic: t, kind: shopify, secrets: hunter2", "already a route"),
     ])
     func aMistakeIsExplainedWithoutTheSecret(right: String, wrong: String, message: String) throws {

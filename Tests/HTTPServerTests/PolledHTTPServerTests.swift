@@ -46,7 +46,7 @@ import Testing
     @Test(arguments: [(150_000, "HTTP/1.1 429"), (Int.max, "HTTP/1.1 200")])
     func theLargestBodyMakesRoom(limit: Int, statusOfLargest: String) throws {
         let server = try PolledHTTPServer(
-            at: #require(ListenAddress("127.0.0.1:0")), maxBufferedBytes: limit, onLimit: { _ in },
+            at: #require(ListenAddress("127.0.0.1:0")), maxBufferedBytes: limit, onLimit: { _, _ in },
             handler: { _, exchange in exchange.respond(HTTPResponse(200, "")) })
         let (first, second) = (try Upload(to: server), try Upload(to: server))
         first.write(kilobytes: 99, to: server)

@@ -191,6 +191,20 @@ tests:
           - { labels: '{alertname="RfmdReceiverFailing"}', value: 3 }
           - { labels: '{alertname="RfmdWebhooksRefused"}', value: 1 }
 
+  # Spools whose oldest record is 30 and 5 minutes old, one with a record that was set aside, and one without.
+  - interval: 1m
+    input_series:
+      - { series: 'rfmd_receive_spool_oldest_timestamp_seconds{topic="stuck"}', values: '0x30' }
+      - { series: 'rfmd_receive_spool_oldest_timestamp_seconds{topic="recent"}', values: '1500x30' }
+      - { series: 'rfmd_receive_spool_rejected_records{topic="large"}', values: '1x30' }
+      - { series: 'rfmd_receive_spool_rejected_records{topic="recent"}', values: '0x30' }
+    promql_expr_test:
+      - expr: 'count by (topic) (ALERTS{alertname="RfmdSpoolWaiting", alertstate="firing"})'
+        eval_time: 30m
+        exp_samples:
+          - { labels: '{topic="stuck"}', value: 1 }
+          - { labels: '{topic="large"}', value: 1 }
+
   # Rejected erasures and merges, on direct inputs and in the intake, and a merge that does not end.
   - interval: 1m
     input_series:

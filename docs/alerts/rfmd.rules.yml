@@ -266,8 +266,15 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: webhooks cannot be stored
-          description: "{{ $labels.instance }} cannot write to Kafka, or does not respond."
+          description: "{{ $labels.instance }} cannot write to Kafka or its spool, or does not respond."
           runbook_url: "file:///usr/share/doc/rfmd/tasks/monitor.md#RfmdReceiverFailing"
+      - alert: RfmdSpoolWaiting
+        expr: time() - rfmd_receive_spool_oldest_timestamp_seconds > 600 or rfmd_receive_spool_rejected_records > 0
+        labels: { severity: warning }
+        annotations:
+          summary: webhooks do not reach Kafka
+          description: "Records for {{ $labels.topic }} wait on the disk of {{ $labels.instance }}."
+          runbook_url: "file:///usr/share/doc/rfmd/tasks/monitor.md#RfmdSpoolWaiting"
       - alert: RfmdWebhooksRefused
         expr: >-
           sum by (route) (increase(rfmd_receive_requests_total{outcome!~"stored|ping|wrong_method"}[1h]))

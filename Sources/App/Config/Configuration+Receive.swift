@@ -36,13 +36,26 @@ extension Configuration {
         }
         var problems: [DestinationProblem] = []
         let secrets = written.secrets.compactMap { readSecret($0, &problems, check: kind.problem) }
+        if written.only != nil, let other = unlimitedRoute(withOneOf: secrets) {
+            let message = "this route's key is public, so \(other.path.value) must have another secret"
+            problems.append((problem(written.path.location, written.path.key, message), false))
+        }
         do throws(TextFailure) {
-            let source = try source(of: written)
-            return (ReceiveRoute(path: written.path.value, kind: kind, secrets: secrets, source: source), problems)
+            let route = ReceiveRoute(
+                path: written.path.value, kind: kind, secrets: secrets, source: try source(of: written),
+                isLimitedToClicks: written.only == .clicks)
+            return (route, problems)
         } catch {
             let problem = problem(written.topic.location, written.topic.key, error.text)
             // A route without a readable secret may not be in use.
             return (nil, problems + [(problem, isUnavailable: secrets.isEmpty)])
+        }
+    }
+
+    private func unlimitedRoute(withOneOf secrets: [Secret]) -> ReceiveSettings.Route? {
+        let texts = secrets.map { $0.revealed() }
+        return settings.receive.routes.first { route in
+            route.only == nil && route.secrets.contains { (try? $0.read()).map(texts.contains) == true }
         }
     }
 

@@ -19,6 +19,8 @@ package final class PolledHTTPServer {
         fileprivate var phase: Phase
         /// When the current wait began, in monotonic milliseconds.
         fileprivate var since: Int64
+        /// Empty until the headers have arrived.
+        fileprivate var path = ""
         fileprivate var body: [UInt8] = []
         fileprivate var response: HTTPResponse?
         fileprivate var wasDeferred = false
@@ -44,7 +46,7 @@ package final class PolledHTTPServer {
     private static let clientMilliseconds: (normal: Int64, crowded: Int64) = (5_000, 1_000)
 
     private let handler: (HTTPRequest, Exchange) -> Void
-    private let onLimit: (Limit) -> Void
+    private let onLimit: (Limit, _ path: String) -> Void
     private let maxBufferedBytes: Int
     private var daemon: OpaquePointer?
     private var exchanges: [OpaquePointer: Exchange] = [:]
@@ -53,7 +55,7 @@ package final class PolledHTTPServer {
 
     /// `maxBufferedBytes` limits the bodies of all unfinished requests together.
     package init(
-        at listen: ListenAddress, maxBufferedBytes: Int = .max, onLimit: @escaping (Limit) -> Void,
+        at listen: ListenAddress, maxBufferedBytes: Int = .max, onLimit: @escaping (Limit, _ path: String) -> Void,
         handler: @escaping (HTTPRequest, Exchange) -> Void
     ) throws(HTTPFailure) {
         (self.handler, self.onLimit, self.maxBufferedBytes) = (handler, onLimit, maxBufferedBytes)
@@ -94,7 +96,7 @@ package final class PolledHTTPServer {
             if exchange.phase == .suspended && now - exchange.since >= Self.responseMilliseconds {
                 exchange.since = now
                 exchange.respond(HTTPResponse(Limit.responseTime.rawValue, "unavailable\n"))
-                onLimit(.responseTime)
+                onLimit(.responseTime, exchange.path)
             } else if now - exchange.since >= allowed {
                 close(exchange, for: [.headers, .body].contains(exchange.phase) ? .requestTime : nil)
             }
@@ -113,7 +115,7 @@ package final class PolledHTTPServer {
     @discardableResult private func close(_ exchange: Exchange, for limit: Limit?) -> MHD_Result {
         let socket = rfmd_http_socket(exchange.connection)
         if let limit {
-            onLimit(limit)
+            onLimit(limit, exchange.path)
             let text = "HTTP/1.1 \(limit.rawValue) Refused\r\nConnection: close\r\nContent-Length: 0\r\n\r\n"
             send(socket, text, text.utf8.count, Int32(MSG_NOSIGNAL))
         }
@@ -134,7 +136,7 @@ package final class PolledHTTPServer {
         }
         switch exchange.phase {
         case .keptAlive, .headers:
-            (exchange.phase, exchange.since) = (.body, server.now)
+            (exchange.phase, exchange.since, exchange.path) = (.body, server.now, String(cString: url))
             let length = MHD_lookup_connection_value(connection, .HEADER_KIND, "content-length").map {
                 strtoul($0, nil, 10)
             }
@@ -149,8 +151,7 @@ package final class PolledHTTPServer {
             // A small body is no threat, even on every connection.
             if exchange.body.count > 16 << 10 { server.limitBufferedBodies() }
         case .body:
-            let request = HTTPRequest(
-                connection, String(cString: method), path: String(cString: url), body: exchange.body)
+            let request = HTTPRequest(connection, String(cString: method), path: exchange.path, body: exchange.body)
             (exchange.since, exchange.body) = (server.now, [])
             server.handler(request, exchange)
             if exchange.response != nil { break }

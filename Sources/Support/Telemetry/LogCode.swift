@@ -151,6 +151,8 @@ package enum LogCode: String, Sendable, CaseIterable {
 
     case webhookRefused = "webhook_refused"
     case receiverUnavailable = "receiver_unavailable"
+    case spoolWaiting = "spool_waiting"
+    case webhookSetAside = "webhook_set_aside"
 
     // MARK: The sender (`rfmd deliver`)
 

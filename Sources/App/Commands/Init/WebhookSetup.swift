@@ -8,6 +8,7 @@ struct WebhookSetup {
     private let topic: String
     /// The file that will hold the secret. It is nil for the systemd service, which gets a credential.
     private let secretFile: String?
+    private let spoolFolder: String
     /// The webhooks that the format reads.
     private let webhooks: [String]
     private let secret: String
@@ -17,6 +18,7 @@ struct WebhookSetup {
         name = format
         self.topic = topic
         secretFile = state.map { "\($0.stem)-\(format).secret" }
+        spoolFolder = state.map { "\($0.stem)-spool" } ?? "/var/lib/rfmd-receive"
         let random = "the output of 'openssl rand -hex 32'"
         switch ReceiveRoute.Kind(rawValue: format) {
         case .shopify?:
@@ -50,7 +52,9 @@ struct WebhookSetup {
         let source = secretFile.map { "file: \(YAMLText.quoted($0))" } ?? "credential: \(name)"
         return [
             "", "# 'rfmd receive' writes webhooks to the topic (docs/receive.md). Remove this if something else does.",
-            "receive:", "  routes:", "    - path: /\(name)", "      topic: \(YAMLText.quoted(topic))",
+            "receive:", "  # Webhooks wait here while Kafka is away.",
+            "  spool: { folder: \(YAMLText.quoted(spoolFolder)) }",
+            "  routes:", "    - path: /\(name)", "      topic: \(YAMLText.quoted(topic))",
             "      kind: \(name)", "      secrets: [{ \(source) }]",
         ]
     }

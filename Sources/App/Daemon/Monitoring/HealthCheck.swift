@@ -8,13 +8,14 @@ package struct HealthCheck: Sendable {
 
     init(_ name: String, _ problem: String?) { (self.name, self.problem) = (name, problem) }
 
-    static func response(_ checks: [HealthCheck], _ request: HTTPRequest) -> HTTPResponse {
+    /// `notes` are lines about what needs attention although it fails no check.
+    static func response(_ checks: [HealthCheck], _ request: HTTPRequest, notes: String = "") -> HTTPResponse {
         let failed = checks.contains { $0.problem != nil }
-        if !failed && request.parameters["verbose"] == nil { return HTTPResponse(200, "ok\n") }
+        if !failed && request.parameters["verbose"] == nil { return HTTPResponse(200, "ok\n" + notes) }
         let lines = checks.map { check in
             check.problem.map { "[-]\(check.name) failed: \($0)\n" } ?? "[+]\(check.name) ok\n"
         }
-        return HTTPResponse(failed ? 503 : 200, lines.joined() + (failed ? "check failed\n" : "check passed\n"))
+        return HTTPResponse(failed ? 503 : 200, lines.joined() + notes + (failed ? "check failed\n" : "check passed\n"))
     }
 
     /// Parses a query parameter as a threshold. Returns `.max` if the parameter is absent, and nil if it is negative or

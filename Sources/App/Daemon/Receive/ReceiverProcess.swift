@@ -2,6 +2,7 @@
 // delivery reports and the signals. Nothing that a client sent is ever logged.
 import Config
 import Delivery
+import Disk
 import Feed
 import Glibc
 import HTTPServer
@@ -21,6 +22,8 @@ package final class ReceiverProcess {
     private var routes: [ReceiveRoute] = [] { didSet { status.use(routes) } }
     private var startupKeys: [String: [String]] = [:]
     private var producer: (any ConfirmingSink)?
+    /// If there is a spool, the producer writes to it, and `SpoolForwarder` writes to Kafka.
+    private var spool: Spool?
     private var isStopping = false
     /// Limits the memory that strangers can fill with the bodies of unfinished requests.
     var maxBufferedBytes = Int.max
@@ -59,6 +62,7 @@ package final class ReceiverProcess {
             "kafka": [kafka.bootstrap] + kafka.properties.map { "\($0.name)=\($0.value.value)" }.sorted(),
             "data": [configuration.settings.data?.value ?? ""], "receive.listen": [receive.listen.value],
             "receive.monitor": [receive.monitor.value],
+            "receive.spool": receive.spool.map { [$0.folder, "\($0.bytes)"] } ?? [],
         ]
         if let key = startupKeys.filter({ keys[$0.key] != $0.value }).keys.min() {
             throw TextFailure(text: "changing \(key) requires restarting the receiver")
@@ -72,7 +76,9 @@ package final class ReceiverProcess {
         if let problem = ProcessSetup.checkResourceLimits() { throw TextFailure(text: problem) }
         ProcessMetrics.recordStart()
         let settings = configuration.settings.receive
-        status.state.withLock { $0.isEmbedded = configuration.settings.data != nil }
+        let isEmbedded = configuration.settings.data != nil
+        let spoolLock = try isEmbedded ? nil : settings.spool.map(claimSpool)
+        status.state.withLock { [spool] in ($0.isEmbedded, $0.spool) = (isEmbedded, spool) }
         let monitor = try listen(settings.monitor) { [status] in try HTTPServer(at: $0) { status.respond($0) } }
         let server = try listen(settings.listen) {
             try PolledHTTPServer(at: $0, maxBufferedBytes: maxBufferedBytes, onLimit: record, handler: handle)
@@ -83,7 +89,9 @@ package final class ReceiverProcess {
             instance: "\(configuration.instance)-receive", onLog: FollowerLog(logger: logger).librdkafkaHandler)
         let watcher = watchTopics(client, readyFields: fields)
         defer { watcher.requestStop() }
-        // Start-up does not wait for Kafka, because a 503 is the right response without it.
+        let forwarder = spool.map { forward($0, to: client) }
+        defer { withExtendedLifetime(spoolLock) { forwarder?.stop() } }
+        // Start-up does not wait for Kafka. Without it, a webhook goes to the spool or gets 503.
         notifier.ready()
         var (nextTickAt, timeout) = (Int64(0), Int32(0))
         while !isStopping || server.owesResponses {
@@ -92,7 +100,9 @@ package final class ReceiverProcess {
             if now >= nextTickAt {
                 nextTickAt = now + 250
                 if producer?.hasFailed != false {
-                    producer = try client.confirmingProducer(timeout: PolledHTTPServer.responseMilliseconds)
+                    producer =
+                        try spool?.makeProducer()
+                        ?? client.confirmingProducer(timeout: PolledHTTPServer.responseMilliseconds)
                 }
                 if host.wait(milliseconds: 0) { isStopping = true }
                 if isStopping { notifier.stopping() } else { notifier.watchdog() }
@@ -100,6 +110,20 @@ package final class ReceiverProcess {
             timeout = server.poll(at: now)
         }
         withExtendedLifetime(monitor) {}
+    }
+
+    private func claimSpool(_ setting: ReceiveSettings.Spool) throws -> FileLock {
+        do throws(TransportFailure) {
+            let (spool, lock) = try Spool.claim(folder: setting.folder, maxBytes: setting.bytes)
+            self.spool = spool
+            return lock
+        } catch { throw TextFailure(text: "receive.spool: \(error.text)") }
+    }
+
+    private func forward(_ spool: Spool, to client: any Brokers) -> FeedThread {
+        let thread = FeedThread()
+        thread.start("spool-forwarder") { [logger] in SpoolForwarder(spool, to: client, logger).run(on: thread) }
+        return thread
     }
 
     private func listen<Server>(_ setting: Located<String>, _ start: (ListenAddress) throws -> Server) throws -> Server
@@ -113,18 +137,23 @@ package final class ReceiverProcess {
     /// Keeps the readiness current without any traffic, because a load balancer sends none to an unready process.
     private func watchTopics(_ client: any Brokers, readyFields: [(String, String)]) -> FeedThread {
         let (thread, counter, log) = (FeedThread(), TopicPartitionCounter(client), client as? LocalLog)
-        thread.start("topic-watcher") { [status, logger] in
+        thread.start("topic-watcher") { [status, logger, hasSpool = spool != nil] in
             var wasReady = false
-            while thread.shouldRun {
-                let (topics, logProblem) = (try? counter.fetch(), log?.problem)
-                status.state.withLock { ($0.knownTopics, $0.logProblem) = (topics, logProblem) }
+            func logReadiness() {
                 let problem = status.problem
                 if let problem {
                     logger.error(.receiverUnavailable, "the receiver is not ready", [("reason", problem)])
                 }
                 if problem == nil && !wasReady { logger.notice(.ready, "the receiver is ready", readyFields) }
                 wasReady = problem == nil
-                sleep(wasReady ? 5 : 1)
+            }
+            // A spool is ready at once, whereas asking an absent broker takes a while.
+            if hasSpool { logReadiness() }
+            while thread.shouldRun {
+                let (topics, logProblem) = (try? counter.fetch(), log?.problem)
+                status.state.withLock { ($0.knownTopics, $0.logProblem) = (topics, logProblem) }
+                logReadiness()
+                sleep(status.topicProblem == nil ? 5 : 1)
             }
         }
         return thread
@@ -132,42 +161,71 @@ package final class ReceiverProcess {
 
     // MARK: Requests
 
+    private func route(for path: String) -> ReceiveRoute? {
+        routes.first { $0.path == path } ?? routes.first { $0.takesBatches(at: path) }
+    }
+
     private func handle(_ request: HTTPRequest, _ exchange: PolledHTTPServer.Exchange) {
-        func respond(_ code: UInt32, _ outcome: String, at path: String = "") {
-            let response = HTTPResponse(code, outcome + "\n", headers: code == 405 ? [("Allow", "POST")] : [])
-            if exchange.respond(response) { status.count(outcome, at: path) }
+        guard let route = route(for: request.path) else {
+            exchange.respond(HTTPResponse(404, "not_found\n"))
+            return status.count("not_found", at: "", topic: nil)
         }
-        guard let route = routes.first(where: { $0.path == request.path }) else { return respond(404, "not_found") }
-        guard request.method == "POST" else { return respond(405, "wrong_method", at: route.path) }
+        let isBatch = route.takesBatches(at: request.path)
+        func respond(_ code: UInt32, _ outcome: String) {
+            // Segment's Ruby library sends a batch again unless the response is JSON.
+            let response =
+                isBatch && code == 200
+                ? HTTPResponse(code, "{\"success\":true}\n", type: "application/json")
+                : HTTPResponse(code, outcome + "\n", headers: code == 405 ? [("Allow", "POST")] : [])
+            guard exchange.respond(response) else { return }
+            status.count(outcome, at: code == 503 ? "" : route.path, topic: route.topic)
+        }
+        guard request.method == "POST" else { return respond(405, "wrong_method") }
         switch route.verify(headers: request.headers, body: request.body, now: TrustedClock.systemClocks().real) {
-        case .ping: respond(200, "ping", at: route.path)
+        case .ping: respond(200, "ping")
         case .refused(let refusal):
             logRefusal(refusal.advice, at: route.path)
-            respond(401, refusal.rawValue, at: route.path)
+            respond(refusal.status, refusal.rawValue)
         case .records(let records):
             guard let producer, !isStopping else { return respond(503, "unavailable") }
-            var unconfirmed = records.count
-            for record in records {
-                // One partition keeps a refund behind its order and an erasure behind the customer's records, although
-                // they share no id. Each record has a unique key, so that compaction deletes none.
-                recordCount += 1
-                let copy = CopiedRecord(
-                    key: Array("\(keyPrefix)\(recordCount)".utf8), value: record.value,
-                    headers: record.headers.map { RecordHeader($0.name, $0.value) })
-                producer.send(copy, to: TopicPartition(topic: route.topic, partition: 0)) { [self] in
-                    if let failure = $0 {
-                        logUnconfirmed(failure.text)
-                        return respond(503, "unavailable")
-                    }
-                    unconfirmed -= 1
-                    if unconfirmed == 0 { respond(200, "stored", at: route.path) }
-                }
+            store(records, of: route, with: producer) { [self] in
+                guard let failure = $0 else { return respond(200, "stored") }
+                logUnconfirmed(failure.text)
+                respond(503, "unavailable")
             }
         }
     }
 
-    private func record(_ limit: PolledHTTPServer.Limit) {
-        status.count(limit == .bodySize ? "too_large" : limit == .requestTime ? "too_slow" : "unavailable", at: "")
+    /// Calls `completion` with nil once all records are stored, or else with each failure.
+    private func store(
+        _ records: [ReceiveRoute.Record], of route: ReceiveRoute, with producer: any ConfirmingSink,
+        completion: @escaping (TransportFailure?) -> Void
+    ) {
+        // One partition keeps a refund behind its order and an erasure behind the customer's records, although they
+        // share no id.
+        var partition = TopicPartition(topic: route.topic, partition: 0)
+        if let spool {
+            do { partition = try spool.partition(for: route.topic, hasPublicKey: route.isLimitedToClicks) } catch {
+                return completion(error)
+            }
+        }
+        var unconfirmed = records.count
+        for record in records {
+            // Each record has a unique key, so that compaction deletes none.
+            recordCount += 1
+            let copy = CopiedRecord(
+                key: Array("\(keyPrefix)\(recordCount)".utf8), value: record.value,
+                headers: record.headers.map { RecordHeader($0.name, $0.value) })
+            producer.send(copy, to: partition) { failure in
+                if failure == nil { unconfirmed -= 1 }
+                if failure != nil || unconfirmed == 0 { completion(failure) }
+            }
+        }
+    }
+
+    private func record(_ limit: PolledHTTPServer.Limit, at path: String) {
+        let outcome = limit == .bodySize ? "too_large" : limit == .requestTime ? "too_slow" : "unavailable"
+        status.count(outcome, at: "", topic: route(for: path)?.topic)
         if limit == .bodySize { logRefusal("the body exceeds \(HTTPServer.maxBodyBytes) bytes", at: "") }
         if limit == .bufferSpace { logRefusal("too many large bodies are arriving at once", at: "") }
         if limit == .responseTime { logUnconfirmed("no acknowledgement arrived in time") }

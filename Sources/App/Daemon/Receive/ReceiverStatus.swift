@@ -1,36 +1,73 @@
 // The counters and the readiness of `rfmd receive`. The metric names are a public interface, listed in docs/metrics.md.
 import Delivery
 import HTTPServer
+import LocalLog
+import Model
 import Synchronization
 import Telemetry
+import Worker
 
 final class ReceiverStatus: Sendable {
+    private typealias Samples = [(labels: [(String, String)], value: Double)]
+
     struct State {
         /// Requests by route and outcome. Those that never reached a route have an empty one.
         var counts = ["": ["not_found": 0, "too_large": 0, "too_slow": 0, "unavailable": 0]]
+        /// The refused requests by topic and outcome.
+        var refusals: [String: [String: Int]] = [:]
+        /// When a request was last refused and stored, in ms, by topic.
+        var (refusedAt, storedAt): ([String: Int64], [String: Int64]) = ([:], [:])
         var neededTopics: [String] = []
         /// The topics that the brokers last listed, or nil if none responded.
         var knownTopics: [String: Int32]?
         var isEmbedded = false
         /// Why the embedded log cannot store a webhook, if it cannot.
         var logProblem: String?
+        var spool: Spool?
     }
 
     let state = Mutex(State())
+    private var spool: Spool? { state.withLock { $0.spool } }
 
     /// Starts each new counter at zero, so that Prometheus sees its first increase.
     func use(_ routes: [ReceiveRoute]) {
-        let outcomes = ["stored", "ping", "wrong_method"] + ReceiveRoute.Refusal.allCases.map(\.rawValue)
-        for route in routes { for outcome in outcomes { count(outcome, at: route.path, by: 0) } }
-        state.withLock { $0.neededTopics = routes.map(\.topic) }
+        let refusals = ["wrong_method"] + ReceiveRoute.Refusal.allCases.map(\.rawValue)
+        state.withLock { state in
+            for route in routes {
+                for outcome in ["stored", "ping"] + refusals {
+                    state.counts[route.path, default: [:]][outcome, default: 0] += 0
+                }
+                for outcome in refusals + ["too_slow", "unavailable"] {
+                    state.refusals[route.topic, default: [:]][outcome, default: 0] += 0
+                }
+            }
+            state.neededTopics = routes.map(\.topic)
+        }
     }
 
-    func count(_ outcome: String, at path: String, by step: Int = 1) {
-        state.withLock { $0.counts[path, default: [:]][outcome, default: 0] += step }
+    /// `path` is the route's label, and `topic` is nil unless the request is known to be for a route.
+    func count(_ outcome: String, at path: String, topic: String?) {
+        let now = TrustedClock.systemClocks().real
+        state.withLock { state in
+            state.counts[path, default: [:]][outcome, default: 0] += 1
+            guard let topic, outcome != "ping" else { return }
+            if outcome == "stored" {
+                state.storedAt[topic] = now
+            } else {
+                state.refusals[topic, default: [:]][outcome, default: 0] += 1
+                state.refusedAt[topic] = now
+            }
+        }
     }
 
-    /// Why webhooks cannot be stored, or nil if the receiver is ready.
+    /// Why webhooks cannot be stored, or nil if the receiver is ready. With a spool, that does not depend on Kafka,
+    /// because a load balancer would otherwise keep the webhooks away.
     var problem: String? {
+        if let spool { spool.problem } else { topicProblem }
+    }
+
+    /// Why the routes' topics cannot take records, or nil if they can.
+    var topicProblem: String? {
         state.withLock { state in
             if let problem = state.logProblem { return problem }
             guard let known = state.knownTopics else { return "no broker is responding" }
@@ -41,22 +78,62 @@ final class ReceiverStatus: Sendable {
     }
 
     var metrics: String {
-        var metrics = MetricsText()
-        let samples = state.withLock { $0.counts }.flatMap { path, counts in
-            counts.map { (labels: [("route", path), ("outcome", $0.key)], value: Double($0.value)) }
+        func samples(_ counts: [String: [String: Int]], by label: String) -> Samples {
+            counts.flatMap { name, counts in counts.map { ([(label, name), ("outcome", $0.key)], Double($0.value)) } }
         }
-        metrics.add("rfmd_receive_requests_total", .counter, "Requests, by outcome.", samples)
-        metrics.add("rfmd_receive_ready", .gauge, "1 while every topic is reachable.", problem == nil ? 1 : 0)
+        func seconds(_ times: [String: Int64]) -> Samples {
+            times.map { ([("topic", $0.key)], Double($0.value) / 1_000) }
+        }
+        var metrics = MetricsText()
+        let state = state.withLock { $0 }
+        metrics.add(
+            "rfmd_receive_requests_total", .counter, "Requests, by outcome.", samples(state.counts, by: "route"))
+        metrics.add("rfmd_receive_refused_total", .counter, "Refused requests.", samples(state.refusals, by: "topic"))
+        metrics.add(
+            "rfmd_receive_last_refused_timestamp_seconds", .gauge, "The latest refusal.", seconds(state.refusedAt))
+        metrics.add(
+            "rfmd_receive_last_stored_timestamp_seconds", .gauge, "The latest stored webhook.", seconds(state.storedAt))
+        metrics.add("rfmd_receive_ready", .gauge, "1 while webhooks can be stored.", problem == nil ? 1 : 0)
+        if let spool = state.spool {
+            let lengths = (try? spool.lengths()) ?? [:]
+            func records(rejected: Bool) -> Samples {
+                Set(state.neededTopics + lengths.keys.map(\.topic)).map { topic in
+                    let length = lengths.first { $0.key.topic == topic && $0.key.isRejected == rejected }?.value
+                    return ([("topic", topic)], Double(length ?? 0))
+                }
+            }
+            var oldest: [String: Int64] = [:]
+            for (queue, length) in lengths where length > 0 && !queue.isRejected {
+                oldest[queue.topic] = try? spool.head(of: queue, bytes: 1).first?.timestamp
+            }
+            metrics.add("rfmd_receive_spool_records", .gauge, "Records that wait for Kafka.", records(rejected: false))
+            metrics.add(
+                "rfmd_receive_spool_rejected_records", .gauge, "Records that were set aside.", records(rejected: true))
+            metrics.add(
+                "rfmd_receive_spool_oldest_timestamp_seconds", .gauge, "The oldest waiting record.", seconds(oldest))
+            metrics.add("rfmd_receive_spool_bytes", .gauge, "The size of the spool.", Double(spool.bytes))
+            metrics.add("rfmd_receive_spool_limit_bytes", .gauge, "The most that it may hold.", Double(spool.maxBytes))
+        }
         ProcessMetrics.now().add(to: &metrics)
         return metrics.text
     }
 
+    /// One line for each queue of the spool that is not empty, and one for the cause if it is known.
+    private var backlog: String {
+        guard let spool else { return "" }
+        let lines = ((try? spool.lengths()) ?? [:]).filter { $0.value > 0 }.map { queue, length in
+            "\(queue.topic): \(length.counted("record")) \(queue.isRejected ? "set aside" : "waiting for Kafka")"
+        }
+        return (lines.sorted() + [topicProblem].compactMap { $0 }).map { "[!]spool: \($0)\n" }.joined()
+    }
+
     func respond(_ request: HTTPRequest) -> HTTPResponse {
         switch request.path {
-        case "/metrics": HTTPResponse(200, metrics, type: MetricsText.contentType)
+        case "/metrics": return HTTPResponse(200, metrics, type: MetricsText.contentType)
         case "/readyz":
-            HealthCheck.response([HealthCheck(state.withLock { $0.isEmbedded } ? "log" : "kafka", problem)], request)
-        default: HTTPResponse(404, "not found: the endpoints are /metrics and /readyz\n")
+            let store = state.withLock { $0.spool != nil ? "spool" : $0.isEmbedded ? "log" : "kafka" }
+            return HealthCheck.response([HealthCheck(store, problem)], request, notes: backlog)
+        default: return HTTPResponse(404, "not found: the endpoints are /metrics and /readyz\n")
         }
     }
 }

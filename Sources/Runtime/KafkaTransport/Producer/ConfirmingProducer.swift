@@ -9,6 +9,11 @@ package final class ConfirmingProducer: ConfirmingSink {
     private var completions: [Int: (TransportFailure?) -> Void] = [:]
     private var lastID = 0
 
+    /// The errors with which a broker rejects a batch because of its records. They are reported as `.denied`.
+    private static let rejections = [
+        RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE, RD_KAFKA_RESP_ERR_RECORD_LIST_TOO_LARGE, RD_KAFKA_RESP_ERR_INVALID_RECORD,
+    ]
+
     init(_ options: ClientOptions, timeout: Int64) throws(TransportFailure) {
         client = try Client(
             options, .producer(transactionalID: nil), clientID: "rfmd-\(options.instance)",
@@ -22,8 +27,9 @@ package final class ConfirmingProducer: ConfirmingSink {
         rd_kafka_queue_io_event_enable(queue, wakeup.writeDescriptor, "1", 1)
         client.callbacks.onDelivery = { [unowned self] message in
             let report = DeliveryReport(message)
+            let isRejected = Self.rejections.contains(message.pointee.err)
             completions.removeValue(forKey: Int(bitPattern: message.pointee._private))?(
-                report.isStored ? nil : report.failure)
+                report.isStored ? nil : isRejected ? .denied(report.failure.text) : report.failure)
         }
     }
 

@@ -7,9 +7,21 @@ extension ReceiveRoute {
         case shopify, woocommerce, stripe, segment, rudderstack, standard, bearer
     }
 
-    package enum Refusal: String, CaseIterable, Sendable {
+    package enum Refusal: String, CaseIterable, Error {
         case unsigned, forged, expired
         case forgedBatch = "forged_batch"
+        case badEncoding = "bad_encoding"
+        case tooLarge = "too_large"
+        case unsupportedEncoding = "unsupported_encoding"
+
+        package var status: UInt32 {
+            switch self {
+            case .unsigned, .forged, .expired, .forgedBatch: 401
+            case .badEncoding: 400
+            case .tooLarge: 413
+            case .unsupportedEncoding: 415
+            }
+        }
 
         package var advice: String {
             switch self {
@@ -18,6 +30,11 @@ extension ReceiveRoute {
             case .expired: "the signed time is more than five minutes from now: check both clocks"
             case .forgedBatch:
                 "the signature does not match the whole batch: turn batching off in Segment, or use the kind 'bearer'"
+            case .badEncoding: "the gzip data is damaged or incomplete"
+            case .tooLarge:
+                "the body unpacks to more than \(ReceiveRoute.maxUnpackedBytes) bytes, or has more than "
+                    + "\(TrackerRequest.maxCalls) calls: send smaller batches"
+            case .unsupportedEncoding: "the body must be compressed with gzip, or not at all"
             }
         }
     }
@@ -45,6 +62,19 @@ extension ReceiveRoute.Kind {
         case .standard: "webhook-signature"
         case .rudderstack, .bearer: "authorization"
         }
+    }
+
+    /// Whether a tracker's library may use the secret as its write key. A token proves no more than such a key does.
+    var acceptsWriteKeys: Bool { self == .segment || self == .rudderstack || self == .bearer }
+
+    /// Returns a header's value. Shopify's newer deliveries have its headers without the `x-`.
+    static func header(_ name: String, in headers: [String: String]) -> String? {
+        headers[name] ?? (name.hasPrefix("x-shopify-") ? headers[String(name.dropFirst(2))] : nil)
+    }
+
+    /// Compares in constant time.
+    static func isListed(_ proof: [UInt8], in claimed: [[UInt8]]) -> Bool {
+        claimed.contains { $0.count == proof.count && sodium_memcmp($0, proof, $0.count) == 0 }
     }
 
     /// The headers that are kept even if the mapping does not read them, because a later mapping may.
@@ -89,9 +119,7 @@ extension ReceiveRoute.Kind {
                 case .segment: Signing.hmacSHA1(key: key, body)
                 default: Signing.hmacSHA256(key: key, Array(claim.prefix.utf8), body)
                 }
-            return claim.signatures.contains {
-                $0.count == expected.count && sodium_memcmp($0, expected, $0.count) == 0
-            }
+            return Self.isListed(expected, in: claim.signatures)
         }
         // Segment may sign only the first event of a batch. Accepting that would leave the others open to forgery.
         guard isSigned else { return self == .segment && body.first == UInt8(ascii: "[") ? .forgedBatch : .forged }
@@ -100,7 +128,7 @@ extension ReceiveRoute.Kind {
     }
 
     private func claim(in headers: [String: String]) -> Claim? {
-        guard let header = headers[signatureHeader].map({ Array($0.utf8) }) else { return nil }
+        guard let header = Self.header(signatureHeader, in: headers).map({ Array($0.utf8) }) else { return nil }
         func entries(_ label: String, separator: Unicode.Scalar) -> [[UInt8]] {
             header.split(separator: UInt8(ascii: separator)).filter { $0.starts(with: label.utf8) }
                 .map { Array($0.dropFirst(label.utf8.count)) }

@@ -18,24 +18,33 @@ package struct ReceiveRoute: Sendable {
     package let path: String
     package let topic: String
     package let kind: Kind
+    /// The route marks each record, and the intake reads only the clicks of a marked record.
+    package let isLimitedToClicks: Bool
     private let keys: [[UInt8]]
     private let splitsArrays: Bool
     /// The headers that go into each record, with their names in the request and in Kafka.
     private let keptHeaders: [(request: String, record: String)]
 
     /// `source` is the input to which the route writes. A request may use any of the `secrets`.
-    package init(path: String, kind: Kind, secrets: [Secret], source: SourceMapping) {
-        self.path = path
-        self.kind = kind
+    package init(path: String, kind: Kind, secrets: [Secret], source: SourceMapping, isLimitedToClicks: Bool = false) {
+        (self.path, self.kind, self.isLimitedToClicks) = (path, kind, isLimitedToClicks)
         topic = source.topic
         keys = secrets.compactMap(kind.key)
         splitsArrays = !source.readsArrays
+        let credentials = ["cookie", "proxy-authorization", "shopify-hmac-sha256"]
         let mapped = source.usedHeaders.subtracting(kind.usualHeaders.map { $0.lowercased() })
-            .subtracting(Kind.allCases.map(\.signatureHeader) + ["cookie", "proxy-authorization"])
+            .subtracting(Kind.allCases.map(\.signatureHeader) + credentials)
         // CloudEvents names a header `ce-type` in HTTP and `ce_type` in Kafka.
         keptHeaders = (kind.usualHeaders + mapped.sorted()).map {
             ($0.hasPrefix("ce_") ? "ce-\($0.dropFirst(3))" : $0.lowercased(), $0)
         }
+    }
+
+    /// Returns whether a tracker's library sends its batches to `requested` if it is given this route's address.
+    package func takesBatches(at requested: String) -> Bool {
+        let base = path.hasSuffix("/") ? String(path.dropLast()) : path
+        return kind.acceptsWriteKeys
+            && TrackerRequest.paths.contains { requested == base + $0 || requested == path && path.hasSuffix($0) }
     }
 
     /// Decides what becomes of a request. Header names must be lowercase, and `now` is in ms. The body is parsed only
@@ -43,20 +52,47 @@ package struct ReceiveRoute: Sendable {
     package func verify(headers: [String: String], body: [UInt8], now: Int64) -> Outcome {
         // WooCommerce tests a new webhook with an unsigned form.
         if kind == .woocommerce && body.count < 32 && body.starts(with: "webhook_id=".utf8) { return .ping }
-        if let refusal = kind.refusal(headers: headers, body: body, keys: keys, now: now) { return .refused(refusal) }
-        let kept = keptHeaders.compactMap { names in headers[names.request].map { (name: names.record, value: $0) } }
-        let values = batch(in: body) ?? [body]
+        let values: [[UInt8]]
+        do { values = try authenticValues(headers: headers, body: body, now: now) } catch { return .refused(error) }
+        var kept = keptHeaders.compactMap { names in
+            Kind.header(names.request, in: headers).map { (name: names.record, value: $0) }
+        }
+        if isLimitedToClicks { kept.append((SourceRecord.limitHeader, "clicks")) }
         return values.isEmpty ? .ping : .records(values.map { Record(value: $0, headers: kept) })
     }
 
-    /// Returns the source text of each element if the body is an array of objects that the mapping cannot read whole.
-    private func batch(in body: [UInt8]) -> [[UInt8]]? {
-        guard splitsArrays, body.first(where: { $0 > UInt8(ascii: " ") }) == UInt8(ascii: "[") else { return nil }
-        return withExtendedLifetime(Document()) { document in
-            body.withUnsafeBytes { bytes in
-                guard let items = document.read(bytes)?.children, items.allSatisfy(\.isObject) else { return nil }
-                return items.map { Array($0.bytes) }
+    private func authenticValues(headers: [String: String], body sent: [UInt8], now: Int64) throws(Refusal)
+        -> [[UInt8]]
+    {
+        let unpacked = try Self.unpacked(sent, encoding: headers["content-encoding"])
+        let body = unpacked ?? sent
+        let tracker = kind.acceptsWriteKeys ? TrackerRequest(headers: headers, body: body) : nil
+        if let tracker, keys.contains(where: { Kind.isListed($0, in: tracker.writeKeys) }) {
+            // The mapping would reject a whole batch because of one unusable call.
+            return try objects(in: tracker.body, limit: TrackerRequest.maxCalls) {
+                $0.member("batch") ?? (splitsArrays ? $0 : nil)
             }
         }
+        var refusal = kind.refusal(headers: headers, body: sent, keys: keys, now: now)
+        // The signature may have been made before the body was compressed.
+        if let unpacked, refusal == .forged {
+            refusal = kind.refusal(headers: headers, body: unpacked, keys: keys, now: now)
+        }
+        if let refusal { throw refusal == .unsigned && tracker?.writeKeys.isEmpty == false ? .forged : refusal }
+        guard splitsArrays, body.first(where: { $0 > UInt8(ascii: " ") }) == UInt8(ascii: "[") else { return [body] }
+        return try objects(in: body, limit: isLimitedToClicks ? TrackerRequest.maxCalls : .max) { $0 }
+    }
+
+    /// Returns the source text of each element if `list` finds an array of objects, and otherwise the whole body.
+    private func objects(in body: [UInt8], limit: Int, list: (Node) -> Node?) throws(Refusal) -> [[UInt8]] {
+        let document = Document()
+        defer { withExtendedLifetime(document) {} }
+        let values: [[UInt8]]? = body.withUnsafeBytes { bytes in
+            guard let array = document.read(bytes).flatMap(list), array.isArray, array.children.allSatisfy(\.isObject)
+            else { return [body] }
+            return array.children.count { _ in true } > limit ? nil : array.children.map { Array($0.bytes) }
+        }
+        guard let values else { throw .tooLarge }
+        return values
     }
 }

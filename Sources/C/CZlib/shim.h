@@ -1,0 +1,3 @@
+// Exposes zlib to Swift.
+#pragma once
+#include <zlib.h>
