@@ -4,19 +4,19 @@ import Codec
 
 extension CustomerRouter {
     /// Tries to link `id` to `account`, by routing an order from `account` that lists `id` as an additional id. The
-    /// merge completes immediately. Returns true if `id` was merged.
+    /// merge completes immediately. Returns true if `id` was merged, or a payer who shares it.
     package func link(_ id: [UInt8], to account: [UInt8], at time: Int64) -> Bool {
-        var state: ControlRecord?
+        var (state, merged): (ControlRecord?, [UInt8]) = (nil, id)
         account.withUnsafeBytes { account in
             var event = RecordMapper.Event(.order, index: 0, isBackfill: true)
             (event.customer, event.time, event.isOrder, event.also) = (account, time, true, [id])
             _ = route([event], receivedAt: time, now: 0) { output in
-                guard case .control(let record, _, _) = output, record.kind == .leave else { return }
-                state = ControlRecord(.state)
+                guard case .control(let record, let leaving, _) = output, record.kind == .leave else { return }
+                (state, merged) = (ControlRecord(.state), leaving)
                 state?.merge = record.merge
             }
         }
-        if let state { receive(state, of: id) { _ in } }
+        if let state { receive(state, of: merged) { _ in } }
         _ = takeChanges()
         return state != nil
     }

@@ -24,6 +24,8 @@ extension RecordMapper {
             reports(name).first { $0.id == name && ($0.isImported || $0.shop == mapping.shop) }
         }
         let isBuyer = buyerTest(rule)
+        // The import has added the date to a number that is another order's id.
+        let dated = numbers.flatMap(reports).filter { $0.isImported && $0.numbers.contains(where: numbers.contains) }
         func wasImported(as name: String) -> Bool {
             guard let known = report(name) else {
                 // Earlier releases registered only the owner of an imported order, with the time of the export.
@@ -37,7 +39,8 @@ extension RecordMapper {
             return isBuyer(storedOwner(of: known))
                 || known.numbers.contains(where: numbers.contains) && amount == known.amount
         }
-        if let name = ([id] + numbers.map { policy.prefix + $0 }).first(where: wasImported) { return range(of: name) }
+        let candidates = [id] + numbers.map { policy.prefix + $0 } + dated.map(\.id)
+        if let name = candidates.first(where: wasImported) { return range(of: name) }
         // Another order counts under its number, which is this order's id.
         return report(id)?.numbers.contains(own) == true ? range(of: id + "/id") : order
     }

@@ -139,7 +139,9 @@ package final class SaleLedger {
         for other in candidates.sorted(by: { gap($0) < gap($1) })
         where !other.reports.contains(where: { covered.contains($0.role) }) {
             guard let twin = other.reports.first(where: { report.resembles($0) && isSameBuyer($0) }) else { continue }
-            if (twin.role < report.role ? report : twin).overlap == .proven {
+            if (twin.role < report.role ? report : twin).overlap == .proven,
+                !report.isImported || report.overlap == .proven
+            {
                 if twin.role < report.role { suspects?[sale.key] = other.key } else { suspects?[other.key] = sale.key }
                 continue
             }

@@ -80,6 +80,7 @@ package struct SaleReport: Equatable, Sendable {
     mutating func apply(_ new: SaleReport, isPurchase: Bool) {
         numbers = Array((numbers + new.numbers.filter { !numbers.contains($0) }).suffix(Self.maxNames))
         references = Array((references + new.references.filter { !references.contains($0) }).suffix(Self.maxNames))
+        overlap = new.overlap
         let wasImported = isImported
         if !new.isImported && new.status != .unknown { (shop, ownID, isImported) = (new.shop, new.ownID, false) }
         for change in new.changes where new.currency == currency || status == .unknown || change.refund == nil {
