@@ -15,8 +15,13 @@ extension ColumnFinder {
             first = unambiguous
         }
         let email = bestColumn { $0 != first && names[$0].has(.email) ? scores[$0] : 0 }
+        // The account's address is empty for a guest, who has only a billing address.
+        let furtherEmails = names.indices.filter {
+            $0 != first && $0 != email && scores[$0] > 0 && names[$0].has(.email) && !names[$0].hasUnknownWord
+                && !names[$0].hasAny([.shipping, .company])
+        }
         let phones = names.indices.filter { $0 != first && names[$0].has(.phone) && scores[$0] > 0 }
-        let others = [email].compactMap { $0 } + phones.sorted { (scores[$1], $0) < (scores[$0], $1) }
+        let others = [email].compactMap { $0 } + furtherEmails + phones.sorted { (scores[$1], $0) < (scores[$0], $1) }
         return scores[first] < ColumnFinder.lowestIDScore ? [first] : [first] + others
     }
 

@@ -77,7 +77,7 @@ enum Vocabulary {
     /// Words that do not change the meaning of a name.
     static let fillers: Set<String> = [
         "utc", "gmt", "the", "del", "des", "der", "billing", "primary", "main", "your", "full", "first", "display",
-        "unique", "hang",
+        "unique", "hang", "metadata",
     ]
 
     /// Words for numeric columns that are known to be neither an order number nor an amount.

@@ -6,6 +6,8 @@ import Model
 extension Importer {
     /// The attributes and dimensions that the events carry.
     package var schema: PortraitSchema { portraits.schema }
+    /// The declared attributes and dimensions for which the files have a column.
+    package var namesWithColumns: [String] { schema.names.filter(portraits.columns.map(\.name).contains) }
     package var profileCount: Int { portraits.profiles.count }
     /// Whether there are profiles but their export time is unknown.
     package var lacksProfileTime: Bool {
@@ -153,7 +155,7 @@ extension Importer {
     }
 
     var portraitsSection: String {
-        let names = schema.attributes.map(\.name) + schema.dimensions
+        let names = schema.names
         let width = names.map(\.count).max() ?? 0
         var text = ""
         for (field, name) in names.enumerated() {
@@ -173,6 +175,11 @@ extension Importer {
                 portraits.dropped[field].map { "; \($0.counted("unusable value")) dropped\(advice ?? "")" } ?? ""
             text += "  \(name)\(String(repeating: " ", count: width - name.count))  \(source)\(dropped)\n"
             text += consents.map(\.report).joined()
+            if name == "email", !headers.isEmpty, !tables.isEmpty,
+                !columns.contains(where: { column in tables.contains { $0.table === column.table } })
+            {
+                text += "    The orders have no such column, so only the customers in --customers get an address\n"
+            }
         }
         if profileCount > 0 {
             let time = portraits.profileTime.map { ", as of \(CivilTime.text($0))" } ?? ""
@@ -190,7 +197,11 @@ extension Importer {
         }
         let complete = schema.adding(portraits.found)
         if complete != schema && !environment.detectsStandardFields {
-            text += "  The files have columns that are not declared. To import them, put this in the configuration:\n"
+            let undeclared = complete.names.filter { !names.contains($0) }
+            text +=
+                "  Dropped, because the configuration does not declare them: \(undeclared.joined(separator: ", "))\n"
+            if undeclared.contains("email") { text += "  Without 'email', rfmd has no address to send a campaign to\n" }
+            text += "  To keep them, put this in the configuration, reload rfmd, and import the same files again:\n"
             let changed = complete.configurationLines.filter { !schema.configurationLines.contains($0) }
             text += changed.map { "    \($0)\n" }.joined()
         }

@@ -31,6 +31,10 @@ struct StandardColumns {
             guard let family else { return found }
             let pair = PortraitSource.fullName(given: given, family: family)
             return isFilled && found[0].columns[0] != given ? found + [pair] : [pair]
+        case "email":
+            // A column whose addresses identify the buyers also holds their contact, whatever its header.
+            let buyers = (roles?.customers ?? []).filter { table.profiles[$0].isEmail }.map(PortraitSource.cell)
+            return found + buyers.filter { !found.contains($0) }
         case "product":
             let items = table.columns.indices.filter { isLineItem($0) }
             if found.isEmpty && !items.isEmpty { return [.members("name", items)] }
@@ -63,7 +67,7 @@ struct StandardColumns {
         }
         var found: [(isEmpty: Int, word: Int, prefix: Int, column: Int)] = []
         for (column, header) in table.columns.enumerated() {
-            let text = header.normalised.filter { $0 != " " }
+            let text = StandardColumns.qualifierFirst(header)
             for (rank, prefix) in prefixes.enumerated() where text.hasPrefix(prefix) {
                 guard let word = words.firstIndex(of: String(text.dropFirst(prefix.count))), fits(column, name) else {
                     continue
@@ -74,6 +78,16 @@ struct StandardColumns {
         }
         found.sort { $0 < $1 }
         return found.filter { $0.word == found[0].word || name == "phone" }.map(\.column)
+    }
+
+    /// Returns the header without blanks. A qualifier in final brackets moves to the front, so that `Email (Billing)`
+    /// is read like `Billing Email`.
+    private static func qualifierFirst(_ header: ColumnName) -> String {
+        let parts = header.text.split(separator: "(").map { ConsentHeader.compact(String($0)) }
+        guard parts.count == 2, (buyerPrefixes + recipientPrefixes).contains(parts[1]) else {
+            return header.normalised.filter { $0 != " " }
+        }
+        return parts[1] + parts[0]
     }
 
     /// Returns whether the column can hold `name`. A header may be ambiguous, so the column's role and values are
@@ -271,6 +285,9 @@ extension PortraitSchema {
         }
         self.init(foundIn: tables)
     }
+
+    /// The attributes, followed by the dimensions.
+    package var names: [String] { attributes.map(\.name) + dimensions }
 
     /// Returns this schema, extended with any names that only `other` has.
     package func adding(_ other: PortraitSchema) -> PortraitSchema {
