@@ -138,7 +138,7 @@ import Testing
         #expect(ids(importer) == ["72 ann@x.de", "bo@x.de", "73"])
         #expect(importer.erasedCounts.orders == 2 && importer.eventCounts.orders == 3)
         var registered: [String] = []
-        importer.forEachOrder(since: 0) { order, _, _ in registered.append(order) }
+        importer.forEachOrder(since: 0) { order, _, _, _ in registered.append(order) }
         #expect(registered == ["1003", "1004", "1005"])
     }
 }

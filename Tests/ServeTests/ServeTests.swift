@@ -16,6 +16,7 @@ import Testing
     @Test func powerCutsLoseNothingAndAMissingSyncIsFound() throws { try run("power_cuts") }
     @Test func fullDiskLosesNothingAndNeedsNoRestart() throws { try run("full_disk") }
     @Test func damagedFileNamesARestoreThatWorks() throws { try run("damage") }
+    @Test func importsCountEachSaleOnceBesideWebhooks() throws { try run("imports") }
 
     /// The schedules only wait, so the other scenarios run meanwhile.
     @Test func serveSetsUpAndSupervisesAShop() throws { try run("schedules", "first_start", "supervision", "silence") }

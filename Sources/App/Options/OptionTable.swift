@@ -57,6 +57,9 @@ package enum OptionTable {
         Option(
             "discounts", "money|percent",
             help: "whether line-item discounts are amounts or percentages"),
+        Option(
+            "overlap", "proven|likely|all|none",
+            help: "which of a payment provider's rows repeat the shop's orders (default: proven)"),
         Option("shop", "NAME", help: "the shop that the orders belong to, if several are configured, or 'none'"),
         Option(
             "named-once",

@@ -1,4 +1,5 @@
 // The options of `rfmd import`. Each one overrides something that the importer would otherwise detect.
+import Intake
 import Model
 
 package struct ImportChoices: Sendable {
@@ -31,6 +32,10 @@ package struct ImportChoices: Sendable {
     /// The decimal separator: `.` or `,`.
     package var decimalSeparator: UInt8?
     package var discounts: DiscountForm?
+    /// Which of a payment provider's rows repeat the shop's orders.
+    package var overlap: SaleOverlap?
+    /// True for `--overlap none`, with which every table has sales of its own.
+    package var keepsSalesApart = false
     /// The statuses that count as sales. If any are given, no other status counts.
     package var saleStatuses: [String] = []
     /// Whether a customer appears only on their first row, so that an empty cell means the customer above.

@@ -56,6 +56,9 @@ extension Importer {
             lines.append(("order", nil, "each row is an order: use --order to choose a column of order numbers"))
         }
         if columns.firstRowOrderID != nil { add("  grouped by", columns.orderKey) }
+        if columns.shownNumber != columns.orderKey { add("  number", columns.shownNumber) }
+        add("  payment", columns.paymentID)
+        for column in columns.paidOrders { add("  pays for", column) }
         for (index, column) in columns.customers.enumerated() {
             let name = table.columns[column]
             let isName = table.profiles[column].isTextWithoutDigits && !name.hasAny([.login, .number, .email])
@@ -271,7 +274,7 @@ extension Importer {
         }
         let kept = finalOrders.orders.filter { $0.returned == 0 || $0.remaining > 0 }
         if kept.count < finalOrders.orders.count { text += "  Full refunds leave \(counted(kept))\n" }
-        return text + linksLine
+        return text + linksLine + joinedSalesLine
     }
 
     func money(_ units: Int64, _ exponent: Int) -> String {

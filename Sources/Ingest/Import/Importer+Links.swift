@@ -13,6 +13,9 @@ extension Importer {
         for link in links.accepted { body(link.address, link.account) }
     }
 
+    /// Returns the id that remains of a customer once rfmd's merges and the files' links have taken effect.
+    package func person(_ id: String) -> String { links.person(id) }
+
     /// Returns the customer id to use in an order's events.
     func customer(of order: Order) -> String { links.customer(ledger.customers[Int(order.customer)]) }
 
@@ -32,10 +35,18 @@ extension Importer {
     }
 
     /// Links addresses to accounts in chronological order, as the daemon would if the orders arrived through Kafka.
-    /// Call this after the shop's id prefixes have been added.
+    /// The shop's accounts claim their addresses before a payment provider's customers do. Call this after the shop's
+    /// id prefixes have been added.
     func linkGuests() {
+        linkAddresses(ofPayments: false)
+        linkPayers()
+        linkAddresses(ofPayments: true)
+    }
+
+    private func linkAddresses(ofPayments: Bool) {
         if links.addresses.isEmpty { return }
-        for order in (finalOrders.orders + finalOrders.cancellations).sorted(by: { $0.time < $1.time }) {
+        let orders = (finalOrders.orders + finalOrders.cancellations).filter { isPayment($0.ledgerIndex) == ofPayments }
+        for order in orders.sorted(by: { $0.time < $1.time }) {
             guard let address = links.addresses[order.ledgerIndex] else { continue }
             let account = ledger.customers[Int(ledger.orders[Int(order.ledgerIndex)].customer)]
             links.add(CustomerLinks.Claim(address: address, account: account, time: order.time))
@@ -46,16 +57,20 @@ extension Importer {
     var linksLine: String {
         if links.accepted.isEmpty { return "" }
         let originalCustomers = Set(finalOrders.orders.map { namedCustomer(ofOrder: $0.ledgerIndex) })
-        let guests = originalCustomers.count { links.aliases[Array($0.utf8)] != nil }
+        let guests = originalCustomers.count { links.aliases[Array($0.utf8)] != nil && !CustomerLinks.isPayer($0) }
+        let payers = links.accepted.count { CustomerLinks.isPayer($0.address) }
         return "  \(guests.counted("guest was", "guests were")) linked to the account with the same email address\n"
+            + (payers == 0
+                ? "" : "  \(payers.counted("customer")) of the payment provider joined the same buyer's other ids\n")
     }
 
     /// Calls `body` with a `profile` event for each link that must wait until all orders have been sent (see
-    /// `CustomerLinks.isPostponed`).
+    /// `CustomerLinks.isPostponed`), and for each link of a payer.
     package func forEachPostponedLink<Failure: Error>(_ body: (ImportedEvent) throws(Failure) -> Void) throws(Failure) {
         let time = finalOrders.orders.last?.time ?? portraits.profileTime ?? environment.now
         let json = ByteBuffer()
-        for (index, link) in links.accepted.enumerated() where links.isPostponed(Array(link.address.utf8)) {
+        for (index, link) in links.accepted.enumerated()
+        where link.isOfPayer || links.isPostponed(Array(link.address.utf8)) {
             json.removeAll()
             json.append(text: "{\"type\":\"profile\",\"event_id\":\"link-\(index + 1)@\(time)\",\"customer_id\":")
             json.appendJSON(link.account)
@@ -84,7 +99,7 @@ extension Importer {
     /// another customer.
     func markErasedOrders() {
         if links.erased.isEmpty { return }
-        for (orders, counts) in [(finalOrders.orders, true), (finalOrders.cancellations, false)] {
+        for (orders, counts) in [(reportedOrders.orders, true), (reportedOrders.cancellations, false)] {
             for order in orders {
                 let customer = ledger.customers[Int(ledger.orders[Int(order.ledgerIndex)].customer)]
                 let ids = [customer, namedCustomer(ofOrder: order.ledgerIndex)]

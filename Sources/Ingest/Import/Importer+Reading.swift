@@ -36,7 +36,7 @@ extension Importer {
         let lent = skippedTables.compactMap(\.table.lentColumn).first
         let advice = lent.map { "use --buyer \($0.commandLineWord)" } ?? "add the table of customers"
         let warning = "No customer has a second order. If their id changes with every order, \(advice)."
-        return tables.flatMap(\.columns.doubts)
+        return tables.flatMap(\.columns.doubts) + [overlapWarning].compactMap(\.self)
             + (isSuspect && (lent == nil || lent != choices.columns[.buyer]) ? [warning] : [])
     }
 

@@ -16,6 +16,8 @@ package struct ImportEnvironment {
     package var prefixes = ShopPrefixes()
     /// If set, a guest's orders are assigned to the account with the same email address.
     package var identity: IdentityPolicy?
+    /// The `overlap` of the payment provider's input.
+    package var overlap = SaleOverlap.proven
     /// The attributes and dimensions to read.
     package var schema = PortraitSchema()
     /// If true, `schema` is ignored. Instead, the import reads every standard attribute and dimension whose column name
@@ -69,6 +71,11 @@ struct ParsedTable {
     /// Whether each row of an order repeats the order's refund, although the amounts of the rows are added up.
     var repeatsRefunds = false
 
+    /// Whether the column that identifies orders may hold their numbers, and not their ids.
+    var mayHaveOnlyNumbers: Bool {
+        columns.shownNumber == nil && columns.orderKey.map { table.columns[$0].normalised != "order id" } == true
+    }
+
     var hasCustomerNumbers: Bool { table.columns[columns.customers[0]].has(.number) }
 
     func addsUpRows(of order: Order) -> Bool { !startsWithTotal && (isSummed || !order.amount.isUniform) }
@@ -88,6 +95,11 @@ package final class Importer {
     private(set) var unreadParts: [String] = []
     /// The final state of the orders: which ones count, their amounts and their refunds.
     private(set) var finalOrders: FinalOrders
+    /// The final orders as each table reports them, before payments are joined to the orders that they paid.
+    private(set) var reportedOrders: FinalOrders
+    var joinResult = JoinResult()
+    /// One of the payments of each order that has been joined, by ledger index.
+    var paymentsByOrder: [Int32: Int32] = [:]
     package var latestOrderTime: Int64? { finalOrders.orders.last?.time }
     /// The cancelled orders to emit. Their events stop an order from counting if an earlier export showed it as paid.
     private(set) var cancellations: [FinalOrder] = []
@@ -105,6 +117,7 @@ package final class Importer {
         (self.choices, self.environment) = (choices, environment)
         links = CustomerLinks(environment.identity, environment.prefixes)
         finalOrders = FinalOrders(ledger, [], now: environment.now)
+        reportedOrders = finalOrders
         zone = choices.zone.map { environment.zones(ZoneNames.canonical($0)) } ?? environment.zone
         if let name = choices.zone, zone == nil {
             throw Refusal("--zone: there is no time zone '\(name)': use a name such as Europe/Berlin", asking: [.zone])
@@ -123,7 +136,11 @@ package final class Importer {
         try chooseSchema(
             opened.map { StandardColumns(table: $0.table, roles: $0.columns) }
                 + customerTables.map { StandardColumns(table: $0, roles: nil) })
-        for found in opened { try read(found) }
+        let hasShop = opened.contains { !$0.columns.listsPayments }
+        for found in opened { try read(found, isBesideShop: hasShop) }
+        if !choices.keepsSalesApart {
+            for index in tablesOfNamedPayments { tables[index].columns.listsPayments = true }
+        }
         // All sheets of a file belong to one export, so they share the latest export time.
         for index in tables.indices {
             tables[index].exportTime =
@@ -145,11 +162,8 @@ package final class Importer {
             let repeatsRefunds = sums[index] && FinalOrders.repeatsRefunds(ledger, tables[index], tableIndex: index)
             tables[index].repeatsRefunds = repeatsRefunds
         }
-        finalOrders = FinalOrders(ledger, tables, now: environment.now)
-        // Emit a cancellation only if the customer has another order. Otherwise the event would create a customer who
-        // never bought anything.
-        let buyers = buyers
-        selectCancellations { buyers.contains(self.ledger.orders[Int($0.ledgerIndex)].customer) }
+        reportedOrders = FinalOrders(ledger, tables, now: environment.now)
+        setFinalOrders(reportedOrders)
         refusals.attempt(about: .currency, refuseWithoutCurrency)
         refuseUnknownConsents(refusals)
         // Stop if there has been a refusal. The import has continued with guessed values since then, so the remaining
@@ -157,7 +171,6 @@ package final class Importer {
         try refusals.throwIfAny()
         try refuseUnreadableRows()
         try refuseIfMostlyRefunds()
-        try refuseOverlap()
         for index in skippedTables.indices where skippedTables[index].kind == .customers && knownCustomers.file.isEmpty
         {
             let names = try KnownCustomers(skippedTables[index].table)
@@ -178,7 +191,18 @@ package final class Importer {
         addRefusalsOfOrderRows()
         ledger.add(environment.prefixes)
         knownCustomers.add(environment.prefixes)
+        links.joinsPayersToEachOther = hasShop || !ledger.names.numbers.isEmpty
         linkGuests()
+        joinSalesInFiles()
+        try refuseOverlap()
+    }
+
+    func setFinalOrders(_ orders: FinalOrders) {
+        finalOrders = orders
+        // Emit a cancellation only if the customer has another order. Otherwise the event would create a customer who
+        // never bought anything.
+        let buyers = buyers
+        selectCancellations { buyers.contains(self.ledger.orders[Int($0.ledgerIndex)].customer) }
     }
 
     /// Returns the error for a customer export that contains neither profiles nor customer ids.
@@ -239,6 +263,8 @@ package final class Importer {
 
     func selectCancellations(where isIncluded: (FinalOrder) -> Bool) {
         cancellations = finalOrders.cancellations.filter(isIncluded)
+        if joinResult.removals.isEmpty { return }
+        cancellations = (cancellations + joinResult.removals).sorted { $0.time < $1.time }
     }
 
     /// Returns the tables that contain orders, with the roles of their columns. Other tables go to `skippedTables`.
@@ -322,7 +348,7 @@ package final class Importer {
         return all
     }
 
-    private func read(_ evidence: TableEvidence) throws(Refusal) {
+    private func read(_ evidence: TableEvidence, isBesideShop: Bool) throws(Refusal) {
         let (table, columns) = (evidence.table, evidence.columns)
         var dateOrder: DateOrder? = .dayFirst
         refusals.attempt(about: .dates) { () throws(Refusal) in dateOrder = try evidence.dateOrder(choices) }
@@ -344,6 +370,7 @@ package final class Importer {
         let standardColumns = StandardColumns(table: table, roles: columns)
         reader.portraits = (portraits, portraitColumns(standardColumns, dateOrder ?? evidence.dates.order, separator))
         if links.identity != nil { reader.links = links }
+        reader.isBesideShop = isBesideShop
         try reader.read { environment.progress(table.name, $0) }
         let fileZone = zone ?? ZoneTable(name: "", transitions: [], offsets: [reader.utcOffset])
         let exportTime = exportTime(

@@ -145,9 +145,11 @@ struct ExploredFiles {
         let progress = ProgressLine()
         replayer.aliases = importer?.aliases ?? AliasTable()
         // As after `rfmd import --send`, the events can refund or move the exported orders.
-        let sources = configuration.sources(ofShop: invocation.value("shop"))
-        if let shop = sources.first(where: { $0.tracksOwners || $0.movesOrders })?.shop {
-            importer?.forEachOrder(since: .min) { order, customer, updatedAt in
+        if let importer, !configuration.sources.isEmpty {
+            let known = configuration.knownSales(replayer.owners, ofShop: invocation.value("shop"))
+            importer.enterSales(in: known)
+            importer.forEachOrder(since: .min) { order, customer, updatedAt, isPayment in
+                let shop = isPayment ? known.provider : known.shop
                 Array(order.utf8).withUnsafeBytes { order in
                     Array(customer.utf8).withUnsafeBytes {
                         replayer.owners.update(owner: $0, of: order, source: shop, at: updatedAt)

@@ -19,9 +19,10 @@ extension Configuration {
         }
     }
 
-    /// The shops that an export may come from, with their sources.
+    /// The shops that an export may come from, with their sources. A shop's payment provider is no second shop.
     private var exportingShops: [String: [SourceMapping]] {
-        let ranks = [orderInputs.filter { !$0.isGeneral }, orderInputs, settings.inputs]
+        let specific = orderInputs.filter { !$0.isGeneral }
+        let ranks = [specific.filter { $0.saleRole == .shop }, specific, orderInputs, settings.inputs]
         let names = ranks.first { !$0.isEmpty }?.compactMap { source(of: $0)?.shop } ?? []
         return Dictionary(grouping: inputSources.filter { names.contains($0.shop) }, by: \.shop)
     }
@@ -30,6 +31,27 @@ extension Configuration {
     func sources(ofShop name: String?) -> [SourceMapping] {
         if let name { return inputSources.filter { $0.shop == name } }
         return exportingShops.count == 1 ? exportingShops.flatMap(\.value) : []
+    }
+
+    /// Returns the name under which the intake registers the orders of a shop, or nil if it does not.
+    func ownerShop(among sources: [SourceMapping]) -> String? {
+        sources.first { $0.tracksOwners || $0.movesOrders }?.shop
+    }
+
+    /// Returns the names under which an import for the shop that --shop names registers its orders and its payments.
+    func registeredShops(_ name: String?) -> (shop: String, provider: String) {
+        let (own, providers) = (sources(ofShop: name), inputSources.filter { $0.sales?.role == .payments })
+        let shop = ownerShop(among: own) ?? ""
+        return (shop, Set(providers.map(\.shop)).count == 1 ? ownerShop(among: providers) ?? shop : shop)
+    }
+
+    /// Combines what the intake has stored with the names of the shops.
+    func knownSales(_ owners: any OrderOwners, ofShop name: String?) -> KnownSales {
+        var known = KnownSales(owners)
+        (known.shop, known.provider) = registeredShops(name)
+        known.isOnlyShop = inputSources.allSatisfy { $0.sales?.isOnlyShop != false }
+        known.allShops = [known.shop, known.provider] + (known.isOnlyShop ? inputSources.map(\.shop) + [""] : [])
+        return known
     }
 
     /// Returns the shops among which --shop must choose, or none if the choice is clear or makes no difference.

@@ -76,15 +76,25 @@ struct FitAdoption {
                 throw .retriable("the daemon still has an open transaction")
             }
         }
-        var fitted: Set<Digest> = []
-        try reader.readVersions(topics.versions, group: client.group, progress: progress) { record in
-            if case .rules(let digest) = record.key, record.version?.fit != nil { fitted.insert(digest) }
+        return try reader.allShards(of: client, topics, progress: progress) { $0.fit != nil }
+    }
+}
+
+extension TopicReader {
+    /// Returns true if the rules that each shard uses meet the condition.
+    func allShards(
+        of client: any Brokers, _ topics: OutputTopics, progress: () throws(TransportFailure) -> Void,
+        use condition: (Version) -> Bool
+    ) throws(TransportFailure) -> Bool {
+        var accepted: Set<Digest> = []
+        try readVersions(topics.versions, group: client.group, progress: progress) { record in
+            if case .rules(let digest) = record.key, record.version.map(condition) == true { accepted.insert(digest) }
         }
-        guard !fitted.isEmpty, let shards = try client.topics()[topics.journal] else { return false }
+        guard !accepted.isEmpty, let shards = try client.topics()[topics.journal] else { return false }
         for shard in 0..<shards {
             let journal = TopicPartition(topic: topics.journal, partition: shard)
-            let version = try reader.lastRecord(ofJournal: journal, progress: progress)?.version
-            guard let version, fitted.contains(version) else { return false }
+            let version = try lastRecord(ofJournal: journal, progress: progress)?.version
+            guard let version, accepted.contains(version) else { return false }
         }
         return true
     }

@@ -1,6 +1,7 @@
 // Registers each imported order's owner with the intake. The owner is the customer who placed the order, and the intake
 // is the stage that maps source records and repartitions them by customer. Later updates, and refunds that carry only
-// an order id, then go to the same customer.
+// an order id, then go to the same customer. It also enters the orders in the intake's ledger of sales, so that a later
+// record with another name for one of them does not count it again.
 import Config
 import Import
 import Intake
@@ -8,6 +9,8 @@ import Model
 import Worker
 
 struct ImportOwnerRegistration {
+    private let configuration: Configuration
+    private let shopName: String?
     private let topic: String
     private let client: any Brokers
     /// The shop that the orders belong to. Nil if there are several shops and none was specified. Also nil if no input
@@ -19,17 +22,33 @@ struct ImportOwnerRegistration {
     private let movesOrders: Bool
 
     init(_ configuration: Configuration, shop shopName: String?, _ client: any Brokers) {
-        self.client = client
+        (self.configuration, self.shopName, self.client) = (configuration, shopName, client)
         topic = configuration.outputs.intake
         let sources = configuration.sources(ofShop: shopName)
         movesOrders = sources.contains(where: \.movesOrders)
-        shop = sources.first { $0.tracksOwners || $0.movesOrders }?.shop
+        shop = configuration.ownerShop(among: sources)
+    }
+
+    /// Returns true if another source may report these sales. The ledger costs the intake memory, so a large installation
+    /// with a single kind of source has none. A shop under `rfmd serve` usually adds its sources after the import.
+    func keepsSales(of importer: Importer) -> Bool {
+        guard !configuration.sources.isEmpty, shopName != Configuration.noShop, importer.latestOrderTime != nil
+        else { return false }
+        return client.isEmbedded || importer.hasOtherNames
+            || configuration.inputSources.contains { source in
+                source.sales?.hasOtherSources == true || source.events.contains { !$0.orderNumbers.isEmpty }
+            }
+    }
+
+    func knownSales() throws(TransportFailure) -> KnownSales {
+        configuration.knownSales(try IntakeStateSearch.owners(in: topic, client.reader()), ofShop: shopName)
     }
 
     /// Writes the orders' owners to the intake's topic. Returns false if the user lacks the ACLs, in which case
     /// the intake does not learn about the orders.
     func register(_ importer: Importer) throws(TransportFailure) -> Bool {
-        guard let shop else { return true }
+        let (keepsSales, shops) = (keepsSales(of: importer), configuration.registeredShops(shopName))
+        guard shop != nil || keepsSales else { return true }
         do throws(TransportFailure) {
             let producer = try client.producer(name: "import-owners")
             defer { producer.close() }
@@ -37,19 +56,34 @@ struct ImportOwnerRegistration {
             // all of them are, because the daemon keeps even an old order for a while after it was imported, and the
             // order can be moved during that time.
             let retention = Int64(Limits.orderRetentionDays) * CivilTime.millisecondsPerDay
-            let since = movesOrders ? .min : TrustedClock().now() - retention
+            let since = movesOrders || keepsSales ? .min : TrustedClock().now() - retention
             let partition = TopicPartition(topic: topic, partition: 0)
             let value = ByteBuffer()
             var count = 0
             let outdated = movesOrders ? try outdatedOrders(importer) : []
-            try importer.forEachOrder(since: since) { (order, customer, updatedAt) throws(TransportFailure) in
-                if outdated.contains(order) { return }
-                let ownerRecord = OrderOwnerEncoder.record(
-                    shop: shop, order: order, customer: customer, updatedAt: movesOrders ? updatedAt : nil)
+            func write(_ key: [UInt8], _ bytes: [UInt8]) throws(TransportFailure) {
                 count += 1
                 value.removeAll()
-                value.append(contentsOf: ownerRecord.value)
-                try producer.send(to: partition, key: ownerRecord.key, value: value.bytes, headers: [], timestamp: nil)
+                value.append(contentsOf: bytes)
+                try producer.send(
+                    to: partition, key: key, value: value.bytes, headers: [], timestamp: nil)
+            }
+            if keepsSales {
+                // The ledger is read afresh too, so that no report which has arrived since is overwritten.
+                let known = try knownSales()
+                importer.enterSales(in: known)
+                for (key, sale) in known.sales.takeChanges() {
+                    // An empty value deletes a sale, and the intake replaces it with a tombstone when it expires.
+                    try write(IntakeStateRecord.sale(key: key, value: sale).key, sale ?? [])
+                }
+            }
+            try importer.forEachOrder(since: since) {
+                (order, customer, updatedAt, isPayment) throws(TransportFailure) in
+                if outdated.contains(order) { return }
+                let record = OrderOwnerEncoder.record(
+                    shop: isPayment ? shops.provider : shops.shop, order: order, customer: customer,
+                    updatedAt: movesOrders ? updatedAt : nil)
+                try write(record.key, record.value)
             }
             if count == 0 { return true }
             try producer.flush()
@@ -71,10 +105,13 @@ struct ImportOwnerRegistration {
     /// The topic is read afresh, because minutes may have passed since the import first read it.
     private func outdatedOrders(_ importer: Importer) throws(TransportFailure) -> Set<String> {
         var exported: [String: Int64] = [:]
-        importer.forEachOrder(since: .min) { order, _, updatedAt in exported[order] = updatedAt }
+        importer.forEachOrder(since: .min) { order, _, updatedAt, _ in exported[order] = updatedAt }
         var outdated: Set<String> = []
-        try forEachStoredOwner { order, _, time in
-            if let time, time > exported[order] ?? .max { outdated.insert(order) }
+        let shops = configuration.registeredShops(shopName)
+        for shop in Set([shops.shop, shops.provider]) {
+            try IntakeStateSearch.forEachOwner(ofShop: shop, in: topic, client.reader()) { order, _, time in
+                if let time, time > exported[order] ?? .max { outdated.insert(order) }
+            }
         }
         return outdated
     }

@@ -4,6 +4,7 @@
 // the requests topic, so that the intake can link their customer ids and drop the orders of erased customers.
 import Codec
 import Config
+import Glibc
 import Import
 import Intake
 import Model
@@ -18,6 +19,9 @@ struct ImportSender {
     private let client: any Brokers
     private let progress = ProgressLine()
     private let invocation: Invocation
+
+    /// How long the shards may take to record a reload that has just happened.
+    private static let reloadMilliseconds: Int64 = 3_000
 
     private var hasIntake: Bool { !configuration.sources.isEmpty }
 
@@ -63,13 +67,14 @@ struct ImportSender {
                 configuration.identity == nil ? AliasTable() : try live.aliases(),
                 configuration.erasure == nil ? ErasedList() : try live.erased())
         }
+        let registration = ImportOwnerRegistration(configuration, shop: invocation.value("shop"), client)
+        let salesReport = try joinSales(importer, registration, live)
         let scan = LiveTopicScan(importer, configuration.version.money, movesOrders: configuration.identity != nil)
         if configuration.settings.routesCustomers { try scan.readRequests(topic, of: live) }
         for mapping in mappings where live.counts[mapping.topic] != nil {
             try scan.read(mapping.topic, of: live, by: mapping) { progress.update("'\(mapping.topic)'", $0) }
         }
         progress.end()
-        let registration = ImportOwnerRegistration(configuration, shop: invocation.value("shop"), client)
         do throws(TransportFailure) {
             try scan.readStoredOwners(registration, events: configuration.outputs.events)
         } catch {
@@ -88,7 +93,7 @@ struct ImportSender {
                     + "events to a file (--output), and produce them with the same partitioner and the header rfm-backfill"
             )
         }
-        report(joinReport)
+        report(salesReport + joinReport + unloadedNamesWarning(importer, live))
         let erased = importer.erasedCounts
         if erased.orders + erased.profiles > 0 {
             report(
@@ -130,9 +135,58 @@ struct ImportSender {
         }
     }
 
+    /// Matches the files with the sales that the intake knows under other names, and returns a summary for the user.
+    private func joinSales(_ importer: Importer, _ registration: ImportOwnerRegistration, _ live: LiveTopics)
+        throws(TextFailure) -> String
+    {
+        var reason = "no input uses the intake"
+        if registration.keepsSales(of: importer) && live.counts[configuration.outputs.intake] != nil {
+            do throws(TransportFailure) { return importer.joinSales(with: try registration.knownSales()) } catch {
+                guard case .denied(let text) = error else { throw client.failure(error) }
+                reason = text
+            }
+        } else if hasIntake {
+            return ""
+        }
+        let count = importer.unmatchedPaymentCount
+        if count == 0 { return "" }
+        return
+            "Warning: \(count.counted("payment names an order that is", "payments name orders that are")) not in the files. rfmd "
+            + "cannot tell whether it has them already (\(reason)), so import the shop's export in the same command\n"
+    }
+
+    /// Warns if the file declares attributes or dimensions that the running daemon does not know, and so would drop.
+    private func unloadedNamesWarning(_ importer: Importer, _ live: LiveTopics) -> String {
+        let (names, deadline) = (importer.namesWithColumns, TrustedClock.monotonic() + Self.reloadMilliseconds)
+        var unknown: [String] = []
+        func isBehind() throws(TransportFailure) -> Bool {
+            let progress: () throws(TransportFailure) -> Void = { () throws(TransportFailure) in
+                if TrustedClock.monotonic() > deadline + Self.reloadMilliseconds { throw .retriable("no answer") }
+            }
+            guard try client.groupHasMembers() else { return false }
+            return try live.reader.allShards(of: client, configuration.outputs, progress: progress) { version in
+                let missing = names.filter { !version.schema.names.contains($0) }
+                if !missing.isEmpty { unknown = missing }
+                return !missing.isEmpty
+            }
+        }
+        // This user need not be allowed to read the journal.
+        while !names.isEmpty, (try? isBehind()) == true {
+            if TrustedClock.monotonic() > deadline {
+                return
+                    "Warning: the running rfmd has not loaded this configuration, so it drops \(unknown.joined(separator: ", ")). "
+                    + "Run `rfmd reload\(invocation.configOption)`, and send the same files again\n"
+            }
+            usleep(200_000)
+        }
+        return ""
+    }
+
     /// Returns advice on the refunds that were rejected because their orders had not been imported yet, if any.
     private func replayAdvice(_ importer: Importer, _ live: LiveTopics) throws(TransportFailure) -> String? {
-        let inputs = configuration.sources(ofShop: invocation.value("shop")).filter(\.tracksOwners).map(\.topic)
+        let providers = configuration.inputSources.filter { $0.sales?.role == .payments }
+        let inputs = (configuration.sources(ofShop: invocation.value("shop")) + providers).filter(\.tracksOwners).map(
+            \.topic)
         let outputs = configuration.outputs
         guard !inputs.isEmpty, let partitions = live.counts[outputs.deadLetters] else { return nil }
         let queue = try DeadLetterQueue(client, outputs, topics: [outputs.deadLetters: partitions]) { _ in }
@@ -146,7 +200,7 @@ struct ImportSender {
             return true
         }
         var count = 0
-        importer.forEachOrder(since: .min) { order, _, _ in count += waiting[order] ?? 0 }
+        importer.forEachOrder(since: .min) { order, _, _, _ in count += waiting[order] ?? 0 }
         if count == 0 { return nil }
         return
             "\(count.counted("dead letter is a refund or change", "dead letters are refunds or changes")) of these orders. "

@@ -168,6 +168,12 @@ struct ImportedFiles {
             }
             choices.discounts = form
         }
+        if let text = invocation.value("overlap") {
+            (choices.overlap, choices.keepsSalesApart) = (SaleOverlap(rawValue: text), text == "none")
+            guard choices.overlap != nil || choices.keepsSalesApart else {
+                throw Refusal("--overlap: '\(text)' is not one of proven, likely, all and none")
+            }
+        }
         if let text = invocation.value("decimal") {
             guard text == "," || text == "." else {
                 throw Refusal("--decimal: '\(text)' is not a decimal separator: expected ',' or '.'")
@@ -201,6 +207,7 @@ extension Configuration {
     /// but only if they are set explicitly, because the defaults may not match the shop's files.
     fileprivate func applyDefaults(_ environment: inout ImportEnvironment) {
         environment.schema = version.schema
+        environment.overlap = inputSources.compactMap(\.sales).first { $0.role == .payments }?.overlap ?? .proven
         if settings.time.zone.isExplicit { environment.zone = version.zone }
         if settings.money.currency.isExplicit { environment.currency = version.money.currency }
     }

@@ -20,8 +20,8 @@ final class LiveTopicScan {
     private let movesOrders: Bool
     private var truncatedTopics: Set<String> = []
     private(set) var keys = KeySample()
-    /// The live orders that are not in the files. Maps each purchase to one of its order ids.
-    private var liveOnlyOrders: [Purchase: String] = [:]
+    /// The live orders that are not in the files. Maps each purchase to one of its orders.
+    private var liveOnlyOrders: [Purchase: (id: String, time: Int64)] = [:]
 
     private static let maxLiveOnlyOrders = 100_000
 
@@ -63,7 +63,9 @@ final class LiveTopicScan {
     /// Reads the intake's owners of orders, if records have been deleted from its output topic, `events`.
     func readStoredOwners(_ registration: ImportOwnerRegistration, events: String) throws(TransportFailure) {
         guard truncatedTopics.contains(events) else { return }
-        try registration.forEachStoredOwner { order, customer, _ in records.addStoredOwner(customer, of: order) }
+        try registration.forEachStoredOwner { order, customer, time in
+            records.addStoredOwner(customer, of: order, updatedAt: time)
+        }
     }
 
     private func process(
@@ -101,7 +103,7 @@ final class LiveTopicScan {
         }
         let isInFiles = records.add(customer: customer, order: order, isImported: isImported)
         if !isInFiles && !isImported && liveOnlyOrders.count < LiveTopicScan.maxLiveOnlyOrders {
-            liveOnlyOrders[purchase] = id
+            liveOnlyOrders[purchase] = order
         }
     }
 
@@ -110,7 +112,7 @@ final class LiveTopicScan {
         guard event.kind == .purchase || event.kind == .order, !event.order.isEmpty, let amount = event.amount else {
             return nil
         }
-        let customer = records.survivor(of: String(decoding: event.customer, as: UTF8.self))
+        let customer = importer.person(String(decoding: event.customer, as: UTF8.self))
         let day = event.occurredAt / CivilTime.millisecondsPerDay
         return (Purchase(customer: customer, day: day, amount: amount), String(decoding: event.order, as: UTF8.self))
     }
@@ -122,27 +124,35 @@ final class LiveTopicScan {
         do throws(Refusal) { report = try records.reconcile() } catch {
             throw TextFailure(text: "nothing was sent: \(error.message)")
         }
-        if let problem = orderIDMismatch() { throw TextFailure(text: "nothing was sent: \(problem)") }
-        return report
+        return report + (try checkOrderIDs())
     }
 
-    /// Returns an error message if the live topics appear to hold the files' orders under different ids, and nil
-    /// otherwise.
-    private func orderIDMismatch() -> String? {
-        if liveOnlyOrders.isEmpty { return nil }
+    /// Looks for orders that the live topics seem to hold under other ids. Throws if that is almost certain, and
+    /// otherwise returns a warning or an empty string.
+    private func checkOrderIDs() throws(TextFailure) -> String {
+        if liveOnlyOrders.isEmpty || importer.keepsSalesApart { return "" }
         let decoder = RecordDecoder(.native(topic: ""), money: money)
-        var count = 0
-        var example = ("", "")
+        var (count, hasSameMinute) = (0, false)
+        var example = ""
         importer.forEachEvent { event in
             guard !event.isAlreadyKnown, case .event = decoder.decode(event.json),
                 let (purchase, id) = self.purchase(decoder), let known = liveOnlyOrders[purchase]
             else { return }
             count += 1
-            example = (id, known)
+            if hasSameMinute { return }
+            hasSameMinute = abs(known.time - event.time) < 60_000
+            example = "the order '\(id)' in the files has the id '\(known.id)' in the live records"
         }
-        if count <= records.sharedOrders { return nil }
-        return
-            "the order '\(example.0)' in the files has the id '\(example.1)' in the live records, so it would count twice. Map the live input to the same "
-            + "order ids as the files (order_id, docs/mapping.md), and rebuild the state (rfmd recount)"
+        if count == 0 { return "" }
+        guard hasSameMinute || count > records.sharedOrders else {
+            return
+                "Warning: \(count.counted("order has", "orders have")) the buyer, the day and the amount of a live order, and "
+                + "will count as well. Perhaps \(example). \(LiveRecords.orderIDAdvice)\n"
+        }
+        throw TextFailure(
+            text:
+                "nothing was sent: \(example), so it would count twice. \(LiveRecords.orderIDAdvice). Or map the live input to the "
+                + "same order ids as the files (order_id, docs/mapping.md), and rebuild the state (rfmd recount). If they are "
+                + "different sales, add --overlap none")
     }
 }

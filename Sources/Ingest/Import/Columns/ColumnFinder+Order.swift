@@ -13,9 +13,11 @@ extension ColumnFinder {
         // Exclude the column that the user chose as the customer. As an order number, it would merge all orders that a
         // customer placed on one day.
         let buyer = userColumn(for: .buyer).flatMap { isClearlyOrderNumber($0) ? nil : $0 }
-        let scored = names.indices.filter { $0 != buyer }.map { ($0, score(asOrderNumber: $0, time)) }.filter {
+        var scored = names.indices.filter { $0 != buyer }.map { ($0, score(asOrderNumber: $0, time)) }.filter {
             $0.1 > 0 && isAllowed($0.0)
         }
+        // A payment is identified by its own id, as in the webhooks. A subscription has no order in its metadata.
+        if scored.contains(where: { names[$0.0].normalised == "id" }) { scored.removeAll { isMetadata($0.0) } }
         guard let maxFilled = scored.map({ profiles[$0.0].filledRows }).max() else { return (nil, nil) }
         var keys = scored.filter { profiles[$0.0].filledRows * 10 >= maxFilled * 9 }
         // If one candidate repeats over several rows, then any candidate that changes on every row is a line number

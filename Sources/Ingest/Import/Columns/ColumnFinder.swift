@@ -77,6 +77,7 @@ struct ColumnFinder {
         refusals.attempt { () throws(Refusal) in try checkTime(columns) }
         refusals.attempt { () throws(Refusal) in try checkCurrency(columns) }
         findGuestName(&columns)
+        findOtherNames(&columns)
         return .orders(columns)
     }
 

@@ -29,6 +29,16 @@ struct Columns {
     var orderKey: Int?
     /// The order id, if it appears only on the first row of each order.
     var firstRowOrderID: Int?
+    /// The number that the shop shows for an order, if the table has it beside the id.
+    var shownNumber: Int?
+    /// The id of the order's payment at the payment provider.
+    var paymentID: Int?
+    /// True for a payment provider's export, whose rows may repeat the orders of a shop.
+    var listsPayments = false
+    /// The columns in which a payment names the order that it is for.
+    var paidOrders: [Int] = []
+    /// A payment's description, which may end in the number of its order.
+    var paymentDescription: Int?
     /// True if different customers share an order number, as when a till restarts at 1 every morning. An order is then
     /// limited to one day.
     var areNumbersReused = false

@@ -13,6 +13,8 @@ final class CustomerLinks {
         var address: String
         var account: String
         var time: Int64
+        /// True if `address` is a payer, which no order lists in `also`. The link then gets an event of its own.
+        var isOfPayer = false
     }
 
     let identity: IdentityPolicy?
@@ -29,6 +31,10 @@ final class CustomerLinks {
     /// The merges that rfmd has already carried out.
     private(set) var liveAliases = AliasTable()
     var erased = ErasedList()
+    /// Whether two payers with one address are one customer. They are two accounts if the provider is the only source.
+    var joinsPayersToEachOther = false
+    /// Without `identity`, the shop's customer for each payer.
+    private var buyersOfPayers: [String: String] = [:]
     private var router: CustomerRouter
     private var claims: [Claim] = []
     /// The claims that resulted in a link.
@@ -41,7 +47,10 @@ final class CustomerLinks {
     init(_ identity: IdentityPolicy?, _ prefixes: ShopPrefixes) {
         (self.identity, self.prefixes) = (identity, prefixes)
         router = CustomerRouter(identity: identity, erasure: nil)
+        router.identity?.joinsPayers = true
     }
+
+    static func isPayer(_ id: String) -> Bool { id.hasPrefix("cus_") }
 
     var aliases: AliasTable { router.aliases }
 
@@ -69,11 +78,38 @@ final class CustomerLinks {
     @discardableResult
     func add(_ claim: Claim) -> Bool {
         claims.append(claim)
+        let (holder, claimant) = (person(claim.address), person(claim.account))
+        if Self.isPayer(holder) && Self.isPayer(claimant) && !joinsPayersToEachOther && identity?.joinsPayers != true {
+            return false
+        }
         guard router.link(Array(claim.address.utf8), to: Array(claim.account.utf8), at: claim.time) else {
             return false
         }
-        accepted.append(claim)
+        // If a payer shares the address with another customer, the router has linked the payer instead.
+        if person(claimant) != claimant {
+            accepted.append(Claim(address: claimant, account: holder, time: claim.time, isOfPayer: true))
+        } else if holder != claim.address {
+            accepted.append(Claim(address: holder, account: claimant, time: claim.time, isOfPayer: true))
+        } else {
+            accepted.append(claim)
+        }
         return true
+    }
+
+    /// Links the id that a payment provider has for a buyer to the shop's id. The first claim to a payer wins.
+    func add(payer: String, to buyer: String, at time: Int64) {
+        if person(payer) == person(buyer) { return }
+        if identity == nil {
+            if buyersOfPayers[payer] == nil { buyersOfPayers[payer] = person(buyer) }
+        } else {
+            add(Claim(address: payer, account: buyer, time: time, isOfPayer: true))
+        }
+    }
+
+    /// Returns the id that remains once all links have taken effect.
+    func person(_ id: String) -> String {
+        if router.aliases.isEmpty { return buyersOfPayers[id] ?? id }
+        return String(decoding: router.aliases.survivor(of: Array(id.utf8)), as: UTF8.self)
     }
 
     /// Recomputes all links from the claims, taking into account the merges and erasures that rfmd has already carried
@@ -81,6 +117,7 @@ final class CustomerLinks {
     func recomputeLinks(after aliases: AliasTable) {
         liveAliases = aliases
         router = CustomerRouter(identity: identity, erasure: nil, aliases: aliases, erased: erased)
+        router.identity?.joinsPayers = true
         accepted = []
         for claim in exchange(&claims, with: []) { add(claim) }
     }

@@ -66,13 +66,15 @@ extension Importer {
         try emitRefundsAndCancellations(until: .max)
     }
 
-    /// Calls `body` with the id, the customer and the update time of each order that was placed after `since`.
+    /// Calls `body` with each order that was placed after `since`, under the id that its own source has for it. That
+    /// includes the payments of the shop's orders.
     package func forEachOrder<Failure: Error>(
-        since: Int64, _ body: (_ order: String, _ customer: String, _ updatedAt: Int64) throws(Failure) -> Void
+        since: Int64,
+        _ body: (_ order: String, _ customer: String, _ updatedAt: Int64, _ isPayment: Bool) throws(Failure) -> Void
     ) throws(Failure) {
-        for order in finalOrders.orders where order.time > since && !links.erasedOrders.contains(order.ledgerIndex) {
-            let entry = ledger.orders[Int(order.ledgerIndex)]
-            try body(orderID(order.ledgerIndex), customer(of: entry), order.updatedAt)
+        for order in reportedOrders.orders where order.time > since && !links.erasedOrders.contains(order.ledgerIndex) {
+            let index = order.ledgerIndex
+            try body(ownID(index), customer(of: ledger.orders[Int(index)]), order.updatedAt, isPayment(index))
         }
     }
 
@@ -122,7 +124,8 @@ extension Importer {
             links.appendAlso(
                 of: ledger.customers[Int(order.customer)], order: state.ledgerIndex, at: state.time, to: buffer)
         }
-        if !isCancelled {
+        // A payment that only adds a refund to the shop's order knows the buyer less well than that order did.
+        if !isCancelled && !(parsed.columns.listsPayments && ledger.names.saleIDs[state.ledgerIndex] != nil) {
             portraits.appendValues(ofOrder: state.ledgerIndex, hidesContacts: hidesContacts, to: buffer)
         }
         buffer.append(UInt8(ascii: "}"))

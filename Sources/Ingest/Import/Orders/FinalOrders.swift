@@ -239,6 +239,47 @@ struct FinalOrders {
             ledgerIndex: Int32(index), time: time, amount: amount, returned: 0, updatedAt: max(parsed.exportTime, time))
     }
 
+    // MARK: Sales that several tables report
+
+    /// The entries of one sale, and the order that replaces them. There is none if the sale is not to be sent.
+    struct Join {
+        var members: [Int32]
+        var order: FinalOrder?
+        var isCancelled = false
+        /// False if another source has already reported the refunds.
+        var keepsRefundDates = true
+    }
+
+    /// A joined order gets the dated refunds of the first member that has any.
+    func joining(_ joins: [Join]) -> FinalOrders {
+        if joins.isEmpty { return self }
+        let members = Set(joins.flatMap(\.members))
+        func replacing(_ old: [FinalOrder], areCancelled: Bool) -> [FinalOrder] {
+            let new = joins.filter { $0.isCancelled == areCancelled }.compactMap(\.order)
+            return (old.filter { !members.contains($0.ledgerIndex) } + new)
+                .sorted { ($0.time, $0.ledgerIndex) < ($1.time, $1.ledgerIndex) }
+        }
+        var result = self
+        result.orders = replacing(orders, areCancelled: false)
+        result.cancellations = replacing(cancellations, areCancelled: true)
+        result.finalIndexes = Array(repeating: -1, count: finalIndexes.count)
+        for (index, order) in result.orders.enumerated() { result.finalIndexes[Int(order.ledgerIndex)] = Int32(index) }
+        result.partlyReturned = partlyReturned.filter { !members.contains($0.ledgerIndex) }
+        let dated = Set(returns.map { orders[Int($0.order)].ledgerIndex })
+        var heirs: [Int32: Int32] = [:]
+        for join in joins where join.keepsRefundDates && join.order?.returned ?? 0 > 0 {
+            if let source = join.members.first(where: dated.contains) { heirs[source] = join.order?.ledgerIndex }
+        }
+        result.returns = returns.compactMap { refund in
+            let source = orders[Int(refund.order)].ledgerIndex
+            guard let heir = members.contains(source) ? heirs[source] : source else { return nil }
+            var refund = refund
+            refund.order = result.finalIndexes[Int(heir)]
+            return refund
+        }
+        return result
+    }
+
     // MARK: Returns on separate rows
 
     /// Returns the indexes of the return rows that merely repeat the first row of their credit note. A table that

@@ -50,14 +50,18 @@ package final class LiveRecords {
     private var idCollisions: [Int32: Int32] = [:]
     /// The customer that the intake has stored for each order. These entries outlive the orders' records.
     private var storedOwners: [Int32: Int32] = [:]
+    /// The number of stored owners whose order changed within the files' time span, but is not in the files.
+    private var storedOrdersNotInFiles = 0
     /// The ledger's customers below this index come from the files.
     private let fileCustomerCount: Int
     /// The orders whose shared number has a suffix that no record has shown so far, by their id with that suffix.
     private var unusedSuffixes: [String: Int32] = [:]
 
+    package static let orderIDAdvice =
+        "Export the orders with their ids, and name that column with --order. If the live records are payments, "
+        + "add the payment provider's export to this command"
+
     private static let maxSampledIDs = 100_000
-    /// An order id of this many bytes is unlikely to be reused.
-    private static let longIDBytes = 8
     /// Even in a small file, this many orders may have changed their customer.
     private static let plausibleMoves = 10
 
@@ -73,8 +77,9 @@ package final class LiveRecords {
         for order in countedOrders + importer.finalOrders.cancellations {
             let id = ledger.orders[Int(order.ledgerIndex)].id
             orderIndexes[id] = orderIndexes[id] == nil ? order.ledgerIndex : -1
+            if let id = ledger.names.saleIDs[order.ledgerIndex] { orderIndexes[id] = order.ledgerIndex }
         }
-        for index in ledger.sharedNumbers.suffixes.keys { unusedSuffixes[importer.orderID(index)] = index }
+        for index in ledger.sharedNumbers.suffixes.keys { unusedSuffixes[importer.ownID(index)] = index }
     }
 
     /// Adds a record about an order, which may lack an id. Returns whether the files contain the order.
@@ -140,7 +145,7 @@ package final class LiveRecords {
     }
 
     /// Adds the customer that the intake has stored for an order. A later call for the same order wins.
-    package func addStoredOwner(_ customer: String, of order: String) {
+    package func addStoredOwner(_ customer: String, of order: String, updatedAt: Int64? = nil) {
         add(customer: customer, order: nil, isImported: false)
         if let index = orderIndexes[order], index >= 0 {
             storedOwners[index] = ledger.customer(survivor(of: customer))
@@ -149,6 +154,8 @@ package final class LiveRecords {
         {
             // An earlier import found this id in use, and the order must get the same suffix again.
             idCollisions[index] = ledger.customer(survivor(of: customer))
+        } else if let updatedAt, fileTimeRange.contains(updatedAt) {
+            storedOrdersNotInFiles += 1
         }
     }
 
@@ -191,7 +198,7 @@ package final class LiveRecords {
     private func isSame(_ live: (id: String, time: Int64), as order: Order) -> Bool {
         guard let time = order.time else { return false }
         let tolerance =
-            live.id.utf8.count >= LiveRecords.longIDBytes ? OrderLedger.maxDateDifference : CivilTime.millisecondsPerDay
+            live.id.utf8.count >= OrderLedger.longIDBytes ? OrderLedger.maxDateDifference : CivilTime.millisecondsPerDay
         return abs(live.time - time) <= tolerance
     }
 
@@ -225,7 +232,7 @@ package final class LiveRecords {
         let assumesKnown = isTruncated && liveOrdersInFiles >= liveOrdersNotInFiles
         for index in ledger.orders.indices where ledger.orders[index].customer >= 0 {
             let (fileCustomer, owner) = (ledger.orders[index].customer, owners[Int32(index)])
-            ledger.orders[index].isAlreadyKnown = owner != nil || assumesKnown
+            if owner != nil || assumesKnown { ledger.orders[index].isAlreadyKnown = true }
             let liveID = matchedIDs[fileCustomer] ?? fileCustomer
             if let owner, owner.customer != liveID {
                 if !owner.isLive { keptFromEarlierImport += 1 }
@@ -251,7 +258,7 @@ package final class LiveRecords {
         }
         // Sent events move no orders, so a shared number stays as the shop and earlier imports have it.
         for index in unusedSuffixes.values { ledger.sharedNumbers.suffixes[index] = nil }
-        importer.selectCancellations { self.owners[$0.ledgerIndex] != nil || assumesKnown }
+        importer.selectCancellations { self.ledger.orders[Int($0.ledgerIndex)].isAlreadyKnown }
         importer.links.postponesAllLinks = isTruncated
         importer.markErasedOrders()
         return summary(renamed, keptFromEarlierImport)
@@ -264,7 +271,7 @@ package final class LiveRecords {
         let differing = storedOwners.count { survivor(of: fileID($0.key)) != ledger.customers[Int($0.value)] }
         let trustsShortIDs = differing <= max(LiveRecords.plausibleMoves, storedOwners.count / 2)
         for (index, customer) in storedOwners where idCollisions[index] == nil && owners[index]?.customer != customer {
-            guard trustsShortIDs || ledger.orders[Int(index)].id.utf8.count >= LiveRecords.longIDBytes else { continue }
+            guard trustsShortIDs || ledger.orders[Int(index)].id.utf8.count >= OrderLedger.longIDBytes else { continue }
             // Only an id of another kind, which the files do not have, is taken for the same person's live id.
             let isSameKind = CustomerIDKind(fileID(index)) == CustomerIDKind(ledger.customers[Int(customer)])
             if isSameKind || customer < fileCustomerCount || owners[index] != nil { movedOrders.insert(index) }
@@ -305,7 +312,15 @@ package final class LiveRecords {
     }
 
     private func mismatch(_ matchedIDs: [Int32: Int32]) -> String? {
-        let fileCustomers = importer.tables.isEmpty ? Set(importer.portraits.profiles.map(\.customer)) : importer.buyers
+        var fileCustomers = importer.tables.isEmpty ? Set(importer.portraits.profiles.map(\.customer)) : importer.buyers
+        var liveCustomers = sampledLiveIDs
+        // With `identity`, a payment provider's customers need not have the shop's kind of id, because they are linked.
+        if importer.links.identity != nil && !importer.tables.isEmpty {
+            let orders = importer.finalOrders.orders.filter { !importer.isPayment($0.ledgerIndex) }
+            fileCustomers = Set(orders.map { ledger.orders[Int($0.ledgerIndex)].customer })
+            fileCustomers = fileCustomers.filter { !CustomerLinks.isPayer(ledger.customers[Int($0)]) }
+            liveCustomers = liveCustomers.filter { !CustomerLinks.isPayer($0) }
+        }
         var matched: [String: String] = [:]
         for (fileCustomer, liveID) in matchedIDs where fileCustomers.contains(fileCustomer) {
             matched[ledger.customers[Int(fileCustomer)]] = ledger.customers[Int(liveID)]
@@ -333,7 +348,7 @@ package final class LiveRecords {
                 imported.remove(guest)
             }
         }
-        return CustomerNames.mismatch(sampledLiveIDs, imported, matched: matched)
+        return CustomerNames.mismatch(liveCustomers, imported, matched: matched)
     }
 
     private func summary(_ renamed: [Int32: Int32], _ keptFromEarlierImport: Int) -> String {
@@ -347,6 +362,13 @@ package final class LiveRecords {
         if keptFromEarlierImport > 0 {
             text +=
                 "\(keptFromEarlierImport.counted("order was", "orders were")) assigned to another customer id by an earlier import, and \(keptFromEarlierImport == 1 ? "stays" : "stay") with that customer\n"
+        }
+        if storedOrdersNotInFiles > storedOwners.count, !importer.sources.payments, !importer.keepsSalesApart,
+            importer.tables.contains(where: \.mayHaveOnlyNumbers)
+        {
+            text +=
+                "Warning: rfmd has \(storedOrdersNotInFiles.counted("order")) from the period of the files under other ids. "
+                + "If the files have the same orders, they count twice. \(LiveRecords.orderIDAdvice)\n"
         }
         if isTruncated && !refundedAsOf.isEmpty {
             text +=

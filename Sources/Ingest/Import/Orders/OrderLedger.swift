@@ -133,6 +133,7 @@ struct SoldLine {
 final class OrderLedger {
     let reconciliation = Reconciliation()
     let sharedNumbers = SharedNumbers()
+    let names = OrderNames()
     var orders: [Order] = []
     var returns: [Return] = []
     var datedRefunds: [DatedRefund] = []
@@ -281,4 +282,6 @@ final class OrderLedger {
     /// The maximum difference between the dates that two exports give for the same order. One export may use the order
     /// date and the other the payment date.
     static let maxDateDifference = 60 * CivilTime.millisecondsPerDay
+    /// An id of this many bytes is unlikely to be reused.
+    static let longIDBytes = 8
 }

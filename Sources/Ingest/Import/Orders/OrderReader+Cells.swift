@@ -144,11 +144,17 @@ extension OrderReader {
         }
     }
 
-    /// Records every identifier in the row as an alias of the customer.
-    func addAliases(_ row: Row, of customer: Int32) {
+    /// Records every identifier in the row as an alias of the order's customer. A payer's address is instead kept for
+    /// finding the shop's customer.
+    func addAliases(_ row: Row, ofOrder index: Int) {
+        if columns.listsPayments && isBesideShop {
+            ledger.names.payerAddresses[Int32(index)] =
+                columns.customers.compactMap { identifier(row, $0) }.first { $0.utf8.contains(0x40) }
+            return
+        }
         if columns.customers.count == 1 && knownCustomers.file.isEmpty { return }
         for column in columns.customers {
-            if let name = identifier(row, column) { ledger.addAlias(name, of: customer) }
+            if let name = identifier(row, column) { ledger.addAlias(name, of: ledger.orders[index].customer) }
         }
     }
 

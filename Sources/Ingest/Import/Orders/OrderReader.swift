@@ -66,6 +66,8 @@ final class OrderReader {
     var portraits: (store: ImportedPortraits, columns: [PortraitColumn])?
     /// The links between email addresses and accounts. This is set only if `identity` is configured.
     var links: CustomerLinks?
+    /// Whether the import has a shop's orders, whose customers take precedence over a payment provider's.
+    var isBesideShop = false
 
     /// The error message lists at most this many unknown statuses per column.
     static let maxUnknownStatuses = 20
@@ -300,7 +302,7 @@ final class OrderReader {
         if let guest = values.guest, guests[index] == nil { guests[index] = guest }
         if let customer = values.customer, ledger.orders[index].customer < 0 {
             ledger.orders[index].customer = ledger.customer(customer)
-            addAliases(row, of: ledger.orders[index].customer)
+            addAliases(row, ofOrder: index)
             noteAddress(row, ofOrder: Int32(index), customer: customer)
         }
         if let time = values.time, ledger.orders[index].time == nil {
@@ -311,6 +313,7 @@ final class OrderReader {
         if let id = columns.firstRowOrderID, !row[id].isEmpty, !row[id].isSpreadsheetError {
             ledger.orders[index].id = IDSpelling.number(row.text(id))
         }
+        ledger.names.read(row, columns, into: Int32(index))
         if let chosen = columns.salesOptionColumn, !row[chosen].isEmpty {
             ledger.orders[index].hasSalesFilterValue = true
         }

@@ -8,12 +8,16 @@ extension Importer {
         guard Set(layouts).count > 1, let (pair, reason) = matchingAmounts(layouts) ?? paymentsAlongsideSales(layouts)
         else { return }
         let (one, other) = (tables[pair.one].table, tables[pair.other].table)
+        let listsPayments = tables[pair.one].columns.listsPayments || tables[pair.other].columns.listsPayments
+        if choices.keepsSalesApart || listsPayments && (joinResult.count > 0 || choices.overlap != nil) { return }
         let advice =
-            one.sheet.map { "choose one of them, for example with --sheet \($0.shellQuoted)" }
-            ?? "import only one of them"
+            listsPayments
+            ? "add --overlap likely"
+            : one.sheet.map { "choose one of them, for example with --sheet \($0.shellQuoted)" }
+                ?? "import only one of them"
         throw Refusal(
             "\(one.name) and \(other.name) seem to list the same sales under different numbers: \(reason). If so, \(advice). If they are "
-                + "different sales, import them separately",
+                + "different sales, add --overlap none",
             asking: [
                 .sheet(
                     among: [one, other].compactMap(\.sheet),

@@ -10,6 +10,7 @@ package enum ExclusionReason: String, CaseIterable, Error {
     case total = "a total or a comment, not an order"
     case repeated = "already included in the order total"
     case duplicate = "also in another table"
+    case paidOrder = "the payment of a shop's order"
     case payment = "an invoice payment"
     case noNumber = "no order number"
     case noItems = "an order without items"

@@ -55,7 +55,10 @@ final class SharedNumbers {
 
 extension Importer {
     /// The order's id in events.
-    func orderID(_ index: Int32) -> String {
+    func orderID(_ index: Int32) -> String { ledger.names.saleIDs[index] ?? ownID(index) }
+
+    /// The id that the order's own source has for it.
+    func ownID(_ index: Int32) -> String {
         ledger.orders[Int(index)].id + (ledger.sharedNumbers.suffixes[index] ?? "")
     }
 

@@ -27,5 +27,7 @@ package struct ShopPrefixes: Sendable, Equatable {
 
     func order(_ id: String) -> String { orderPrefix + id }
 
+    func withoutPrefix(order id: String) -> String { String(id.trimmingPrefix(orderPrefix)) }
+
     func customer(_ id: String) -> String { (CustomerIDKind(id) == .emailAddress ? emailPrefix : numberPrefix) + id }
 }

@@ -23,11 +23,18 @@ package enum IntakeStateSearch {
         }
     }
 
-    /// Returns the sales that several sources may report.
-    package static func sales(in topic: String, _ reader: any LogReader) throws(TransportFailure) -> SaleLedger {
-        let ledger = SaleLedger()
-        try forEachRecord(in: topic, reader) { if case .sale(let key, let value) = $0 { ledger.load(value, as: key) } }
-        return ledger
+    /// Returns the owners of all orders, and the sales that several sources may report.
+    package static func owners(in topic: String, _ reader: any LogReader) throws(TransportFailure) -> OrderOwnerIndex {
+        let index = OrderOwnerIndex()
+        try forEachRecord(in: topic, reader) {
+            switch $0 {
+            case .sale(let key, let value): index.sales?.load(value, as: key)
+            case .owner(let shop, let order, let customer, _):
+                index.load(customer, of: order, source: shop, at: 0, now: 0)
+            default: break
+            }
+        }
+        return index
     }
 
     /// Returns all current aliases, sorted bytewise by id. An alias is an id that was merged into another.

@@ -1,0 +1,209 @@
+// Makes a sale count once if both the shop and its payment provider report it, in the files or in the live records, and
+// makes its buyer one customer. A payer is a customer id that the provider has made up, such as Stripe's `cus_…`.
+import Intake
+import Model
+
+/// What joining the reports has found.
+struct JoinResult {
+    /// The number of sales that have several reports, and one of them in words.
+    var count = 0
+    var example = ""
+    /// The payments that resemble an order, although nothing proves that they paid it.
+    var suspects: [Sale] = []
+    /// The events that remove the second copy of a sale which rfmd has counted twice.
+    var removals: [FinalOrder] = []
+}
+
+extension Importer {
+    var overlap: SaleOverlap { choices.overlap ?? environment.overlap }
+
+    package var keepsSalesApart: Bool { choices.keepsSalesApart }
+
+    func isPayment(_ index: Int32) -> Bool { tables[Int(ledger.orders[Int(index)].table)].columns.listsPayments }
+
+    /// Whether the files have a provider's payments, and whether they have a shop's orders.
+    var sources: (payments: Bool, shop: Bool) {
+        (tables.contains(where: \.columns.listsPayments), tables.contains { !$0.columns.listsPayments })
+    }
+
+    /// Whether another source may know the files' sales by a further name.
+    package var hasOtherNames: Bool {
+        sources.payments || !ledger.names.numbers.isEmpty || !ledger.names.paymentIDs.isEmpty
+    }
+
+    /// The number of payments that name an order, and are sent as orders of their own.
+    package var unmatchedPaymentCount: Int {
+        finalOrders.orders.count { isPayment($0.ledgerIndex) && ledger.names.numbers[$0.ledgerIndex] != nil }
+    }
+
+    /// Returns the tables whose rows another table names as its payments.
+    var tablesOfNamedPayments: Set<Int> {
+        let named = ledger.names.paymentIDs.compactMap { order, id -> Int? in
+            guard let table = ledger.order(named: id).map({ Int(ledger.orders[$0].table) }) else { return nil }
+            return tables[table].table.hasSameColumns(tables[Int(ledger.orders[Int(order)].table)].table) ? nil : table
+        }
+        return Set(named)
+    }
+
+    /// Joins the payments in the files to the orders in the files.
+    func joinSalesInFiles() {
+        guard sources.payments, sources.shop || overlap == .all else { return }
+        joinResult = join(KnownSales())
+        let kept = Dictionary(finalOrders.orders.map { ($0.ledgerIndex, $0) }) { first, _ in first }
+        for order in reportedOrders.orders {
+            let (entry, now) = (ledger.orders[Int(order.ledgerIndex)], kept[order.ledgerIndex])
+            let (rows, reconciliation) = (now == nil ? entry.rows : 0, ledger.reconciliation)
+            reconciliation.orders.add(rows: -Int(rows), (now?.amount ?? 0) - order.amount, in: entry.currency)
+            reconciliation.refunds.add(order.returned - (now?.returned ?? 0), in: entry.currency)
+            // If only a payment knows of a refund, that refund is not left out.
+            let payment =
+                now == nil ? entry : paymentsByOrder[order.ledgerIndex].map { ledger.orders[Int($0)] } ?? entry
+            reconciliation.leaveOut(
+                Tally(rows: Int(rows), order.remaining - (now?.remaining ?? 0), in: entry.currency), as: .paidOrder,
+                table: payment.table, row: Int(payment.row))
+        }
+    }
+
+    /// Joins the files' orders and payments to those that rfmd knows, and returns a summary for the user. Call it after
+    /// `use`, and before the files are compared with the live records.
+    package func joinSales(with known: KnownSales) -> String {
+        if known.sales.isEmpty && !hasOtherNames { return "" }
+        let (inFiles, ids) = (joinResult, SaleReporter(self, known).adoptKnownIDs())
+        joinResult = join(known)
+        var text = ""
+        if let (own, known) = ids.first {
+            text +=
+                "\(ids.count.counted("order keeps the id", "orders keep the ids")) that rfmd already has; for example, "
+                + "'\(own)' in the files is imported as '\(known)'\n"
+        }
+        if joinResult.count > inFiles.count {
+            let count = (joinResult.count - inFiles.count).counted("sale is", "sales are")
+            text +=
+                "\(count) already known from another source, and will count once; for example, \(joinResult.example)\n"
+        }
+        if !joinResult.removals.isEmpty {
+            text +=
+                "\(joinResult.removals.count.counted("sale has", "sales have")) counted twice so far, which is corrected\n"
+        }
+        if joinResult.suspects.count > inFiles.suspects.count, let overlapWarning {
+            text += "Warning: \(overlapWarning)\n"
+        }
+        return text
+    }
+
+    /// Enters the imported orders in the intake's ledger, whose changes the caller must store.
+    package func enterSales(in known: KnownSales) {
+        var reporter = SaleReporter(self, known)
+        reporter.enterAll()
+    }
+
+    /// Replaces the orders of each sale that has several reports by the one order that they add up to.
+    private func join(_ known: KnownSales) -> JoinResult {
+        var reporter = SaleReporter(self, known)
+        reporter.enterAll()
+        var result = JoinResult(suspects: known.sales.suspectedSales.filter { $0.state?.status == .counts })
+        var joins: [FinalOrders.Join] = []
+        (ledger.names.saleIDs, paymentsByOrder) = ([:], [:])
+        for sale in reporter.joined.values.sorted(by: { ($0.orderID, $0.key) < ($1.orderID, $1.key) }) {
+            joins.append(join(sale, reporter, known))
+            guard sale.reports.count > 1 else { continue }
+            result.count += 1
+            if result.example.isEmpty {
+                result.example = "'\(sale.reports[1].id)' is the order '\(sale.reports[0].id)'"
+            }
+        }
+        for sale in reporter.absorbed {
+            guard let lead = sale.state?.lead, let owner = known.holder(of: sale)?.owner else { continue }
+            var entry = Order(id: sale.orderID, table: 0, row: 0)
+            (entry.customer, entry.currency) = (ledger.customer(owner), ledger.currency(lead.currency))
+            entry.isAlreadyKnown = true
+            ledger.orders.append(entry)
+            result.removals.append(
+                FinalOrder(
+                    ledgerIndex: Int32(ledger.orders.count - 1), time: lead.occurredAt, amount: 0, returned: 0,
+                    updatedAt: max(sale.updatedAt + 1, environment.now)))
+        }
+        reassignPayers()
+        setFinalOrders(reportedOrders.joining(joins))
+        return result
+    }
+
+    private func join(_ sale: Sale, _ reporter: SaleReporter, _ known: KnownSales) -> FinalOrders.Join {
+        let members = sale.reports.compactMap(reporter.entry)
+        var join = FinalOrders.Join(members: members.map(\.ledgerIndex))
+        if sale.reports[0].role == .shop, let buyer = reporter.buyer(of: sale.reports[0]) {
+            for report in sale.reports where report.role == .payments {
+                guard let payer = reporter.buyer(of: report), report.hasWeakBuyer || payer.utf8.contains(0x40) else {
+                    continue
+                }
+                links.add(payer: payer, to: buyer, at: report.occurredAt)
+            }
+        }
+        guard let state = sale.state else { return join }
+        let holder = known.holder(of: sale)
+        // If the files have only the payment, it is sent only for a refund that the shop has not reported.
+        let addsRefund =
+            state.status == .counts && holder != nil && state.returned > state.lead.returned ?? 0
+            && sale.reports.allSatisfy { $0.currency == state.currency }
+        guard var order = reporter.entry(of: state.lead) ?? members.first(where: { addsRefund && $0.returned > 0 })
+        else { return join }
+        let index = Int(order.ledgerIndex)
+        // The files may have an older state than the ledger.
+        join.isCancelled = state.status != .counts
+        (order.amount, order.returned) = (state.amount, join.isCancelled ? 0 : state.returned)
+        (order.time, order.updatedAt) = (state.occurredAt, sale.updatedAt)
+        join.order = order
+        join.keepsRefundDates = !sale.reports.contains { reporter.entry(of: $0) == nil && $0.returned ?? 0 > 0 }
+        if sale.orderID != ownID(order.ledgerIndex) { ledger.names.saleIDs[order.ledgerIndex] = sale.orderID }
+        paymentsByOrder[order.ledgerIndex] = members.last?.ledgerIndex
+        // The order must reach the customer who has it. A link then unites them with the buyer in the files.
+        if let holder, holder.id != ownID(order.ledgerIndex) {
+            ledger.orders[index].customer = ledger.customer(holder.owner)
+            ledger.orders[index].isAlreadyKnown = true
+        }
+        return join
+    }
+
+    // MARK: Payers
+
+    /// Links each payer to the shop's customer who has the same address.
+    func linkPayers() {
+        guard sources.payments, sources.shop else { return }
+        for order in finalOrders.orders {
+            guard let address = ledger.names.payerAddresses[order.ledgerIndex].map(links.prefixes.customer),
+                let buyer = ledger.customer(withAlias: address) ?? ledger.index(ofCustomer: address)
+            else { continue }
+            let payer = ledger.customers[Int(ledger.orders[Int(order.ledgerIndex)].customer)]
+            if CustomerLinks.isPayer(payer) || payer == address {
+                links.add(payer: payer, to: ledger.customers[Int(buyer)], at: order.time)
+            }
+        }
+    }
+
+    /// Without `identity` no link is sent, so the payments themselves go to the shop's customer.
+    private func reassignPayers() {
+        for order in reportedOrders.orders where links.identity == nil && isPayment(order.ledgerIndex) {
+            let payer = ledger.customers[Int(ledger.orders[Int(order.ledgerIndex)].customer)]
+            ledger.orders[Int(order.ledgerIndex)].customer = ledger.customer(links.person(payer))
+        }
+    }
+
+    // MARK: The report
+
+    /// The report's line about the payments that belong to orders in the files.
+    var joinedSalesLine: String {
+        if joinResult.count == 0 { return "" }
+        let count = joinResult.count.counted("sale is", "sales are")
+        return
+            "  \(count) in both the shop's and the payment provider's export, and \(joinResult.count == 1 ? "counts" : "count") "
+            + "once; for example, \(joinResult.example)\n"
+    }
+
+    var overlapWarning: String? {
+        guard let example = joinResult.suspects.first, !choices.keepsSalesApart else { return nil }
+        return
+            "\(joinResult.suspects.count.counted("payment has", "payments have")) the buyer, the amount and the time of an order "
+            + "without naming it, such as '\(example.orderID)', so both count. If they are the same sales, add --overlap likely, "
+            + "and set 'overlap: likely' on the provider's input. If they are not, add --overlap none"
+    }
+}

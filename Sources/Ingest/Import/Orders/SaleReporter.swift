@@ -1,0 +1,193 @@
+// Enters the imported orders in a `SaleLedger`. That is the ledger in which the intake joins what a shop and a payment
+// provider report about one sale, so an import follows the same rules as the webhooks.
+import Codec
+import Intake
+import Model
+
+/// What the intake knows about orders, and the names under which it is to know the imported ones.
+package struct KnownSales {
+    package private(set) var sales = SaleLedger(isStored: false)
+    private(set) var owners: (any OrderOwners)?
+    /// The shops under which the imported orders and payments are registered.
+    package var (shop, provider) = ("", "")
+    /// Every shop under which an earlier order may be registered.
+    package var allShops: [String] = []
+    package var isOnlyShop = true
+
+    init() {}
+
+    package init(_ owners: any OrderOwners) { (self.owners, sales) = (owners, owners.sales ?? sales) }
+
+    /// Returns nil for an order that is unknown or anonymous.
+    func owner(of order: String, in shop: String) -> String? {
+        let owner = Array(order.utf8).withUnsafeBytes { owners?.owner(of: $0, source: shop) }
+        return owner.flatMap { $0.withUnsafeBytes(\.isPlaceholderCustomer) ? nil : String(decoding: $0, as: UTF8.self) }
+    }
+
+    /// Returns the customer for whom rfmd has counted a sale, and the id of the report that named them.
+    func holder(of sale: Sale) -> (id: String, owner: String)? {
+        sale.reports.lazy.compactMap { report in
+            let owner = owner(of: report.id, in: report.shop) ?? (isOnlyShop ? registration(of: report.id)?.owner : nil)
+            return owner.map { (report.id, $0) }
+        }.first
+    }
+
+    func registration(of order: String) -> (shop: String, owner: String)? {
+        allShops.lazy.compactMap { shop in owner(of: order, in: shop).map { (shop, $0) } }.first
+    }
+}
+
+struct SaleReporter {
+    /// The sales that have several reports or do not count, by key.
+    private(set) var joined: [UInt64: Sale] = [:]
+    /// The sales that rfmd has counted, and that have turned out to repeat another.
+    private(set) var absorbed: [Sale] = []
+    private let importer: Importer
+    private let known: KnownSales
+    private let ledger: OrderLedger
+    /// The orders of the files by role and id.
+    private var entries: [SaleRole: [String: FinalOrder]] = [:]
+
+    init(_ importer: Importer, _ known: KnownSales) {
+        (self.importer, self.known, ledger) = (importer, known, importer.ledger)
+    }
+
+    func entry(of report: SaleReport) -> FinalOrder? { entries[report.role]?[report.id] }
+
+    /// Returns the buyer that the files name, or else the one that the intake has stored.
+    func buyer(of report: SaleReport) -> String? {
+        entry(of: report).map { ledger.customers[Int(ledger.orders[Int($0.ledgerIndex)].customer)] }
+            ?? known.owner(of: report.id, in: report.shop)
+    }
+
+    private func isBuyer(_ id: String?, of order: FinalOrder) -> Bool {
+        let own = ledger.customers[Int(ledger.orders[Int(order.ledgerIndex)].customer)]
+        return id.map { importer.links.person($0) == importer.links.person(own) } == true
+    }
+
+    private func report(of order: FinalOrder, _ status: SaleReport.Status) -> SaleReport {
+        let (index, entry) = (order.ledgerIndex, ledger.orders[Int(order.ledgerIndex)])
+        let isPayment = importer.isPayment(index)
+        var report = SaleReport(
+            role: isPayment ? .payments : .shop, shop: isPayment ? known.provider : known.shop,
+            id: importer.ownID(index), occurredAt: order.time)
+        report.ownID = OrderNames.plain(importer.links.prefixes.withoutPrefix(order: report.id))
+        let isNumber = !isPayment && importer.tables[Int(entry.table)].mayHaveOnlyNumbers
+        report.numbers = ledger.names.numbers[index].map { [$0] } ?? (isNumber ? [report.ownID] : [])
+        report.references = ledger.names.paymentIDs[index].map { [$0] } ?? []
+        (report.status, report.updatedAt, report.isImported) = (status, order.updatedAt, true)
+        report.currency = entry.currency < 0 ? "" : ledger.currencies[Int(entry.currency)].code
+        (report.amount, report.returned) = (order.amount, order.returned)
+        report.overlap = importer.overlap
+        report.hasWeakBuyer = isPayment && CustomerLinks.isPayer(ledger.customers[Int(entry.customer)])
+        return report
+    }
+
+    private var orders: [(order: FinalOrder, status: SaleReport.Status)] {
+        importer.reportedOrders.orders.map { ($0, .counts) } + importer.reportedOrders.cancellations.map { ($0, .gone) }
+    }
+
+    // MARK: Numbers and ids
+
+    /// Gives each of the shop's orders the id under which rfmd knows it, and returns the changes. An export may have
+    /// only the number where the webhooks have the id, or an earlier export had only the number.
+    func adoptKnownIDs() -> [(own: String, known: String)] {
+        var changes: [(own: String, known: String)] = []
+        for (order, status) in orders where !importer.isPayment(order.ledgerIndex) {
+            let (index, report) = (Int(order.ledgerIndex), report(of: order, status))
+            let others = Set([report.ownID] + report.numbers).sorted().flatMap {
+                known.sales.sales(named: $0, by: [.shop])
+            }
+            .flatMap(\.reports).filter { $0.role == .shop }
+            let same =
+                earlier(report, order, among: others)?.id ?? (others.isEmpty ? formerID(order, report) : nil)
+            if let same, same != report.id { changes.append((report.id, same)) }
+            guard let id = same ?? freeID(for: report, among: others), id != report.id else { continue }
+            (ledger.orders[index].id, ledger.sharedNumbers.suffixes[order.ledgerIndex]) = (id, nil)
+            ledger.names.numbers[order.ledgerIndex] = report.numbers.first
+        }
+        return changes
+    }
+
+    /// Earlier releases preferred the number to the id, and registered only the order's owner.
+    private func formerID(_ order: FinalOrder, _ report: SaleReport) -> String? {
+        guard let number = report.numbers.first, ledger.order(named: number) == Int(order.ledgerIndex),
+            known.registration(of: report.id) == nil
+        else { return nil }
+        let id = importer.links.prefixes.order(number)
+        return isBuyer(known.registration(of: id)?.owner, of: order) ? id : nil
+    }
+
+    /// Returns another id if one order's number is the id of another, which the order must not replace. The intake
+    /// does the same for a webhook.
+    private func freeID(for report: SaleReport, among others: [SaleReport]) -> String? {
+        guard let number = report.numbers.first, let other = others.first(where: { $0.id == report.id }),
+            !other.numbers.isEmpty, !other.numbers.contains(number)
+        else { return nil }
+        if number == report.ownID { return report.id + Order.dateSuffix(report.occurredAt) }
+        return other.numbers.contains(report.ownID) ? report.id + "/id" : nil
+    }
+
+    /// Returns the earlier report of the same order. One with the same number is preferred to one with the same id,
+    /// because a column that seems to hold numbers may hold ids.
+    private func earlier(_ report: SaleReport, _ order: FinalOrder, among others: [SaleReport]) -> SaleReport? {
+        func agrees(_ other: SaleReport) -> Bool {
+            let gap = abs(other.occurredAt - report.occurredAt)
+            return other.amount == report.amount && other.currency == report.currency
+                && gap <= OrderLedger.maxDateDifference
+                || gap <= 2 * CivilTime.millisecondsPerDay
+                    && isBuyer(known.owner(of: other.id, in: other.shop), of: order)
+        }
+        return others.first { other in
+            report.numbers.contains(where: (other.numbers.isEmpty ? [other.ownID] : other.numbers).contains)
+                && agrees(other)
+        } ?? others.first { $0.ownID == report.ownID && ($0.occurredAt == report.occurredAt || agrees($0)) }
+    }
+
+    // MARK: Joining
+
+    mutating func enterAll() {
+        let sales = known.sales
+        (sales.indexesAmounts, sales.suspects) = (true, [:])
+        var newSales: Set<UInt64> = []
+        // A sale keeps the id of its first report. That should be one which has counted already, or else the shop's.
+        let queue = orders.map { order, status in
+            let hasCounted = known.registration(of: importer.ownID(order.ledgerIndex)) != nil
+            return (
+                order, status, hasCounted, rank: (hasCounted ? 0 : 2) + (importer.isPayment(order.ledgerIndex) ? 1 : 0)
+            )
+        }
+        for (order, status, hasCounted, _) in queue.sorted(by: { $0.rank < $1.rank }) {
+            let report = report(of: order, status)
+            if known.owners != nil { enterEarlierOrders(namedBy: report, order) }
+            entries[report.role, default: [:]][report.id] = order
+            let (sale, before) = sales.add(report, hasCounted: hasCounted, isOnlyShop: known.isOnlyShop) {
+                isBuyer(buyer(of: $0), of: order)
+            }
+            if before.isEmpty { newSales.insert(sale.key) }
+            for old in before where old.key != sale.key {
+                joined[old.key] = nil
+                if old.state?.status == .counts && !newSales.contains(old.key) { absorbed.append(old) }
+            }
+            if sale.reports.count > 1 || sale.state == nil { joined[sale.key] = sale }
+        }
+    }
+
+    /// Enters the order or the payment that a report names, if the intake has stored only its owner. It does so while
+    /// a shop has a single source.
+    private func enterEarlierOrders(namedBy report: SaleReport, _ order: FinalOrder) {
+        let isPayment = report.role == .payments
+        for name in isPayment ? report.numbers : report.references {
+            let (id, role): (String, SaleRole) =
+                isPayment ? (importer.links.prefixes.order(name), .shop) : (name, .payments)
+            guard known.sales.sales(named: name, by: [role]).isEmpty, let (shop, owner) = known.registration(of: id),
+                !isPayment || isBuyer(owner, of: order)
+            else { continue }
+            var earlier = SaleReport(role: role, shop: shop, id: id, occurredAt: report.occurredAt)
+            (earlier.ownID, earlier.status) = (name, isPayment ? .unknown : .counts)
+            if !isPayment { (earlier.amount, earlier.currency) = (report.amount, report.currency) }
+            earlier.hasWeakBuyer = CustomerLinks.isPayer(owner)
+            known.sales.add(earlier) { _ in false }
+        }
+    }
+}

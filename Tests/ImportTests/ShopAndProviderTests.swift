@@ -1,0 +1,142 @@
+// Tests WooCommerce's export plugins, and a shop's export beside its payment provider's. The headers are those of the
+// real exports, and the rows are invented. Tests/Serve/imports.py sends such files to a running rfmd.
+import Intake
+import Model
+import Testing
+
+@testable import Import
+
+@Suite struct ShopAndProviderTests {
+    /// WebToffee's layout. The first order's number is the second order's id.
+    private static let shop = """
+        order_id,order_number,order_date,status,order_total,transaction_id,customer_id,customer_email,billing_email,refund_items
+        2400,2502,2026-10-20 10:00:00,completed,40.00,,7,ann@x.de,ann@x.de,amount:5.00|date:2026-10-21 09:00:00
+        2502,2503,2026-10-21 10:00:00,completed,20.00,ch_000000002,0,,bo@x.de,
+        2510,2504,2026-10-22 10:00:00,completed,30.00,,8,cy@x.de,cy@x.de,
+        """
+    private static let header =
+        "id,Created date (UTC),Amount,Amount Refunded,Currency,Description,Refunded date (UTC),Status,Customer ID,"
+        + "Customer Email,order_id (metadata)\n"
+    private static let payments =
+        header + """
+            ch_000000001,2026-10-20 10:00:30,40.00,5.00,eur,,2026-10-21 09:00:01,Paid,cus_Ann,ann@work.de,2502
+            ch_000000002,2026-10-21 10:00:30,20.00,8.00,eur,,2026-10-25 09:00:00,Paid,,bo@x.de,
+            ch_000000003,2026-10-23 06:00:00,9.00,0.00,eur,Subscription update,,Paid,cus_Ann,,
+            ch_000000004,2026-10-23 07:00:00,9.00,0.00,eur,Subscription update,,Paid,cus_Cy,cy@x.de,
+            ch_000000005,2026-10-23 08:00:00,9.00,0.00,eur,Subscription update,,Paid,cus_Di,di@x.de,
+            """
+
+    private func read(_ files: String..., links: Bool = true, _ change: (inout ImportChoices) -> Void = { _ in }) throws
+        -> Importer
+    {
+        var environment = ImportEnvironment(now: 1_796_083_200_000, zones: SystemZones.load, progress: { _, _ in })
+        (environment.currency, environment.zone, environment.detectsStandardFields) = ("EUR", .utc, true)
+        environment.identity = links ? IdentityPolicy() : nil
+        var choices = ImportChoices()
+        change(&choices)
+        let importer = try Importer(files.map(MemoryFile.init), choices, environment)
+        #expect(importer.ledger.reconciliation.difference.isEmpty, "\(importer.report)")
+        return importer
+    }
+
+    /// Returns the id, the customer and the remaining cents of each order.
+    private func orders(_ importer: Importer) -> [String] {
+        importer.finalOrders.orders.map { order in
+            let customer = importer.customer(of: importer.ledger.orders[Int(order.ledgerIndex)])
+            return "\(importer.orderID(order.ledgerIndex)) \(customer) \(order.remaining)"
+        }
+    }
+
+    private func json(_ importer: Importer) -> String {
+        var text = ""
+        importer.forEachEvent { text += String(decoding: $0.json, as: UTF8.self) }
+        return text
+    }
+
+    // MARK: WooCommerce's plugins
+
+    @Test func aGuestIsIdentifiedByTheBillingAddress() throws {
+        #expect(orders(try read(Self.shop)) == ["2400 7 3500", "2502 bo@x.de 2000", "2510 8 3000"])
+    }
+
+    @Test func advancedOrderExportGivesContactsAndPrefersTheID() throws {
+        let importer = try read(
+            """
+            Order Number,Order Date,First Name (Billing),Last Name (Billing),City (Billing),Email (Billing),First Name (Shipping),City (Shipping),Order Total Amount,Order ID
+            2502,2026-10-20 10:00,Ann,Lee,Leeds,ann@x.de,Bob,York,42.95,600195
+            """)
+        #expect(orders(importer) == ["600195 ann@x.de 4295"])
+        #expect(json(importer).contains(#""attributes":{"city":"Leeds","name":"Ann Lee","email":"ann@x.de"}"#))
+    }
+
+    @Test func theReportNamesWhatIsDropped() throws {
+        let report = try Importer.read([MemoryFile("Date,Total,Payer e-mail\n2026-10-20,1.00,a@x.de")], currency: "EUR")
+            .report
+        #expect(report.contains("Dropped, because the configuration does not declare them: email\n"))
+    }
+
+    // MARK: Proven overlap
+
+    @Test(arguments: [true, false], [true, false]) func eachSaleAndRefundCountsOnce(shopFirst: Bool, links: Bool) throws
+    {
+        let importer =
+            try shopFirst ? read(Self.shop, Self.payments, links: links) : read(Self.payments, Self.shop, links: links)
+        #expect(
+            orders(importer) == [
+                "2400 7 3500", "2502 bo@x.de 1200", "2510 8 3000", "ch_000000003 7 900", "ch_000000004 8 900",
+                "ch_000000005 cus_Di 900",
+            ])
+        #expect(importer.finalOrders.returns.map(\.minorUnits) == [500, 800])
+        #expect(importer.report.contains("6 orders of 4 customers") && importer.report.contains("2 sales are in both"))
+        #expect(json(importer).contains(#""also":["cus_Ann"]"#) == links)
+        #expect(importer.doubts.isEmpty)
+    }
+
+    @Test(
+        arguments: [
+            // The description is the only column that names the order.
+            ("ch_00000001,2026-10-22 10:00:30,30.00,0,eur,Maple Tea - Order 2504,,Paid,cus_A,,", [3000]),
+            // Another shop on the same account has an order with this number.
+            ("ch_00000001,2026-10-22 10:00:30,77.00,0,eur,,,Paid,cus_A,eve@x.de,2504", [3000, 7700]),
+            // The order was paid in two parts.
+            (
+                "ch_00000001,2026-10-22 10:00:30,10.00,0,eur,,,Paid,cus_A,cy@x.de,2504\n"
+                    + "ch_00000002,2026-10-28 10:00:30,20.00,0,eur,,,Paid,cus_A,cy@x.de,2504", [3000]
+            ),
+            // The buyer was charged twice, and got one payment back.
+            (
+                "ch_00000001,2026-10-22 10:00:30,30.00,0,eur,,,Paid,cus_A,cy@x.de,2504\n"
+                    + "ch_00000002,2026-10-22 10:00:40,30.00,30.00,eur,,,Refunded,cus_A,cy@x.de,2504", [3000]
+            ),
+        ] as [(String, [Int64])])
+    func paymentsOfOneOrder(rows: String, expected: [Int64]) throws {
+        let amounts = try read(Self.shop, Self.header + rows).finalOrders.orders.map(\.remaining)
+        #expect(amounts == [3500, 2000] + expected)
+    }
+
+    @Test func aSubscriptionAmongManyOrdersKeepsItsRow() throws {
+        let rows = (10..<40).map {
+            "ch_000000\($0),2026-10-22 10:\($0):00,9.00,0,eur,,,Paid,cus_A,,\($0 == 10 ? "" : "\($0)")\n"
+        }
+        #expect(try read(Self.header + rows.joined()).finalOrders.orders.count == 30)
+    }
+
+    @Test func payPalIsKnownByTheOrdersTransactionID() throws {
+        let importer = try read(
+            Self.shop.replacing("ch_000000002", with: "8MC585209K746392H"),
+            "Date,Gross,From Email Address,Transaction ID\n2026-10-21,20.00,bo@home.de,8MC585209K746392H")
+        #expect(orders(importer) == ["2400 7 3500", "2502 bo@x.de 2000", "2510 8 3000"])
+    }
+
+    // MARK: Suggested overlap
+
+    @Test func theSameBuyerAmountAndTimeOnlyWarn() throws {
+        let payments = Self.header + "ch_00000001,2026-10-22 10:00:30,30.00,0,eur,,,Paid,cus_A,cy@x.de,"
+        let warned = try read(Self.shop, payments)
+        #expect(orders(warned).count == 4 && warned.report.contains("add --overlap likely"))
+        let joined = try read(Self.shop, payments) { $0.overlap = .likely }
+        #expect(orders(joined).count == 3 && joined.doubts.isEmpty)
+        let separate = try read(Self.shop, payments) { $0.keepsSalesApart = true }
+        #expect(orders(separate).count == 4 && separate.doubts.isEmpty)
+    }
+}

@@ -1,0 +1,165 @@
+"""Imports a WooCommerce shop's export and Stripe's into `rfmd serve`, before and after the same sales' webhooks."""
+
+import contextlib
+import datetime
+import itertools
+import json
+import re
+import shlex
+import sqlite3
+import time
+
+from processes import request
+from served_shop import Shop, expect, expect_words
+
+DAY = datetime.datetime.now(datetime.UTC).replace(hour=10, minute=0, second=0, microsecond=0) - datetime.timedelta(5)
+SOURCES = [{"topic": "shop.events"}, {"topic": "woo", "format": "woocommerce"}, {"topic": "stripe", "format": "stripe"}]
+MARKS = itertools.count()
+
+# Advanced Order Export has the number, and not the id. Both sources know Ann's refund, and only Stripe knows Bo's.
+ORDERS = f"""\
+Order Number,Order Status,Order Date,Customer User ID,Email (Billing),Order Refund Amount,Order Total Amount
+2502,Completed,{DAY:%F} 10:00,7,ann@example.org,5.00,40.00
+2503,Completed,{DAY:%F} 11:00,0,bo@example.org,0,20.00
+2504,Completed,{DAY:%F} 12:00,8,cy@example.org,0,30.00
+"""
+PAYMENTS = f"""\
+id,Created date (UTC),Amount,Amount Refunded,Currency,Status,Customer ID,Customer Email,order_id (metadata)
+ch_000000001,{DAY:%F} 10:00:30,40.00,5.00,eur,Paid,cus_Ann,ann@work.example,2502
+ch_000000002,{DAY:%F} 11:00:30,20.00,8.00,eur,Paid,,bo@example.org,2503
+ch_000000003,{DAY:%F} 13:00:00,9.00,0.00,eur,Paid,cus_Ann,,
+ch_000000004,{DAY:%F} 14:00:00,9.00,0.00,eur,Paid,cus_Cy,cy@example.org,
+ch_000000005,{DAY:%F} 15:00:00,9.00,0.00,eur,Paid,cus_Di,di@example.org,
+"""
+SHOP_TOTALS = {"7": (1, 3_500), "bo@example.org": (1, 2_000), "8": (1, 3_000)}
+TOTALS = {"7": (2, 4_400), "bo@example.org": (1, 1_200), "8": (2, 3_900), "cus_Di": (1, 900)}
+
+
+def at(hours: float) -> datetime.datetime:
+    return DAY + datetime.timedelta(hours=hours)
+
+
+def anns_order(refunds: list[str], hours: float, **more: object) -> dict:
+    return {
+        "id": 600195, "number": "2502", "order_key": "wc_order_1", "status": "completed", "currency": "EUR",
+        "total": "40.00", "customer_id": 7, "billing": {"email": "ann@example.org"},
+        "refunds": [{"total": f"-{amount}"} for amount in refunds],
+        "date_created_gmt": f"{at(0):%FT%T}", "date_modified_gmt": f"{at(hours):%FT%T}",
+    } | more
+
+
+def anns_charge(refunded: int, hours: float) -> dict:
+    charge = {
+        "id": "ch_000000001", "amount": 4_000, "amount_captured": 4_000, "amount_refunded": refunded, "captured": True,
+        "currency": "eur", "status": "succeeded", "customer": "cus_Ann", "created": int(at(0).timestamp()) + 30,
+        "billing_details": {"email": "ann@work.example"}, "metadata": {"order_id": "2502"},
+    }
+    kind = "charge.refunded" if refunded else "charge.succeeded"
+    created = int(at(hours).timestamp()) + 30
+    return {"id": f"evt_{hours}", "type": kind, "livemode": True, "created": created, "data": {"object": charge}}
+
+
+def append(shop: Shop, topic: str, record: dict) -> None:
+    (shop.folder / "record").write_text(json.dumps(record) + "\n")
+    shop.rfmd(f"topic append {topic} < {shlex.quote(str(shop.folder / 'record'))}")
+
+
+def expire(shop: Shop, *topics: str) -> None:
+    """Does to a stopped shop's topics what retention does after 14 days (docs/development/formats/log.md)."""
+    with contextlib.closing(sqlite3.connect(shop.data / "log.db")) as database, database:
+        database.executemany("UPDATE partitions SET first = next WHERE topic = ?", [(topic,) for topic in topics])
+
+
+def await_intake(shop: Shop) -> None:
+    shop.wait_for("the lag", lambda: re.search(r"\nlag +0 .*\nintake +lag 0 ", shop.rfmd("status", None), re.S))
+
+
+def send(shop: Shop, *files: str) -> str:
+    paths = [shop.folder / f"export-{index}.csv" for index in range(len(files))]
+    for path, text in zip(paths, files, strict=True):
+        path.write_text(text)
+    command = f"import {shlex.join(map(str, paths))} --send --exported {at(24):%FT%TZ}"
+    outputs = [""]
+    # The import refuses while the intake is behind.
+    shop.wait_for("the import", lambda: outputs.append(shop.rfmd(command, None)) or "unread record" not in outputs[-1])
+    expect_words(outputs[-1], " sent to 'rfm.requests'")
+    return outputs[-1]
+
+
+def check(shop: Shop, wanted: dict) -> None:
+    """A new customer's order shows when rfmd has got through all earlier records."""
+    await_intake(shop)
+    mark = f"mark-{next(MARKS)}"
+    order = {"type": "purchase", "event_id": mark, "customer_id": mark, "amount": "1", "occurred_at": f"{at(0):%FT%TZ}"}
+    append(shop, "shop.events", order)
+    shop.wait_for("the mark", lambda: mark in shop.totals())
+    deadline = time.monotonic() + 10
+
+    def found() -> dict:
+        return {name: pair for name, pair in shop.totals().items() if not name.startswith("mark-")}
+
+    # A merge takes a few more transactions.
+    shop.wait_for("the merges", lambda: found() == wanted or time.monotonic() > deadline)
+    expect(found(), wanted)
+
+
+def test_both_exports_before_the_sources_are_added(shop: Shop) -> None:
+    shop.start()
+    expect_words(send(shop, ORDERS, PAYMENTS), "2 sales are in both")
+    check(shop, TOTALS)
+    shop.stop()
+    shop.start(inputs=SOURCES)
+    append(shop, "stripe", anns_charge(1_100, 48))
+    append(shop, "woo", anns_order(["5.00", "6.00"], 48))
+    check(shop, TOTALS | {"7": (2, 3_800)})
+
+
+def test_the_shop_and_then_stripe(shop: Shop) -> None:
+    shop.start()
+    send(shop, ORDERS)
+    expect_words(send(shop, PAYMENTS), "2 sales are already known")
+    check(shop, TOTALS)
+
+
+def test_stripe_and_then_the_shop_twice(shop: Shop) -> None:
+    shop.start(inputs=SOURCES)
+    for files in [PAYMENTS], [ORDERS]:
+        send(shop, *files)
+    check(shop, TOTALS)
+    send(shop, ORDERS, PAYMENTS)
+    check(shop, TOTALS)
+
+
+def test_both_exports_after_the_webhooks(shop: Shop) -> None:
+    shop.start(inputs=SOURCES)
+    append(shop, "stripe", anns_charge(0, 0))
+    append(shop, "woo", anns_order([], 1))
+    send(shop, PAYMENTS, ORDERS)
+    check(shop, TOTALS)
+
+
+def test_repair_by_number_after_the_webhooks_have_expired(shop: Shop) -> None:
+    shop.start(inputs=SOURCES[:2], erasure={"within": "30d"})
+    append(shop, "woo", anns_order([], 1))
+    # Another order has Cy's number as its id.
+    append(shop, "woo", anns_order([], 1, id=2504, number="1400", order_key="wc_order_2", total="3.00"))
+    check(shop, {"7": (2, 4_300)})
+    shop.stop()
+    expire(shop, "woo", "rfm.events")
+    shop.start()
+    expect_words(send(shop, ORDERS), "'2502' in the files is imported as '600195'")
+    check(shop, SHOP_TOTALS | {"7": (2, 3_800)})
+    cy = {"id": 600199, "number": "2504", "order_key": "wc_order_3", "customer_id": 8, "billing": {}, "total": "30.00"}
+    append(shop, "woo", anns_order(["1.00"], 48, date_created_gmt=f"{at(2):%FT%T}", **cy))
+    check(shop, SHOP_TOTALS | {"7": (2, 3_800), "8": (1, 2_900)})
+
+
+def test_an_address_that_is_declared_later(shop: Shop) -> None:
+    shop.start()
+    expect_words(send(shop, ORDERS), "does not declare them: email")
+    shop.configure(attributes={"email": "contact"})
+    expect_words(send(shop, ORDERS), "has not loaded this configuration, so it drops email")
+    shop.rfmd("reload")
+    assert "has not loaded" not in send(shop, ORDERS)
+    shop.wait_for("the address", lambda: "cy@example.org" in request(shop.data / "cockpit.socket", "/v1/customers/8")[1])
+    check(shop, SHOP_TOTALS)
