@@ -3,6 +3,7 @@
     compare.py --dataset cdnow|online_retail [--of N]   real data (RFMD_TEST_DATA), or one customer of N
     compare.py --seed N [--seeds COUNT]             made-up workloads (random_events.py)
     compare.py --scoring ...                        with fits, scores and grace periods (random_scoring.py, fits.py)
+    compare.py --refunds --seed N                   competing records of one order (random_refunds.py)
     compare.py --config JSON --events NDJSON [--until TIME]...
 
 RFMD_BINARY names rfmd. Exit code 1 with the first difference of the first input that differs, and how to see it
@@ -25,6 +26,7 @@ from oracle import Oracle, stamp
 from profile_check import differences
 from profiles import with_profiles
 from random_events import Workload
+from random_refunds import RefundWorkload
 from random_scoring import ScoringWorkload
 
 
@@ -301,9 +303,11 @@ def files(arguments):
 
 
 def seed(arguments, number):
-    workload = (ScoringWorkload if arguments.scoring else Workload)(number)
+    kind, option = (RefundWorkload, " --refunds") if arguments.refunds else \
+        (ScoringWorkload, " --scoring") if arguments.scoring else (Workload, "")
+    workload = kind(number)
     return run(f"seed {number}", workload.given, workload.lines, workload.until, arguments.keep,
-               f"{AGAIN}{' --scoring' if arguments.scoring else ''} --seed {number}"
+               f"{AGAIN}{option} --seed {number}"
                f"{' --mutate' if arguments.mutate else ''}", arguments.mutate)
 
 
@@ -314,6 +318,7 @@ def main():
     parser.add_argument("--seed", type=int)
     parser.add_argument("--seeds", type=int, default=1)
     parser.add_argument("--scoring", action="store_true")
+    parser.add_argument("--refunds", action="store_true")
     parser.add_argument("--config")
     parser.add_argument("--events")
     parser.add_argument("--until", action="append")

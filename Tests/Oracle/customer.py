@@ -1,5 +1,6 @@
 """One customer: what is kept of his events, and every feature at an instant, recomputed from it."""
 import math
+from copy import copy
 from dataclasses import dataclass, field
 from fractions import Fraction
 from functools import lru_cache
@@ -14,6 +15,16 @@ def click_rate(clicks: tuple[int, ...], half_life: int) -> float:
     return math.fsum(2.0 ** -((newest - click) / half_life) for click in clicks) / half_life
 
 
+def cancels(update) -> bool:
+    """A `gone` without any amount only removes the order."""
+    return update.gone and bool(update.amount or update.returned)
+
+
+def revises(refund, time: int, amount) -> bool:
+    """Returns whether a refund replaces the earlier one with its id, which had this time and amount."""
+    return refund.time > time and amount is not None and (amount == 0) != (refund.amount == 0)
+
+
 class Order:
     """Lines and refunds of one order, in the currency in which its first line was paid, and what they come to in the base currency."""
 
@@ -26,7 +37,10 @@ class Order:
         # Every refund: when, and how much in this currency; None is all. And how the order stands, if that was told:
         # the latest event and when it was so; until when it was told what had gone back, and how much.
         self.taken, self.standing, self.updated_at, self.told = [], None, None, None
+        self.positions = {}                        # where each refund's event id is in `taken`
         self.has_failed = True
+        # Whether only imports have spoken of it since its last live update, and whether `updated_at` is an export's.
+        self.is_imported = self.has_export_time = False
 
     def add_line(self, event, days):
         self.has_failed = False
@@ -38,13 +52,62 @@ class Order:
     def add_refund(self, event):
         self.refunded = True
         self.last_refund = event.time if self.last_refund is None else max(self.last_refund, event.time)
+        self.positions[event.event_id] = len(self.taken)
         self.taken.append((event.time, None if event.amount is None else self.own(event)))
+        if not event.backfill and (self.told is None or event.time > self.told[0]):
+            self.is_imported = False
         if self.standing is not None:
             self.restate()
         elif event.amount is None:
             self.all_back = True
         else:
             self.refunds += self.own(event)
+
+    def revise_refund(self, event):
+        """Replaces the refund with this event's id, if `revises` says so. Returns whether it did."""
+        position = self.positions.get(event.event_id)
+        if position is None or not revises(event, *self.taken[position]):
+            return False
+        time, units = self.taken[position]
+        self.taken[position] = (time, 0)
+        self.refunds -= units
+        self.add_refund(event)
+        return True
+
+    def updated(self, event, updated_at, days):
+        """Returns the order after this update, or None for a duplicate (docs/inputs.md, "Which update wins")."""
+        is_older = self.updated_at is not None and updated_at < self.updated_at
+        is_comparable = self.time is not None and event.updated_at is not None and event.currency == self.currency
+        after = copy(self)
+        after.stand(event, self.updated_at if is_older and not event.gone else updated_at, days)
+        after.is_imported, after.has_export_time = event.backfill, event.backfill or is_older and not event.gone
+        if not is_comparable:
+            return None if is_older else after
+        was_cancelled = self.standing is not None and cancels(self.standing) and not self.has_failed
+        was_removed = self.all_back and self.standing is not None and not was_cancelled
+        said = self.told[1] if self.told and self.told[0] == self.updated_at else 0
+        says = None if event.returned is None else after.told[1]
+        if is_older:
+            adds_news = cancels(event) or (says or 0) > said
+            if event.backfill or not self.has_export_time or not adds_news or after.left >= self.left:
+                return None
+            if says is None and self.told:
+                after.told = (updated_at, self.told[1])
+        elif updated_at == self.updated_at and not (event.backfill and self.is_imported):
+            if not event.gone and (was_cancelled or not self.all_back and says is not None and says < said):
+                return None
+            if says is not None:
+                after.told = (updated_at, max(says, said))
+        elif updated_at == self.updated_at:
+            return after
+        after.restate()
+        was_reduced_live = self.refunded and not self.is_imported and not was_removed
+        return None if event.backfill and was_reduced_live and after.left > self.left else after
+
+    @property
+    def left(self):
+        """What remains, in the order's own currency."""
+        return 0 if self.all_back else max(0, self.lines - self.refunds)
 
     def stand(self, event, updated_at, days):
         """It is told as it stands, perhaps in another currency than before."""

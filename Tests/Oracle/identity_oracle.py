@@ -8,7 +8,7 @@ from collections.abc import Callable
 from copy import copy
 from dataclasses import dataclass, replace
 
-from customer import Customer, Facts
+from customer import Customer, Facts, cancels
 from events import Event, Rejected, instant
 from identity import People, address_of, plain
 from ledger import Ledger
@@ -175,7 +175,7 @@ class IdentityOracle(PlaybookOracle):
         if owner and previous != event.customer_id:
             gone = copy(event)
             gone.customer_id, gone.gone, gone.attributes, gone.dimensions = previous, True, {}, {}
-            gone.event_id = event.order_id
+            gone.event_id, gone.amount, gone.returned = event.order_id, 0, None
             self._deliver(gone, number)
             self.reached["moved order"] += 1
 
@@ -330,10 +330,10 @@ class IdentityOracle(PlaybookOracle):
                 self.reached["warning that stays open without an event"] += 1
 
     def _ties(self, old: Customer, survivor: Customer) -> list[Event]:
-        """Returns the old id's updates that count and are as late as a `gone` of the survivor's, since they win."""
+        """Returns the old id's updates that count and are as late as a removal from the survivor, since they win."""
         winners = [copy(order.standing) for order_id, order in old.orders.items()
                    if order.standing and not order.standing.gone and (other := survivor.orders.get(order_id))
-                   and other.updated_at == order.updated_at and other.standing.gone]
+                   and other.updated_at == order.updated_at and other.standing.gone and not cancels(other.standing)]
         for event in winners:
             event.attributes = {}
             self.reached["moved order that returns by a merge"] += 1

@@ -10,7 +10,7 @@ from collections import Counter
 
 from business_days import DAY, days_of, to_datetime
 from configuration import configure
-from customer import Customer, Episode, Facts, Order
+from customer import Customer, Episode, Facts, Order, revises
 from distance import distance, money
 from events import Event, Rejected, Skipped, decode, instant
 from holds import drop_settled_order, remember_pending_order
@@ -228,15 +228,21 @@ class Oracle:
         updated_at = event.updated_at
         if updated_at is None:
             updated_at = self.clock if before is None else max(self.clock, before)
-        if before is not None and updated_at < before:
-            return False
-        order.stand(event, updated_at, self.days)
-        return True
+        after = order.updated(event, updated_at, self.days)
+        if after is not None:
+            vars(order).update(vars(after))
+        return after is not None
 
     def _refund(self, customer, event):
-        if self._again(customer, event):
-            return False
         order = customer.orders.get(event.order_id)
+        if self._again(customer, event):
+            if order is not None:
+                return order.revise_refund(event)
+            revised = [(r, read) for r, read in customer.waiting if revises(event, r.time, r.amount)
+                       and (r.order_id, r.event_id) == (event.order_id, event.event_id)]
+            if not revised:
+                return False
+            customer.waiting.remove(revised[0])
         if order is not None:
             order.add_refund(event)
         else:

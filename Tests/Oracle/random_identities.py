@@ -175,7 +175,8 @@ class IdentityWorkload:
         updated_at = self.random.choice([stamp(self.clock), None] * 2 + [stamp(instant(order["updated_at"]) - 1)])
         name = self.random.choice([self._anyone(), self._sibling(order["customer_id"])])
         self._send({**order, "event_id": f"e{len(self.lines)}", "customer_id": name, "updated_at": updated_at,
-                    "status": self.random.choice(["counts"] * 5 + ["gone"])})
+                    "status": self.random.choice(["counts"] * 5 + ["gone"]),
+                    "returned": [None, "0", "5", "12"][len(self.lines) % 4]})
 
     def _link(self) -> None:
         strength = self.random.choice([0, 0, 1])

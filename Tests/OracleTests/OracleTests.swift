@@ -35,6 +35,11 @@ struct OracleTests {
         try await expectAgreement(["--dataset", "cdnow"] + share, ["--dataset", "online_retail"] + share)
     }
 
+    @Test("simultaneous updates, imports and reversed refunds of one order")
+    func randomRefunds() async throws {
+        try await expectAgreement(["--refunds", "--seed", "1"], ["--refunds", "--seed", "2"])
+    }
+
     @Test("generated fits, scores, margins and grace periods")
     func randomScoring() async throws {
         let seeds = TestMode.choose(short: "6", long: "50")

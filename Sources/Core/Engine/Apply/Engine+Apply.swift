@@ -453,40 +453,4 @@ extension Engine {
             append(Entry(paid: input.paid?.pointee.units ?? 0, rateIndex: index, order: key), row)
         }
     }
-
-    private func applyRefund(
-        _ input: EngineInput, _ row: UnsafeMutablePointer<CustomerRow>, _ horizon: RetentionHorizon
-    ) -> Outcome {
-        let orderKey = orderKey(input)
-        let eventKey = eventKey(input)
-        var applied = entry(.appliedEvent, key: eventKey, time: input.occurredAt, value: Int64(bitPattern: orderKey))
-        // A repeated event is a duplicate even if its time has changed. Otherwise it would be deducted twice.
-        if hasAppliedEvent(eventKey, row, where: { $0.isRefund(eventKey, of: orderKey) }) { return .duplicate }
-        let amount = input.amount == nil ? PendingAmount(0, .base) : pendingAmount(input)
-        let order = find(.order, orderKey, row)
-        if let order {
-            store.summary(of: row)?.invalidateSums()
-            let paidEntry = find(.paid, orderKey, row)
-            var paid = paidEntry?.pointee
-            applied.deducted = input.amount == nil ? nil : units(amount, at: paid.map { paidRates[$0.rateIndex] })
-            if let returnedState = find(.hasReturned, of: orderKey, row), input.occurredAt <= returnedState.pointee.time
-            {
-                // The order update's `returned` amount already includes the refunds up to that time.
-                order.pointee.flags.insert(.refunded)
-            } else {
-                deduct(applied.deducted, from: &order.pointee, &paid)
-                if let paidEntry, let paid { paidEntry.pointee = paid }
-            }
-        } else {
-            if !horizon.allowsPendingRefund(input.occurredAt, rules.constants.zone) { return .unmatchedRefund }
-            let pending = entry(
-                .pendingRefund, key: orderKey, time: horizon.now, value: amount.value,
-                flags: input.amount == nil ? .voided : [])
-            applied.payload = pending.pendingID
-            applied.flags.insert(.inactive)
-            append(pending, row)
-        }
-        append(applied, row)
-        return order == nil ? .unmatchedRefund : .accepted
-    }
 }

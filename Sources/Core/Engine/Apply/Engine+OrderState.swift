@@ -1,6 +1,6 @@
-// Applies order updates: events that carry the whole current state of an order, like an upsert. The newest update wins.
-// An update may state the total refunded so far (`returned`). Any refunds not covered by that total are deducted on top
-// of it.
+// Applies order updates: events that carry the whole current state of an order, like an upsert. `OrderVersion` decides
+// which update wins. An update may state the total refunded so far (`returned`). Any refunds not covered by that total
+// are deducted on top of it.
 import Model
 import Rules
 
@@ -10,14 +10,16 @@ extension Engine {
     ) -> Outcome {
         guard let state = input.orderState?.pointee else { preconditionFailure("an order update has no order state") }
         let key = orderKey(input)
-        let latest = find(.latest, of: key, row)?.pointee.time
+        let latestEntry = find(.latest, of: key, row)?.pointee
+        let latest = latestEntry?.time
         // An update without a timestamp counts as the newest, because its record is the most recent one read.
         let updatedAt = state.updatedAt ?? max(horizon.now, latest ?? .min)
+        let isOlder = updatedAt < latest ?? .min
         var order = entry(.order, key: key, time: input.occurredAt, value: 0)
         let existing = find(.order, key, row)
         if let existing {
             existing.pointee.markRead(at: horizon.now)
-            if let latest, updatedAt < latest { return .duplicate }
+            if isOlder && latestEntry?.flags.contains(.exportTime) != true { return .duplicate }
             order = existing.pointee
             order.move(to: input.occurredAt, zone: rules.constants.zone)
         } else {
@@ -30,12 +32,27 @@ extension Engine {
         let conversion = CurrencyConversion(
             from: existing == nil ? rate?.rate : previousPaid.map { paidRates[$0.rateIndex] }, to: rate?.rate,
             places: rules.currencyExponent)
-        let returned = state.returned.map { returned in
+        let stated = state.returned.map { returned in
             // Without a rate, the order is stored in the base currency. It may still have been paid in a foreign
             // currency, if the table of rates is full, and `returned` must then be converted.
             rate == nil ? input.paid?.pointee.rate.toBase(returned, places: conversion.places) ?? returned : returned
         }
-        var refunds = RefundTotal(returned.map { (updatedAt, $0) } ?? previouslyReturned(key, row, conversion))
+        // Only amounts in one currency can be compared. An undated update is never simultaneous with another.
+        let isComparable =
+            rules.edition >= .third && conversion.from?.currency == conversion.to?.currency && state.updatedAt != nil
+        let stored = isComparable ? existing.map { storedVersion(of: $0.pointee, latestEntry, previousPaid, row) } : nil
+        if isOlder && stored == nil { return .duplicate }
+        var version = OrderVersion(
+            time: updatedAt, order: state.isVoided ? .voided : [], marks: marks(input, state), returned: stated, sum: 0)
+        // A refund that is dated before an export but missing from it takes the export's time, because its total also
+        // includes the refunds that the export had.
+        let time = isOlder && !state.isVoided ? latest ?? updatedAt : updatedAt
+        var returned = stated
+        if isOlder && stated == nil { returned = find(.hasReturned, of: key, row)?.pointee.value }
+        if let stored, stored.time == updatedAt, !version.correctsImport(stored) {
+            returned = stated.map { max($0, stored.returned ?? 0) }
+        }
+        var refunds = RefundTotal(returned.map { (time, $0) } ?? previouslyReturned(key, row, conversion))
         if existing == nil {
             // `legacyRefunds` are pending refunds that an earlier release stored without their event times. Any
             // `returned` amount is assumed to include them.
@@ -62,6 +79,9 @@ extension Engine {
             let net = latest == nil && order.flags.contains(.voided) ? 0 : max(0, previousPaid?.value ?? order.sum)
             remaining = min(remaining, conversion.units(net))
         }
+        // The amounts stored above were converted only if the currency changed, so a duplicate has changed nothing.
+        version.sum = refunds.isFullRefund ? 0 : remaining
+        if let stored, !version.replaces(stored) { return .duplicate }
         let paid = rate.map { Entry(paid: remaining.clampedToOrderLimit, rateIndex: $0.index, order: key) }
         let hasFailed =
             state.isFailure && !refunds.hasRefund && rules.edition >= .second
@@ -79,11 +99,29 @@ extension Engine {
             append(order, row)
         }
         upsert(paid, of: key, row)
-        upsert(updatedAt, returned, of: key, row)
-        if hasFailed { find(.latest, of: key, row)?.pointee.flags.insert(.failed) }
+        if hasFailed { version.marks.insert(.failed) }
+        if time != updatedAt { version.marks.insert(.exportTime) }
+        upsert(time, returned, version.marks, of: key, row)
         // When the memory budget is nearly used up, an order is kept only if a rule's time window needs it.
         if horizon.isExpired(order) { prune(ordinal, row, horizon) }
         return .accepted
+    }
+
+    /// Returns those of `Entry.updateMarks` that follow from the record alone.
+    private func marks(_ input: EngineInput, _ state: OrderState) -> Entry.Flags {
+        guard rules.edition >= .third else { return [] }
+        var marks: Entry.Flags = input.isImported ? [.imported, .exportTime] : []
+        if state.isVoided && (input.amount ?? 0 > 0 || !state.isFailure) { marks.insert(.cancelled) }
+        return marks
+    }
+
+    private func storedVersion(
+        of order: Entry, _ latest: Entry?, _ paid: Entry?, _ row: UnsafeMutablePointer<CustomerRow>
+    ) -> OrderVersion {
+        let returned = find(.hasReturned, of: order.key, row)?.pointee
+        return OrderVersion(
+            time: latest?.time, order: order.flags, marks: latest?.flags ?? [],
+            returned: returned?.time == latest?.time ? returned?.value : nil, sum: paid?.value ?? order.sum)
     }
 
     /// The total refunded amount of an order, in minor units of the order's currency.
@@ -166,9 +204,10 @@ extension Engine {
 
     /// Stores the newest order update. If it has no `returned` amount, the newest update that had one is kept as well.
     private func upsert(
-        _ updatedAt: Int64, _ returned: Int64?, of order: UInt64, _ row: UnsafeMutablePointer<CustomerRow>
+        _ updatedAt: Int64, _ returned: Int64?, _ marks: Entry.Flags, of order: UInt64,
+        _ row: UnsafeMutablePointer<CustomerRow>
     ) {
-        let flags: Entry.Flags = returned == nil ? .latest : [.latest, .hasReturned]
+        let flags = marks.union(returned == nil ? .latest : [.latest, .hasReturned])
         let stateEntry = Entry(.orderState, key: order, time: updatedAt, value: returned ?? 0, flags: flags)
         if let returnedState = find(.hasReturned, of: order, row) {
             if returned == nil {

@@ -76,6 +76,9 @@ public struct EngineInput {
 }
 
 extension EngineInput {
+    /// True if the record has the header `rfm-backfill`, with any value.
+    var isImported: Bool { isBackfill || isReimported }
+
     /// True if the record names a foreign currency for its amount.
     var isForeign: Bool { paid.map { !$0.pointee.rate.isOrderCurrency } ?? false }
 }

@@ -116,7 +116,7 @@ extension Engine {
                 orders.append((tag, theirs))
                 continue
             }
-            let (united, keepsOwn) = theirs.united(with: orders[position].records)
+            let (united, keepsOwn) = theirs.united(with: orders[position].records, edition: rules.edition)
             orders[position].records = united
             if let key = united.order?.key {
                 sources[key] = !united.lines.isEmpty ? .both : keepsOwn ? .survivor : .mergedID

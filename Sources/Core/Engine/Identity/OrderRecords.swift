@@ -17,8 +17,8 @@ struct OrderRecords {
     private var paid: (rate: ExchangeRate, units: Int64)?
     /// The time of the newest order update, in ms.
     private var latest: Int64?
-    /// `.failed` if the newest update has that flag, and otherwise empty.
-    private var failure: Entry.Flags = []
+    /// Those of `Entry.updateMarks` that the newest update has.
+    private var marks: Entry.Flags = []
     /// The refunded total from the newest order update that has one, and the time of that update.
     private var returned: (until: Int64, units: Int64)?
     private(set) var lines: [Entry] = []
@@ -45,7 +45,7 @@ struct OrderRecords {
             case .paid: paid = (rates[entry.rateIndex], entry.value)
             case .orderState:
                 if entry.flags.contains(.latest) { latest = entry.time }
-                failure.formUnion(entry.flags.intersection(.failed))
+                marks.formUnion(entry.flags.intersection(Entry.updateMarks))
                 if entry.flags.contains(.hasReturned) { returned = (entry.time, entry.value) }
             case .appliedEvent where entry.isRefund: refunds.append(Refund(applied: entry))
             case .appliedEvent: lines.append(entry)
@@ -75,14 +75,14 @@ struct OrderRecords {
 
     /// Combines the old id's records of an order (`self`) with the surviving id's records of the same order (`later`).
     /// `keepsLater` is true if the surviving id's version of the order wins.
-    func united(with later: OrderRecords) -> (records: OrderRecords, keepsLater: Bool) {
+    func united(with later: OrderRecords, edition: Edition) -> (records: OrderRecords, keepsLater: Bool) {
         var earlier = self
         let isReopened = isReopened(by: later)
         if isReopened { for index in refunds.indices { earlier.refunds[index].applied.flags.insert(.inactive) } }
-        let keepsLater = isReopened || yields(to: later)
+        let keepsLater = isReopened || yields(to: later, edition)
         var (kept, other) = keepsLater ? (later, earlier) : (earlier, later)
         if let time = other.order.map({ $0.readDay * CivilTime.millisecondsPerDay }) { kept.order?.markRead(at: time) }
-        if other.order != nil { kept.failure.formIntersection(other.failure) }
+        if other.order != nil && !other.marks.contains(.failed) { kept.marks.remove(.failed) }
         let addsLines = !isReopened && kept.latest == nil
         // Until its first refund, the total of an order in a foreign currency is the sum of its lines, each converted
         // to the base currency separately.
@@ -91,7 +91,7 @@ struct OrderRecords {
             kept.order?.sum += sum
         }
         other.convert(to: kept.paid?.rate)
-        kept.add(other, addsLines: addsLines)
+        kept.add(other, addsLines: addsLines, edition)
         return (kept, keepsLater)
     }
 
@@ -104,18 +104,27 @@ struct OrderRecords {
             && refunds.allSatisfy { $0.applied.time < purchase.time }
     }
 
-    /// Returns true if `later`'s version of the order wins over this one. The newer update wins, and a tie goes to the
-    /// version that is not voided (cancelled). Ties occur when an order moves between customers, because the same
-    /// update then voids the order for one id and makes it count for the other.
-    private func yields(to later: OrderRecords) -> Bool {
+    /// Returns true if `later`'s version of the order wins over this one. When an order moves between customers,
+    /// one update removes it from one id and makes it count for the other, so a removal loses a tie.
+    private func yields(to later: OrderRecords, _ edition: Edition) -> Bool {
         guard let order, let other = later.order else { return later.order != nil }
         if latest != nil || later.latest != nil {
-            return (later.latest ?? .min, other.flags.contains(.voided) ? 0 : 1)
-                >= (latest ?? .min, order.flags.contains(.voided) ? 0 : 1)
+            let isRemoval = other.flags.contains(.voided) && !later.marks.contains(.cancelled)
+            if latest == later.latest && isRemoval { return order.flags.contains(.voided) }
+            guard edition >= .third, paid?.rate.currency == later.paid?.rate.currency else {
+                return later.latest ?? .min >= latest ?? .min
+            }
+            return later.version.replaces(version)
         }
         // If neither version has had an update, `later` wins if it has all of this version's lines and more. Its sum is
         // then correct even if the amounts of the individual lines are unknown.
         return !lines.isEmpty && later.lines.count > lines.count && lines(notIn: later).isEmpty
+    }
+
+    private var version: OrderVersion {
+        OrderVersion(
+            time: latest, order: order?.flags ?? [], marks: marks,
+            returned: returned?.until == latest ? returned?.units : nil, sum: paid?.units ?? order?.sum ?? 0)
     }
 
     private func lines(notIn other: OrderRecords) -> [Entry] {
@@ -142,7 +151,7 @@ struct OrderRecords {
     }
 
     /// Adds the lines and refunds that this order lacks. `other` must be in the same currency.
-    private mutating func add(_ other: OrderRecords, addsLines: Bool) {
+    private mutating func add(_ other: OrderRecords, addsLines: Bool, _ edition: Edition) {
         var total = gross
         let newLines = other.lines(notIn: self)
         if addsLines, let first = newLines.map(\.time).min() {
@@ -150,12 +159,14 @@ struct OrderRecords {
             if let own = order, first < own.time { order?.backdate(to: first) }
         }
         lines += newLines
+        if edition >= .third { removeRefunds(revisedBy: other) }
         let known = Set(refunds.map(\.applied.eventTag))
         let newRefunds = other.refunds.filter { !known.contains($0.applied.eventTag) }
         refunds += order == nil ? newRefunds : newRefunds.map(matched)
         if let theirs = other.returned, let latest, theirs.until < latest, theirs.until > returned?.until ?? .min {
             returned = theirs
         }
+        if edition >= .third { adoptTotals(of: other) }
         guard var united = order else { return }
         let active = refunds.map(\.applied).filter { !$0.flags.contains(.inactive) }
         if !active.isEmpty || returned?.units ?? 0 > 0 { united.flags.insert(.refunded) }
@@ -170,6 +181,29 @@ struct OrderRecords {
             united.sum = remaining
         }
         order = united
+    }
+
+    private mutating func removeRefunds(revisedBy other: OrderRecords) {
+        let theirs = Dictionary(other.refunds.map { ($0.applied.eventTag, $0) }) { first, _ in first }
+        refunds.removeAll { own in
+            guard let revision = theirs[own.applied.eventTag] else { return false }
+            let isZero = revision.applied.refundedUnits(pending: revision.pending?.entry) == 0
+            return own.applied.isRevised(at: revision.applied.time, toZero: isZero, pending: own.pending?.entry)
+        }
+    }
+
+    /// Keeps what `applyOrderState` keeps of a version that has lost: the larger refunded total of a simultaneous one,
+    /// and the time of an export that an older refund has replaced.
+    private mutating func adoptTotals(of other: OrderRecords) {
+        guard let latest, let theirs = other.latest else { return }
+        if theirs == latest, let units = other.version.returned, !version.correctsImport(other.version) {
+            returned = (latest, max(units, version.returned ?? 0))
+        } else if theirs > latest, let units = version.returned, order?.flags.contains(.voided) == false,
+            units > other.version.returned ?? 0
+        {
+            (self.latest, returned) = (theirs, (theirs, units))
+            marks.insert(.exportTime)
+        }
     }
 
     /// Applies a pending refund to this order. A refund that is not pending is returned unchanged.
@@ -221,11 +255,11 @@ struct OrderRecords {
                 records.convert(to: nil)
             }
             if let (until, units) = records.returned {
-                let flags: Entry.Flags = until == latest ? [.latest, .hasReturned, failure] : .hasReturned
+                let flags: Entry.Flags = until == latest ? [.latest, .hasReturned, marks] : .hasReturned
                 entries.append(Entry(.orderState, key: order.key, time: until, value: units, flags: flags))
             }
             if let latest, returned?.until != latest {
-                entries.append(Entry(.orderState, key: order.key, time: latest, value: 0, flags: [.latest, failure]))
+                entries.append(Entry(.orderState, key: order.key, time: latest, value: 0, flags: [.latest, marks]))
             }
         }
         for var refund in records.refunds {

@@ -60,6 +60,20 @@ extension Entry {
         isRefund && (key ^ event) >> Entry.eventBits == 0 && orderTag == Entry.tag(ofOrder: order)
     }
 
+    /// For an applied refund, returns its amount, or nil if it has none or deducts nothing any more. `pending` is its
+    /// `pendingRefund` entry while its order is unknown.
+    func refundedUnits(pending: Entry?) -> Int64? {
+        guard let pending else { return flags.intersection([.hasAmount, .inactive]) == .hasAmount ? deducted : nil }
+        return pending.flags.contains(.voided)
+            ? nil : PendingAmount(value: pending.value, rates: Limits.paidRates)?.units
+    }
+
+    /// For an applied refund, returns true if a record with the same event id replaces it. The record must be later,
+    /// and exactly one of the two amounts must be 0.
+    func isRevised(at time: Int64, toZero: Bool, pending: Entry?) -> Bool {
+        time > self.time && refundedUnits(pending: pending).map { ($0 == 0) != toZero } ?? false
+    }
+
     /// For a `pendingRefund` entry, a hash that distinguishes it from the order's other pending refunds. Refunds with
     /// the same hash deduct the same amount.
     var pendingID: Int64 {

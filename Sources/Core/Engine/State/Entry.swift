@@ -59,6 +59,13 @@ struct Entry: BitwiseCopyable {
         static let hasReturned = Flags(rawValue: 2 << firstOrderFlag)
         /// Set on the newest update of a cancelled order that shows no sign of having been paid.
         static let failed = Flags(rawValue: 4 << firstOrderFlag)
+        /// Set on the newest update of an order if it has the status `gone` and an amount. Without an amount, such an
+        /// update only removes the order, for example because it moved to another customer.
+        static let cancelled = Flags(rawValue: 8 << firstOrderFlag)
+        /// Set on the newest update of an order if it is backfill, and no live refund has been deducted since.
+        static let imported = Flags(rawValue: 16 << firstOrderFlag)
+        /// Set on the newest update of an order if its time is that of an export, and not one of the vendor's.
+        static let exportTime = Flags(rawValue: 32 << firstOrderFlag)
         /// Set on a warning that has been raised and not resolved yet.
         static let open = Flags(rawValue: 1 << firstWarningFlag)
         /// Set on a warning or a downgrade that started without emitting an event. It must not emit one when it ends
@@ -84,6 +91,8 @@ struct Entry: BitwiseCopyable {
     private static let lowDelayMask: Int64 = 1 << delayBits - 1
     static let dayDistanceBits: Int64 = 3 << firstDayBit
     static let orderFlags: Flags = [.refunded, .voided]
+    /// The flags that only the newest update of an order can have, besides `latest`.
+    static let updateMarks: Flags = [.failed, .cancelled, .imported, .exportTime]
     static let warningFlags: Flags = [.open, .muted]
 
     var key: UInt64
@@ -111,7 +120,7 @@ struct Entry: BitwiseCopyable {
             case .order: Entry.orderFlags
             case .pendingRefund: .voided
             case .appliedEvent: flags.contains(.line) ? [.line, .hasAmount] : [.hasAmount, .inactive]
-            case .orderState: [.latest, .hasReturned, .failed]
+            case .orderState: [.latest, .hasReturned, Entry.updateMarks]
             case .click, .paid: []
             case .warning: Entry.warningFlags
             case .downgrade: [.causedByVersion, .muted, .causedByFirstFit]

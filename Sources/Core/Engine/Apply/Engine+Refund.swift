@@ -1,0 +1,74 @@
+// Applies refund events. Each is deducted once from its order, or waits until that order arrives. A refund that is sent
+// again with a later time and an amount of 0 is reversed, as when a lost dispute is won after all.
+import Model
+import Rules
+
+extension Engine {
+    func applyRefund(
+        _ input: EngineInput, _ row: UnsafeMutablePointer<CustomerRow>, _ horizon: RetentionHorizon
+    ) -> Outcome {
+        let orderKey = orderKey(input)
+        let eventKey = eventKey(input)
+        var applied = entry(.appliedEvent, key: eventKey, time: input.occurredAt, value: Int64(bitPattern: orderKey))
+        // A repeated event is a duplicate even if its time has changed. Otherwise it would be deducted twice.
+        if hasAppliedEvent(eventKey, row, where: { $0.isRefund(eventKey, of: orderKey) }),
+            !removeRevisedRefund(input, row)
+        {
+            return .duplicate
+        }
+        let amount = input.amount == nil ? PendingAmount(0, .base) : pendingAmount(input)
+        let order = find(.order, orderKey, row)
+        if let order {
+            store.summary(of: row)?.invalidateSums()
+            let paidEntry = find(.paid, orderKey, row)
+            var paid = paidEntry?.pointee
+            applied.deducted = input.amount == nil ? nil : units(amount, at: paid.map { paidRates[$0.rateIndex] })
+            if let returnedState = find(.hasReturned, of: orderKey, row), input.occurredAt <= returnedState.pointee.time
+            {
+                // The order update's `returned` amount already includes the refunds up to that time.
+                order.pointee.flags.insert(.refunded)
+            } else {
+                deduct(applied.deducted, from: &order.pointee, &paid)
+                if let paidEntry, let paid { paidEntry.pointee = paid }
+                if !input.isImported { find(.latest, of: orderKey, row)?.pointee.flags.remove(.imported) }
+            }
+        } else {
+            if !horizon.allowsPendingRefund(input.occurredAt, rules.constants.zone) { return .unmatchedRefund }
+            let pending = entry(
+                .pendingRefund, key: orderKey, time: horizon.now, value: amount.value,
+                flags: input.amount == nil ? .voided : [])
+            applied.payload = pending.pendingID
+            applied.flags.insert(.inactive)
+            append(pending, row)
+        }
+        append(applied, row)
+        return order == nil ? .unmatchedRefund : .accepted
+    }
+
+    /// Removes the stored refund that `input` revises, and gives its amount back to the order. Returns false, and
+    /// changes nothing, if `input` only repeats that refund.
+    @inline(never)
+    private func removeRevisedRefund(_ input: EngineInput, _ row: UnsafeMutablePointer<CustomerRow>) -> Bool {
+        let (key, event, entries) = (orderKey(input), eventKey(input), store.entries(of: row))
+        guard rules.edition >= .third, let index = entries.firstIndex(where: { $0.isRefund(event, of: key) }) else {
+            return false
+        }
+        let refund = entries[index]
+        let pending = entries.firstIndex {
+            $0.kind == .pendingRefund && $0.key == key && $0.pendingID == refund.payload
+        }
+        let isZero = (input.paid?.pointee.units ?? input.amount) == 0
+        guard refund.isRevised(at: input.occurredAt, toZero: isZero, pending: pending.map { entries[$0] }) else {
+            return false
+        }
+        if let order = find(.order, key, row), refund.time > find(.hasReturned, of: key, row)?.pointee.time ?? .min {
+            let paidEntry = find(.paid, key, row)
+            var paid = paidEntry?.pointee
+            deduct(-refund.payload, from: &order.pointee, &paid)
+            if let paidEntry, let paid { paidEntry.pointee = paid }
+        }
+        // Removing an entry moves the last one, so the higher index goes first.
+        for position in [index, pending].compactMap(\.self).sorted(by: >) { remove(position, row) }
+        return true
+    }
+}

@@ -1,0 +1,85 @@
+// Tests that a refund or a cancellation outlasts older, repeated and simultaneous records, imports and merges.
+import Model
+import TestSupport
+import Testing
+
+@testable import Engine
+
+/// An update of an order of 100. Its time is a number of seconds after the order was placed.
+private func update(
+    _ second: Int64, returned: Int64? = 0, amount: Int64 = 100, isGone: Bool = false, isImport: Bool = false
+) -> Event {
+    var event = Merging.event(.order, "b", "o", amount, id: "u")
+    event.orderState = OrderState(isVoided: isGone, updatedAt: event.occurredAt + 1_000 * second, returned: returned)
+    event.isBackfill = isImport
+    return event
+}
+
+private func refund(_ second: Int64, _ amount: Int64, id: String = "dispute", isImport: Bool = false) -> Event {
+    var event = Merging.event(.refund, "b", "o", amount, id: id)
+    event.occurredAt += 1_000 * second
+    event.isBackfill = isImport
+    return event
+}
+
+@Suite struct LastingRefundTests {
+    private static var stories: [(name: String, events: [Event], left: Int64)] {
+        let (export, removal) = (update(9, isImport: true), update(1, returned: nil, amount: 0, isGone: true))
+        return [
+            ("a refund overtakes its payment", [update(1, returned: 60), update(1)], 40),
+            ("the first of two refunds is repeated", [30, 80, 30].map { update(1, returned: $0) }, 20),
+            ("a payment is repeated after its cancellation", [update(1), update(1, isGone: true), update(1)], 0),
+            ("a failed payment succeeds within the second", [update(1, isGone: true), update(1)], 100),
+            ("a removed order comes back with its refund", [update(1, returned: 60), removal, update(1)], 40),
+            ("a later update reverses a refund", [update(1, returned: 60), update(2)], 100),
+            ("an older update stays a duplicate", [update(2), update(1, returned: 60)], 100),
+            ("a refund with a stale time follows an import", [export, update(1, returned: 60)], 40),
+            ("and a second one", [export, update(1, returned: 60), update(1, returned: 70), update(1)], 30),
+            ("and the import is repeated", [export, update(1, returned: 60), export], 40),
+            ("a cancellation with a stale time follows an import", [export, update(1, isGone: true), export], 0),
+            ("old records follow an import", [export, update(1, isGone: true), update(2)], 100),
+            ("a removal does not outweigh an import", [export, removal], 100),
+            ("an import lacks a live refund", [update(1, returned: 60), export], 40),
+            ("an import lacks a refund event", [update(1), refund(2, 60), export], 40),
+            ("an import repairs a failed payment", [update(1, isGone: true), export], 100),
+            ("an import corrects an import", [update(9, returned: 60, isImport: true), export], 100),
+            (
+                "a stale total includes the import's refund",
+                [update(9, returned: 20, isImport: true), refund(5, 20, isImport: true), update(1, returned: 50)], 50
+            ),
+            ("a lost dispute is won", [update(1), refund(2, 100), refund(3, 0), refund(2, 100)], 100),
+            ("the win overtakes the loss", [update(1), refund(3, 0), refund(2, 100)], 100),
+            ("both overtake the order", [refund(2, 100), refund(3, 0), update(1)], 100),
+            ("a won dispute is lost", [update(1), refund(2, 0), refund(3, 70), refund(4, 70)], 30),
+            ("a win spares other refunds", [update(1), refund(2, 10, id: "r"), refund(2, 90), refund(3, 0)], 90),
+        ]
+    }
+
+    @Test func eachStoryLeavesItsAmountAcrossARestart() throws {
+        for story in LastingRefundTests.stories {
+            var engine = try Merging.engine()
+            for event in story.events {
+                event.apply(to: engine)
+                _ = try engine.takeChanges()
+                engine = try engine.restored(rules: engine.rules)
+            }
+            #expect(engine.totals() == [story.left > 0 ? 1 : 0, story.left], "\(story.name)")
+        }
+    }
+
+    /// The first record goes to an id that is then merged into the one that has the second.
+    @Test func aMergeLeavesTheSameAmount() throws {
+        let pairs = LastingRefundTests.stories.filter { $0.events.count == 2 }
+        let won = (name: "a lost dispute is won", events: [update(1), refund(2, 100), refund(3, 0)], left: Int64(100))
+        for story in pairs + [won] {
+            let old = story.events.dropLast().map { event in
+                var event = event
+                event.customer = "a"
+                return event
+            }
+            let engine = try Merging.engine(Array(story.events.suffix(1)))
+            engine.absorb(try Merging.engine(old))
+            #expect(engine.totals() == [story.left > 0 ? 1 : 0, story.left], "\(story.name)")
+        }
+    }
+}

@@ -1,0 +1,37 @@
+"""Random workloads in which a few records of one order compete: updates, imports and refunds within three seconds."""
+import json
+from random import Random
+
+from business_days import DAY
+from oracle import stamp
+
+PLACED = 20_000 * DAY
+
+
+class RefundWorkload:
+    """`given` (configuration.py), `lines` of NDJSON, and the instants at which to compare."""
+
+    def __init__(self, seed: int) -> None:
+        self.random = Random(seed)
+        self.given = {"backfill": True, "currency": "EUR", "rates": {"USD": "0.9"}}
+        self.until = [stamp(PLACED + DAY)]
+        self.lines = []
+        for customer in range(1000):
+            usual = self.random.choice(["EUR", "EUR", "USD"])
+            for number in range(self.random.randint(2, 7)):
+                record = {"event_id": f"e{number}", "customer_id": f"c{customer}", "order_id": "o",
+                          "occurred_at": stamp(PLACED), "imported": self.random.random() < 0.3,
+                          "currency": usual if self.random.random() < 0.93 else "EUR", **self._news()}
+                self.lines.append(json.dumps(record).encode() + b"\n")
+
+    def _news(self) -> dict:
+        choose, kind = self.random.choice, self.random.random()
+        time = stamp(PLACED + 1000 * choose([0, 1, 1, 1, 2, 3, 3]))
+        if kind < 0.08:
+            return {"type": "purchase", "amount": "100"}
+        if kind < 0.35:
+            return {"type": "refund", "event_id": choose("ab"), "occurred_at": time,
+                    "amount": choose([None, "0", "0", "20", "100"])}
+        return {"type": "order", "amount": choose(["0", "70", "100", "100", "100"]),
+                "status": choose(["counts", "counts", "gone"]), "returned": choose([None, "0", "30", "60"]),
+                "updated_at": choose([None] + [time] * 6)}
