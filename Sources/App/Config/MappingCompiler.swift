@@ -97,7 +97,11 @@ final class MappingCompiler {
         events += shortFormEvents(
             own, at: own.kindSelector.isEmpty ? format?.kindSelector ?? [] : own.kindSelector, isOwn: true)
         guard let format else { return events }
-        events += format.events.map {
+        // If `returned` is the difference of two of the format's totals, the input's own amount may lack it already.
+        let usable = format.events.filter {
+            own.fields[Field.amount.name] == nil || $0.fields[Field.returned.name]?.first?.deductions.isEmpty != false
+        }
+        events += usable.map {
             $0.kind == "profile" ? profile($0, of: format) : event($0, [own.fields, $0.fields, format.fields])
         }
         events += shortFormEvents(
@@ -109,6 +113,12 @@ final class MappingCompiler {
         let kind = SourceMapping.Kind(rawValue: written.kind) ?? .skip
         var event = makeEvent(kind, written.when.map(conditions), layers, written.location, written.key)
         event.addsToOrder = written.addsToOrder
+        if let expected = written.expected {
+            event.rejection = Rejection(.noOrder, expected: expected)
+            // The mapper needs the customer, because a record that names an erased one must leave no dead letter.
+            let customers = layers.flatMap { $0[Field.customerID.name] ?? [] }
+            event.fields[.customerID] = customers.compactMap { source($0, .customerID) }
+        }
         return event
     }
 

@@ -43,6 +43,9 @@ events:
         name: { join: [/firstname, /lastname] }
         email: /email
         phone: "/addresses/[default_billing=true]/telephone"
+  - type: reject
+    when: { /message: "*", /entity_id: null, /id: null }
+    expected: "an order, but Magento's API sent an error: check the integration's token and its access to sales, and send the orders again"
 fields:
   order_id: /entity_id
   # Payment providers, trackers and exports may know the order by these names instead.

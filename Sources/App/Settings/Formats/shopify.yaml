@@ -48,20 +48,55 @@ events:
         - value: 0
       currency: /transactions/[kind=refund]/currency
       occurred_at: [/processed_at, /created_at]
+  # The topics disputes/*, of Shopify Payments. The same refund with an amount of 0 reverses a lost chargeback.
+  - type: refund
+    when: { /order_id: "*", /type: chargeback, /status: won }
+    fields:
+      event_id: { join: [/type, /id] }
+      order_id: /order_id
+      customer_id: { of: order }
+      amount: { value: 0 }
+      occurred_at: [/finalized_on, { at: timestamp, unit: ms }]
+  - type: refund
+    when: { /order_id: "*", /type: chargeback, /status: [lost, accepted] }
+    fields:
+      event_id: { join: [/type, /id] }
+      order_id: /order_id
+      customer_id: { of: order }
+      amount: /amount
+      occurred_at: [/finalized_on, { at: timestamp, unit: ms }]
+  # The next three events state the total before refunds, so that another record of the same second cannot undo them.
+  - type: order
+    when: { /financial_status: refunded, /total_price: "*" }
+    fields:
+      amount: /total_price
+      returned: /total_price
   - type: order
     when: [{ /financial_status: "*", /cancelled_at: "*" }, { /display_financial_status: "*", /cancelled_at: "*" }]
     fields:
+      amount: [/total_price, /total_price_set/shop_money/amount]
       status: { value: gone }
       returned: { value: 0 }
-  # A refund without line items, such as a goodwill refund, is not deducted from current_total_price. Transactions are
-  # in the buyer's currency. If that differs from the shop's, the amount comes from the order adjustments. An edit that
-  # removes items is also listed under refunds, but without any money.
   - type: order
     when:
       /financial_status: partially_refunded
-      /current_total_price: "*"
-      "/refunds/*/transactions/*/currency": { unlike: /currency }
-      "/refunds/[transactions=null]": null
+      /current_total_price: { unlike: /total_price }
+      "/refunds/[refund_line_items=null]": null
+    fields:
+      amount: /total_price
+      returned: { sum: /total_price, minus: /current_total_price }
+  # A refund without line items, such as a goodwill refund, is not deducted from current_total_price. Transactions are
+  # in the buyer's currency. If that differs from the shop's, or if they are not listed, the amount comes from the order
+  # adjustments. An edit that removes items is also listed under refunds, but without any money.
+  - type: order
+    when:
+      - /financial_status: partially_refunded
+        /current_total_price: "*"
+        "/refunds/*/transactions/*/currency": { unlike: /currency }
+        "/refunds/[transactions=null]": null
+      - /financial_status: partially_refunded
+        /current_total_price: "*"
+        "/refunds/[refund_line_items=null][transactions=null]/order_adjustments/[kind=refund_discrepancy]": "*"
     fields:
       returned:
         - sum: "/refunds/[refund_line_items=null]/order_adjustments/[kind=refund_discrepancy]/amount_set/shop_money/amount"
@@ -76,6 +111,19 @@ events:
       amount: /total_price
       returned:
         sum: ["/refunds/*/transactions/[kind=refund][status=success]/amount", "/refunds/*/transactions/[kind=refund][status=pending]/amount"]
+  - type: order
+    when: { /financial_status: paid, /current_total_price: { unlike: /total_price } }
+    fields:
+      returned: { value: 0 }
+  # This record says nothing about the amount of any refund, so those that refunds/create reported stay deducted.
+  - type: order
+    when:
+      - { /financial_status: [paid, partially_refunded], /current_total_price: "*", /total_price: "*", /refunds: null }
+      - /financial_status: partially_refunded
+        /current_total_price: "*"
+        "/refunds/*/refund_line_items/*": null
+        "/refunds/*/transactions/*": null
+        /refunds: "*"
   # The order's current total, with edits and refunds already deducted.
   - type: order
     when:
@@ -91,6 +139,13 @@ events:
       returned:
         - /total_refunded_set/shop_money/amount
         - sum: ["/refunds/*/transactions/[kind=refund][status=success]/amount", "/refunds/*/transactions/[kind=refund][status=pending]/amount"]
+  - type: reject
+    when:
+      - header/X-Shopify-Topic: [orders/create, orders/updated, orders/paid, orders/cancelled, orders/fulfilled, orders/partially_fulfilled]
+      - record/detail/metadata/X-Shopify-Topic: [orders/create, orders/updated, orders/paid, orders/cancelled, orders/fulfilled, orders/partially_fulfilled]
+    expected: >-
+      an order with its financial_status: subscribe without include_fields, so that Shopify sends the whole order, and
+      import the orders that were missed
   # The topic customers_email_marketing_consent/update. The states not_subscribed, pending and invalid say nothing.
   - type: profile
     when:

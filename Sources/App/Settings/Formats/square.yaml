@@ -1,5 +1,8 @@
 # Square's payment, refund, dispute and customer webhooks (payment.*, refund.*, dispute.*, customer.*).
 events:
+  - type: reject
+    when: { /type: [payment.created, payment.updated], /data/object/payment: null }
+    expected: "a payment at /data/object/payment: pass Square's events on unchanged, and import the payments that were missed"
   - type: order
     when: { /type: "payment.*" }
     fields:
@@ -50,6 +53,16 @@ events:
       order_id: /data/object/dispute/disputed_payment/payment_id
       customer_id: { of: order }
       amount: { at: /data/object/dispute/amount_money/amount, unit: minor }
+      currency: /data/object/dispute/amount_money/currency
+      occurred_at: /data/object/dispute/updated_at
+  # The same refund with an amount of 0 reverses a lost chargeback.
+  - type: refund
+    when: { /type: "dispute.*", /data/object/dispute/state: won }
+    fields:
+      event_id: [/data/object/dispute/id, /data/object/dispute/dispute_id]
+      order_id: /data/object/dispute/disputed_payment/payment_id
+      customer_id: { of: order }
+      amount: { value: 0 }
       currency: /data/object/dispute/amount_money/currency
       occurred_at: /data/object/dispute/updated_at
   - type: profile

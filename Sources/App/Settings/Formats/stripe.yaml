@@ -1,9 +1,17 @@
-# Stripe's charge, dispute and customer events (from webhooks or an event destination that writes to Kafka), direct or through EventBridge.
+# Stripe's charge, dispute, invoice and customer events (from webhooks or an event destination that writes to Kafka), direct or through EventBridge.
 each: [/detail, record]
 test: { /livemode: false }
 events:
-  # A charge produces an event when it succeeds, when it is captured and when it is refunded. Invoice, checkout and
-  # payment intent events describe the same sale, so they are not used.
+  - type: reject
+    when: { /object: v2.core.event, /type: ["v1.charge.*", v1.invoice.paid] }
+    expected: >-
+      a snapshot event, but Stripe sent a thin event, which holds no payment: create the event destination again with
+      the payload style Snapshot, and import the payments that were missed
+  - type: reject
+    when: { /type: [charge.succeeded, charge.captured, charge.pending, charge.refunded], /data/object/id: null }
+    expected: "a charge at /data/object: pass Stripe's events on unchanged, and import the payments that were missed"
+  # A charge produces an event when it succeeds, when it is captured and when it is refunded. Checkout and payment
+  # intent events describe the same sale, so they are not used.
   - type: order
     when:
       /type: [charge.succeeded, charge.refunded]
@@ -28,6 +36,53 @@ events:
     when: [{ /type: charge.pending }, { /type: charge.succeeded, /data/object/captured: false }]
     fields:
       status: { value: pending }
+  # A declined card never was a pending order.
+  - type: skip
+    when: { /type: charge.failed, /data/object/payment_method_details/type: [card, card_present, interac_present] }
+  # No money is on its way any more: the debit failed, or the authorisation expired or was released.
+  - type: order
+    when: [{ /type: [charge.failed, charge.expired] }, { /type: charge.refunded, /data/object/captured: false }]
+    fields:
+      status: { value: gone }
+  - type: reject
+    when: { /type: [charge.succeeded, charge.refunded] }
+    expected: "a whole charge, with /data/object/captured: pass Stripe's events on unchanged, and import the payments that were missed"
+  # An invoice counts only if it has no charge. This subscriber paid outside Stripe, for example by cheque.
+  - type: order
+    when:
+      /type: invoice.paid
+      /data/object/billing_reason: [subscription, subscription_create, subscription_cycle]
+      /data/object/amount_paid_off_stripe: { not: [0, null] }
+    fields:
+      amount: { at: /data/object/amount_paid_off_stripe, unit: minor, digits: { ISK: 2, MGA: 0, UGX: 2 } }
+      status: { value: counts }
+      also: { at: /data/object/customer_email, case: lower }
+  # A period that was paid from credit or by a coupon has nothing due, so it is an order of 0: the credit counted when
+  # it was charged. In older API versions, an invoice that was paid outside Stripe has its amount due. Trials and free
+  # plans have no subtotal.
+  - type: order
+    when:
+      - /type: [invoice.paid, invoice.payment_succeeded]
+        /data/object/billing_reason: [subscription, subscription_create, subscription_cycle]
+        /data/object/amount_paid: 0
+        /data/object/total: { not: [0, null, "-*"] }
+      - /type: [invoice.paid, invoice.payment_succeeded]
+        /data/object/billing_reason: [subscription, subscription_cycle]
+        /data/object/amount_paid: 0
+        /data/object/subtotal: { not: [0, null, "-*"] }
+    fields:
+      amount: [{ at: /data/object/amount_due, unit: minor, digits: { ISK: 2, MGA: 0, UGX: 2 } }, { value: 0 }]
+      status: { value: counts }
+      also: { at: /data/object/customer_email, case: lower }
+  # A lost dispute can still be won. The same refund with an amount of 0 reverses it.
+  - type: refund
+    when: { /type: [charge.dispute.closed, charge.dispute.funds_reinstated], /data/object/status: won }
+    fields:
+      event_id: /data/object/id
+      order_id: [/data/object/charge/id, /data/object/charge]
+      customer_id: { of: order }
+      amount: { value: 0 }
+      occurred_at: { at: /created, unit: s }
   # A chargeback that the shop lost.
   - type: refund
     when: { /type: charge.dispute.closed, /data/object/status: lost }

@@ -11,6 +11,9 @@ events:
       occurred_at: { at: /after_sale_order/update_time, unit: s }
   - type: order
     when: { /order/order_id: "*" }
+  - type: reject
+    when: { /errcode: { not: [0, null] } }
+    expected: "an order, but WeChat's API sent an error: look up its errcode, and fetch the order again"
 fields:
   order_id: /order/order_id
   # A present counts for the giver, who paid. With several shops under one account, use present_giver_unionid and

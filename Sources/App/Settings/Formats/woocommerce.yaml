@@ -12,8 +12,29 @@ events:
     when:
       /parent_id: { not: [0, null] }
       /created_via: { not: ["*deposit*", "*balance*", "*subscription*", "*renewal*", "*upsell*"] }
+  # A failed payment is often retried. Without an amount, it never outweighs an import that shows the order as paid.
   - type: order
-    when: { /order_key: "*", /status: "*" }
+    when: [{ /order_key: "*", /status: failed }, { /total: "*", /currency: "*", /status: failed }]
+    fields:
+      amount: { value: 0 }
+  # Orders that a plugin or a migration created may have no key.
+  - type: order
+    when: [{ /order_key: "*", /status: "*" }, { /total: "*", /currency: "*", /status: "*" }]
+  - type: reject
+    when:
+      - { header/X-WC-Webhook-Topic: [order.created, order.updated, order.restored, null], /code: "*", /data/status: "*" }
+      - { header/X-WC-Webhook-Topic: [order.created, order.updated, order.restored, null], /code: "woocommerce_*" }
+    expected: >-
+      an order, but WooCommerce sent an error, as it does when the user who created the webhook was deleted or may not
+      read orders: create the webhook again as an administrator, and import the orders that were missed
+  - type: reject
+    when:
+      - { header/X-WC-Webhook-Topic: [order.created, order.updated, order.restored], /webhook_id: null }
+      - { /order_key: "*" }
+      - { /order/order_key: "*" }
+    expected: >-
+      an order with its status, total and currency: set the webhook's API version to WP REST API Integration v3, check
+      the plugins that change webhooks, and import the orders that were missed
   - type: profile
     when: { /username: "*", /email: "*" }
     fields:

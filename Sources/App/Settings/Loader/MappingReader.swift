@@ -70,12 +70,12 @@ struct MappingReader {
     private func event(_ node: YAMLNode, _ path: String) -> MappingSettings.Event? {
         var section = Section(node, path: path, problems: problems)
         guard let kind = section.required("type", at: node.location) else { return nil }
-        if !MappingSettings.eventKinds.contains(kind.value) {
-            let hint = Spelling.hint(kind.value, among: MappingSettings.eventKinds)
-            problems.add(
-                at: kind,
-                "'\(kind.value)' is not one of \(MappingSettings.eventKinds.joined(separator: ", "))\(hint)")
+        let types = MappingSettings.eventKinds + ["reject"]
+        if !types.contains(kind.value) {
+            let hint = Spelling.hint(kind.value, among: types)
+            problems.add(at: kind, "'\(kind.value)' is not one of \(types.joined(separator: ", "))\(hint)")
         }
+        let expected = kind.value == "reject" ? section.required("expected", at: node.location)?.value : nil
         let when = section.node("when").map { alternatives($0, section.fullKey("when")) } ?? []
         let addsToOrder = section.choice("same_order", SettingsLoader.SameOrder.self) == .add
         if section.node("same_order") != nil && kind.value != "purchase" {
@@ -89,7 +89,8 @@ struct MappingReader {
         }
         section.finish()
         return .init(
-            kind: kind.value, addsToOrder: addsToOrder, when: when, fields: fields, location: node.location, key: path)
+            kind: kind.value, addsToOrder: addsToOrder, when: when, fields: fields, location: node.location, key: path,
+            expected: expected)
     }
 
     // MARK: Conditions

@@ -1,7 +1,9 @@
 # Subscribers by their own billing interval, and a warning for a missed renewal. A fit improves it.
 # Each payment is an order, so usual_gap is the billing interval. It is absent until the second payment.
+# A bank debit is pending for days or weeks, so a payment that is under way holds back downgrades and the warning.
 ladders:
   - name: subscription
+    hold: 21d
     rungs:
       - name: prospect
         label: { en: Not subscribed, zh: 未订阅 }
@@ -35,4 +37,5 @@ ladders:
 warnings:
   - name: missed_renewal
     severity: high
+    hold: 21d
     when: usual_gap >= 1d && since_order > 1.1 * usual_gap + 3d

@@ -87,6 +87,8 @@ package struct MappingSettings: Sendable {
         package var fields: [String: [Source]]
         package var location: FileLocation
         package var key: String
+        /// For the type `reject`, what the record should have held and how to get it.
+        package var expected: String?
 
         /// Whether this is a profile event whose only field is `also`, which links further ids to the customer.
         /// Built-in formats keep such events only if `identity` is configured.

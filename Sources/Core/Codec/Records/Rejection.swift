@@ -23,6 +23,7 @@ package enum RejectionReason: UInt8, CaseIterable, Sendable {
     case erasesAlias
     case limitErasures
     case limitIDs
+    case noOrder
 
     /// The limits that apply to a whole shard (the state of one partition). The operator is notified when one is
     /// reached (`limits` in docs/configuration.md).
@@ -53,6 +54,7 @@ package enum RejectionReason: UInt8, CaseIterable, Sendable {
         case .erasesAlias: "erases_alias"
         case .limitErasures: "limit_erasures"
         case .limitIDs: "limit_ids"
+        case .noOrder: "no_order"
         }
     }
 
@@ -88,6 +90,7 @@ package enum RejectionReason: UInt8, CaseIterable, Sendable {
         case .limitErasures:
             "the erasure rate exceeded erasure.max_per_hour: check where the requests came from, then replay this dead letter"
         case .limitIDs: "the merged customer would have more ids than identity.max_ids"
+        case .noOrder: "the record should hold an order but does not: check the webhook at its source"
         }
     }
 }

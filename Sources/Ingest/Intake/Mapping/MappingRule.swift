@@ -17,6 +17,7 @@ final class MappingRule: Sendable {
     let person: [SourceMapping.Source]
     let anonymous: AnonymousRule?
     let isOptional: Bool
+    let rejection: Rejection?
     private let sources: [[SourceMapping.Source]]
 
     /// Prepares a rule. `links` is true if the additional ids that an event lists should be linked, which means merged
@@ -29,6 +30,7 @@ final class MappingRule: Sendable {
         (portrait, feedback, isOptional) = (PortraitRule(event, schema), event.feedback, event.isOptional)
         (orderNumbers, references) = (event.orderNumbers, event.references)
         anonymous = AnonymousRule(event)
+        rejection = event.rejection
         sources = Field.allCases.map { event.fields[$0] ?? [] }
     }
 
@@ -47,6 +49,8 @@ final class MappingRule: Sendable {
         for field in Field.allCases { event.fields[field] = sources(field) }
         (event.orderNumbers, event.references) = (orderNumbers, references)
         event.fields[.status] = [.constant("gone")]
+        // Without an amount this is no cancellation, so clearing the mark restores the order even at the same time.
+        (event.fields[.amount], event.fields[.returned]) = ([.constant("0")], nil)
         event.fields[.occurredAt] = sources(.occurredAt) + [MappingRule.recordTime]
         // A purchase without an order id is identified by its event id.
         if kind == .purchase { event.fields[.orderID] = sources(.orderID) + sources(.eventID) }

@@ -13,7 +13,7 @@ package final class RecordMapper {
     /// The kind of the last rule that the most recently read record matched, even if the record was then rejected.
     private(set) var matchedKind: SourceMapping.Kind?
     let refusalBytes = ByteBuffer()
-    private let hasConsents: Bool
+    let hasConsents: Bool
     let direct: DirectReader?
 
     /// An event of the record that is being read. It holds ranges instead of pointers, because the buffers may still be
@@ -234,8 +234,8 @@ package final class RecordMapper {
     /// Maps the current item. Returns the reason if it was skipped, or nil if it produced an event.
     private func readEvent(_ index: Int, of count: Int) throws(Rejection) -> SkipReason? {
         guard let rule = matchingRule else { return .noMatchingRule }
-        matchedKind = rule.kind
-        if rule.kind == .skip { return .skipRule }
+        matchedKind = rule.rejection == nil ? rule.kind : .order
+        if rule.kind == .skip && rule.rejection == nil { return .skipRule }
         if rule.kind != .click && view.record.isLimitedToClicks { return .notAClick }
         if matches(anyOf: mapping.testConditions) { return .test }
         if rule.kind == .erase || rule.kind == .merge { return try readRequest(rule, index) }
@@ -246,6 +246,7 @@ package final class RecordMapper {
     }
 
     private func readEvent(_ matched: MappingRule, _ index: Int, of count: Int) throws(Rejection) -> SkipReason? {
+        if let rejection = matched.rejection { throw rejection }
         var rule = matched
         let isDeleted = deletionMark != nil
         if isDeleted {
@@ -393,38 +394,6 @@ package final class RecordMapper {
         return nil
     }
 
-    /// Writes a feedback event, such as a reaction to a message. An unsubscribe requires only a customer: an unusable
-    /// event id is replaced by a derived one, and an unusable time is left out for the shard to fill in.
-    private func writeFeedback(_ rule: MappingRule, _ index: Int, of count: Int) throws(Rejection) -> SkipReason? {
-        if mapping.readsOnlyUnsubscribes && (try? fields.feedback(rule))?.kind != .unsubscribed { return .skipRule }
-        if hasConsents && isUnsubscribeByAddress(rule) { return .anonymousCustomer }
-        guard let customer = try customer(rule, nil) else { return .anonymousCustomer }
-        let feedback = try fields.feedback(rule)
-        let isUnsubscribe = feedback.kind == .unsubscribed
-        let occurredAt: Int64? =
-            if isUnsubscribe { try? fields.time(rule, .occurredAt) } else { try fields.time(rule, .occurredAt) }
-        if occurredAt == nil && !isUnsubscribe { throw fields.missing(rule, .occurredAt) }
-        let start = json.count
-        json.append(contentsOf: "{\"type\":\"feedback\",\"event_id\":")
-        do throws(Rejection) { try writeEventID(rule, nil, nil, index, of: count) } catch {
-            guard isUnsubscribe else { throw error }
-            try writeEventID(MappingRule(SourceMapping.Event(kind: .feedback)), nil, nil, index, of: count)
-        }
-        let isAnonymous = writeCustomer(customer, rule)
-        if let occurredAt {
-            json.append(contentsOf: ",\"occurred_at\":")
-            json.appendTimestamp(occurredAt)
-        }
-        feedback.append(to: json)
-        json.append(UInt8(ascii: "}"))
-        var event = Event(.feedback, index: index, isBackfill: isBackfill)
-        event.isAnonymous = isAnonymous
-        event.time = isUnsubscribe ? nil : occurredAt
-        pendingEvents.append(
-            PendingEvent(event: event, customer: customer, json: start..<json.count, item: fields.item))
-        return nil
-    }
-
     private func reasonForNoSale(_ rule: MappingRule, _ amounts: FieldReader.Amounts) -> SkipReason? {
         if amounts.isWhollyExcluded { return .excluded }
         return mapping.skipsFreeOrders && amounts.isFree && rule.kind != .refund ? .free : nil
@@ -439,7 +408,7 @@ package final class RecordMapper {
 
     /// Writes the event id. If the record has none, the id is derived from values that stay the same when the event is
     /// read again.
-    private func writeEventID(
+    func writeEventID(
         _ rule: MappingRule, _ order: Range<Int>?, _ updatedAt: Int64?, _ index: Int, of count: Int
     ) throws(Rejection) {
         if let id = try fields.identifier(rule, .eventID) { return json.appendJSON(try lengthChecked(id, .eventID)) }

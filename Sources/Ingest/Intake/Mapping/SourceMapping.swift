@@ -178,6 +178,8 @@ package struct SourceMapping: Sendable {
         /// ids are linked. It skips any record that it cannot read, so that declaring an attribute causes no dead
         /// letters.
         package var isOptional = false
+        /// Set for the type `reject`, whose kind is `skip`: the record yields no event, and becomes a dead letter.
+        package var rejection: Rejection?
 
         package init(kind: Kind, when: [[Condition]] = [], fields: [Field: [Source]] = [:]) {
             (self.kind, self.when, self.fields) = (kind, when, fields)

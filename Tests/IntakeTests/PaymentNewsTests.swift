@@ -1,0 +1,142 @@
+// Tests the later news of payments in each vendor's format, and records that should hold an order but do not.
+import Codec
+import Intake
+import Testing
+
+private func stripe(_ type: String, _ second: Int, _ object: String) -> String {
+    #"{"type":"\#(type)","api_version":"2025-03-31.basil","created":\#(1_757_000_000 + second),"data":{"object":{"customer":"c","currency":"eur","created":1757000000,\#(object)}}}"#
+}
+
+private func dispute(_ second: Int, _ status: String) -> String {
+    stripe("charge.dispute.closed", second, #""id":"dp_1","charge":"py_1","amount":500,"status":"\#(status)""#)
+}
+
+private func invoice(_ id: String, _ reason: String = "cycle", _ amounts: String) -> String {
+    stripe("invoice.paid", 0, #""id":"\#(id)","status":"paid","billing_reason":"subscription_\#(reason)",\#(amounts)"#)
+}
+
+private func shopify(_ status: String, current: String, refunds: String = "") -> String {
+    #"{"id":1,"customer":{"id":7},"currency":"EUR","financial_status":"\#(status)","total_price":"100.00","current_total_price":"\#(current)","created_at":"2025-09-01T10:00:00Z","updated_at":"2025-09-01T10:00:00Z","refunds":[\#(refunds)]}"#
+}
+
+private func chargeback(_ day: Int, _ status: String) -> String {
+    #"{"id":5,"order_id":1,"type":"chargeback","amount":"100.00","currency":"EUR","status":"\#(status)","finalized_on":"2025-09-0\#(day)T10:00:00Z"}"#
+}
+
+private func square(_ day: Int, _ state: String) -> String {
+    #"{"type":"dispute.state.updated","data":{"object":{"dispute":{"id":"D","state":"\#(state)","disputed_payment":{"payment_id":"P"},"amount_money":{"amount":500,"currency":"EUR"},"updated_at":"2025-09-0\#(day)T10:00:00Z"}}}}"#
+}
+
+private func row(deletedAt: String) -> String {
+    #"{"id":1,"customer_id":5,"total":"9.90","currency":"EUR","created_at":"2025-09-01T10:00:00Z","updated_at":"2025-09-01T10:00:00Z","deleted_at":\#(deletedAt)}"#
+}
+
+@Suite struct PaymentNewsTests {
+    private static let charge = stripe(
+        "charge.succeeded", 0, #""id":"py_1","captured":true,"amount":500,"amount_refunded":0,"status":"succeeded""#)
+    private static let failure = stripe("charge.failed", 9, #""id":"py_1","amount":500,"status":"failed""#)
+    private static let paid = shopify("paid", current: "100.00")
+    private static let item =
+        #"{"refund_line_items":[{"quantity":1}],"transactions":[{"kind":"refund","status":"success","amount":"30.00"}]}"#
+    private static let goodwill =
+        #"{"id":9,"order_id":1,"created_at":"2025-09-01T10:00:00Z","transactions":[{"kind":"refund","status":"success","amount":"20.00","currency":"EUR"}]}"#
+    private static let adjustment =
+        #"{"order_adjustments":[{"kind":"refund_discrepancy","amount_set":{"shop_money":{"amount":"-20.00"}}}]}"#
+    private static let payment =
+        #"{"type":"payment.updated","data":{"object":{"payment":{"id":"P","customer_id":"c","status":"COMPLETED","total_money":{"amount":500,"currency":"EUR"},"created_at":"2025-09-01T10:00:00Z","updated_at":"2025-09-01T10:00:00Z"}}}}"#
+    private static let error = #"{"code":"woocommerce_rest_cannot_view","data":{"status":401}}"#
+
+    /// Each case has a format, records, and the rejections and customers that result, with the spend in cents.
+    static let cases: [(format: String, records: [String], result: [String])] = [
+        ("stripe", [charge, dispute(1, "lost")], ["c: 0 orders, 0"]),
+        ("stripe", [charge, dispute(1, "won")], ["c: 1 orders, 500"]),
+        ("stripe", [charge, dispute(1, "lost"), dispute(2, "won"), dispute(1, "lost")], ["c: 1 orders, 500"]),
+        ("stripe", [charge, failure], ["c: 0 orders, 0"]),
+        ("stripe", [failure], []),
+        (
+            "stripe", [invoice("a", "cycle", #""total":500,"amount_due":500,"amount_paid":500"#), charge],
+            ["c: 1 orders, 500"]
+        ),
+        ("stripe", [invoice("a", "cycle", #""total":500,"amount_due":0,"amount_paid":0"#)], ["c: 1 orders, 0"]),
+        (
+            "stripe", [invoice("a", "cycle", #""subtotal":500,"total":0,"amount_due":0,"amount_paid":0"#)],
+            ["c: 1 orders, 0"]
+        ),
+        ("stripe", [invoice("a", "create", #""subtotal":0,"total":0,"amount_due":0,"amount_paid":0"#)], []),
+        ("stripe", [invoice("a", "update", #""total":-200,"amount_due":0,"amount_paid":0"#)], []),
+        (
+            "stripe", [invoice("a", "cycle", #""total":500,"amount_due":500,"amount_paid":0,"paid_out_of_band":true"#)],
+            ["c: 1 orders, 500"]
+        ),
+        (
+            "stripe", [invoice("a", "cycle", #""total":500,"amount_paid":500,"amount_paid_off_stripe":500"#)],
+            ["c: 1 orders, 500"]
+        ),
+        ("square", [payment, square(2, "LOST"), square(3, "WON")], ["c: 1 orders, 500"]),
+        (
+            "shopify",
+            [
+                paid, chargeback(2, "lost"),
+                paid.replacing(#""updated_at":"2025-09-01"#, with: #""updated_at":"2025-09-04"#),
+            ], ["7: 0 orders, 0"]
+        ),
+        ("shopify", [paid, chargeback(2, "lost"), chargeback(3, "won")], ["7: 1 orders, 10000"]),
+        ("shopify", [shopify("refunded", current: "0.00", refunds: item), paid], ["7: 0 orders, 0"]),
+        ("shopify", [shopify("partially_refunded", current: "70.00", refunds: item), paid], ["7: 1 orders, 7000"]),
+        ("shopify", [paid, goodwill, paid], ["7: 1 orders, 8000"]),
+        (
+            "shopify", [paid, goodwill, shopify("partially_refunded", current: "100.00", refunds: adjustment)],
+            ["7: 1 orders, 8000"]
+        ),
+        (
+            "shopify", [paid, goodwill, shopify("partially_refunded", current: "100.00", refunds: #"{"id":9}"#)],
+            ["7: 1 orders, 8000"]
+        ),
+        (
+            "shopify\nfields: { amount: /current_total_price }",
+            [shopify("partially_refunded", current: "70.00", refunds: item)], ["7: 1 orders, 7000"]
+        ),
+        ("jdbc", ["null", #""2025-09-02T10:00:00Z""#, "null"].map(row), ["5: 1 orders, 990"]),
+        (
+            "woocommerce",
+            [
+                #"{"id":1,"status":"completed","total":"5.00","currency":"EUR","customer_id":7,"date_created_gmt":"2025-09-01T10:00:00"}"#
+            ],
+            ["7: 1 orders, 500"]
+        ),
+        (
+            "woocommerce", [error, "X-WC-Webhook-Topic:order.created\t{\"order\":{\"id\":1}}"],
+            ["no_order", "no_order"]
+        ),
+        (
+            "woocommerce",
+            ["X-WC-Webhook-Topic:order.deleted\t{\"id\":1}", "X-WC-Webhook-Topic:product.updated\t\(error)"], []
+        ),
+        ("stripe", [#"{"object":"v2.core.event","type":"v1.charge.succeeded","livemode":true}"#], ["no_order"]),
+        ("stripe", [#"{"object":"v2.core.event","type":"v1.charge.succeeded","livemode":false}"#], []),
+        ("stripe", [#"{"object":"v2.core.event","type":"v2.core.event_destination.ping","livemode":true}"#], []),
+        ("stripe", [#"{"type":"charge.succeeded","data":{}}"#], ["no_order"]),
+        (
+            "shopify", ["X-Shopify-Topic:orders/paid\t{\"id\":1}", "X-Shopify-Topic:orders/delete\t{\"id\":1}"],
+            ["no_order"]
+        ),
+        ("square", [#"{"type":"payment.updated","data":{"id":"P"}}"#], ["no_order"]),
+        ("magento", [#"{"message":"The consumer isn't authorized to access %resources."}"#], ["no_order"]),
+        ("wechat-shop", [#"{"errcode":40001,"errmsg":"invalid credential"}"#], ["no_order"]),
+    ]
+
+    @Test(arguments: cases) func recordsLeaveTheirResult(format: String, records: [String], result: [String]) throws {
+        let topic = try TopicCase(input: "format: \(format)", records.joined(separator: "\n"))
+        #expect(try EngineTopicTests.customers(topic) == result)
+    }
+
+    @Test func aRejectionNamesItsRemedy() throws {
+        let mapper = RecordMapper(try TestMapping.read("format: woocommerce"), owners: TestOwners())
+        guard case .rejected(let rejection) = mapper.texts(PaymentNewsTests.error).outcome else {
+            Issue.record("the error was not rejected")
+            return
+        }
+        #expect(rejection.message.hasPrefix("expected an order, but WooCommerce sent an error"))
+        #expect(rejection.message.contains("create the webhook again"))
+    }
+}
