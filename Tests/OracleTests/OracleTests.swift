@@ -70,6 +70,12 @@ struct OracleTests {
         #expect(run.status == 0, "\(run.errorText)")
     }
 
+    @Test("generated shops whose orders stop, so that actions wait") func stoppedSources() throws {
+        let seeds = TestMode.choose(short: "2", long: "20")
+        let run = try compare(["--seed", "1", "--seeds", seeds], script: "compare_silence.py")
+        #expect(run.status == 0, "\(run.errorText)")
+    }
+
     @Test(
         "generated playbooks and feedback, which reach every trigger, event type and reason that a replay can produce")
     func randomPlaybooks() throws {

@@ -45,6 +45,9 @@ public enum Simulation {
         options.hasPortraits = mutation == nil && SimulatedPortraits.isEnabled(seed)
         options.hasVisitors = mutation == nil && !options.hasIdentity && SeededRandom(seed, 61).one(in: 4)
         if mutation?.needsRestore ?? RestoreDrill.isEnabled(seed) { RestoreDrill.adapt(&options) }
+        options.waitsForOrders =
+            hasIntake && options.hasPortraits && !options.hasIdentity && !options.hasRestores
+            && SeededRandom(seed, 83).chance(70)
         if mutation == nil { options.profileRules = ProfileAudit.rules(of: seed) }
         mutation?.bias(&options)
         let world = World(options, mutation: mutation, printTraceLine: printTraceLine)

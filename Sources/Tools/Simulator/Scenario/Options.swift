@@ -115,6 +115,8 @@ struct Options {
     var hasIdentity = false
     /// True if two of the rule sets keep visitors, and the direct inputs carry anonymous clicks.
     var hasVisitors = false
+    /// True if `contact.wait_for_orders` is set, and a source sometimes sends several unusable orders in a row.
+    var waitsForOrders = false
     /// The rule sets that have `outputs.profiles` on.
     var profileRules: [Int] = []
     var hasProfiles: Bool { !profileRules.isEmpty }

@@ -51,6 +51,7 @@ final class Workload {
     }
 
     private func sendBurst() {
+        if world.options.waitsForOrders && random.one(in: 4) { sendUnusableOrders() }
         let records = (0..<random.int(1...6)).flatMap { _ -> [Record] in
             if let identity { return makeRecords(identity) }
             var record = makeRecord()
@@ -62,6 +63,14 @@ final class Workload {
         sentCount += records.count
         if world.options.isTransactionalUpstream && random.one(in: 3) { return sendTransaction(records) }
         for record in records { append(record, producer: 0) }
+    }
+
+    /// Makes the intake conclude that orders are missing, until this source sends its next usable one.
+    private func sendUnusableOrders() {
+        let tomorrow = CivilTime.text(world.scheduler.now + CivilTime.millisecondsPerDay)
+        let order = #"{"type":"purchase","event_id":"x","customer_id":"c1","amount":"1","occurred_at":"\#(tomorrow)"}"#
+        let record = Record(topic: World.outputs.events, value: order, source: random.pick(world.sourcePartitions))
+        for _ in 0..<3 { append(record, producer: 0) }
     }
 
     private struct Record {

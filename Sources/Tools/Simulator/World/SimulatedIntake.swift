@@ -21,6 +21,7 @@ enum SimulatedIntake {
             (options.identity, options.erasure) = (world.options.identityPolicy, world.options.erasurePolicy)
         }
         if world.options.hasRestores { options.rules = version }
+        options.waitsForOrders = world.options.waitsForOrders
         options.usesWallClock = version.clockMode == .wall
         options.commitMilliseconds = world.options.bounds.commitMilliseconds
         return IntakeStage(

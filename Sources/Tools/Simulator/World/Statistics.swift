@@ -39,6 +39,8 @@ public struct Statistics: Sendable {
     public var intakeWaits = 0
     /// The number of times that the intake skipped lost source records.
     public var sourcesLost = 0
+    /// The number of times that the intake told the shards that orders may be missing.
+    public var outages = 0
     /// The number of times that a follower was queried.
     public var followerQueries = 0
     /// The number of times that a follower dropped a shard.
@@ -89,7 +91,7 @@ public struct Statistics: Sendable {
             \.fromGenesis, \.fromMemory, \.replayedBatches, \.snapshots, \.unusableSnapshots, \.rebuilds, \.refusals,
             \.clockJumps, \.restores, \.salvages, \.recounts, \.profiles,
             \.versions, \.fits, \.edits, \.downgradeEvents, \.tagEvents, \.actionEvents, \.intakes, \.intakeWaits,
-            \.sourcesLost,
+            \.sourcesLost, \.outages,
             \.followerQueries,
             \.droppedShards, \.waivedRuns,
         ]
