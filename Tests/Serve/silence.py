@@ -48,7 +48,7 @@ def test_a_quiet_shop_is_a_problem_until_it_is_accepted(shop: Shop) -> None:
     (shop.folder / "orders.csv").write_text("\n".join(["order_id,customer_id,date,amount", *rows]) + "\n")
     shop.start(
         contact={"wait_for_orders": True}, cockpit=shop.settings["cockpit"] | {"alerts": True},
-        destinations=[shop.destination("chat", chat, events=["rfm.alert.raised.v1", "rfm.alert.resolved.v1"])])
+        destinations=[shop.destination("chat", chat, events=["alerts"])])
     expect(problems(shop), [])
     shop.rfmd(f"import {shop.folder}/orders.csv --send --yes")
     complaint = f"no source has delivered an order since {instant(now - 6 * HOUR)[:16]}"

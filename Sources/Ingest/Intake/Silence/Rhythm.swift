@@ -72,8 +72,11 @@ package struct Rhythm: Equatable, Sendable {
         let all = (1...Rhythm.weeks).map { week in
             (1...Rhythm.slotsPerWeek).filter { self[last - week * Rhythm.slotsPerWeek + $0] }
         }
-        // A week with far fewer arrivals than the latest one was a holiday or an outage, or the source was not connected.
+        // In a week with far fewer arrivals than the latest one, the source was not connected.
         var weeks = all.filter { $0.count * 8 > all[0].count }
+        // One with far fewer than most had holidays or an outage.
+        let median = weeks.map(\.count).sorted()[weeks.count / 2]
+        weeks.removeAll { $0.count * 3 <= median }
         // The source's first week is incomplete.
         if weeks.count > 1 && all[all.count - 1].isEmpty { weeks.removeLast() }
         return weeks
