@@ -86,7 +86,7 @@ package final class RecordMapper {
     }
 
     package func read(_ record: SourceRecord) -> Outcome {
-        (refusals, matchedKind) = ([], nil)
+        (refusals, matchedKind) = ([], record.isLimitedToClicks ? .click : nil)
         let outcome = readEvents(record)
         if hasConsents && !record.isLimitedToClicks { findRefusals() }
         return outcome

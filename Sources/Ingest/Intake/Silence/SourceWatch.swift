@@ -73,6 +73,8 @@ package final class SourceWatch {
                 guard let time = event.time else { continue }
                 note(event.kind, at: time, from: event.isBackfill ? nil : source, arrivedAt: arrivedAt)
             }
+        case .skipped(.leftToShop):
+            if let arrivedAt { note(.order, at: arrivedAt, from: source, arrivedAt: arrivedAt) }
         case .rejected:
             // A record that cannot even be parsed was meant to be an order, unless the source also sends clicks.
             let isOrder =
