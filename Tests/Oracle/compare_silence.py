@@ -99,7 +99,7 @@ class SilenceWorkload:
 
     def __init__(self, seed):
         random, start = Random(seed), instant("2024-03-04T00:00:00Z")
-        self.given = PlaybookWorkload(seed).given | {"route": "intake", "same_order": "ignore", "backfill": False}
+        self.given = PlaybookWorkload(seed).given | {"route": "intake", "same_order": "ignore", "backfill": True}
         self.given.pop("click_dedup", None)
         self.given["contact"] = {"wait_for_orders": True} | ({"quiet": "21:00-09:00"} if seed % 2 else {})
         self.given["playbooks"] = [
@@ -111,7 +111,7 @@ class SilenceWorkload:
             begins = random.randrange(8, 14) * HOUR
             for time in sorted(random.randrange(8 * HOUR, 18 * HOUR) for _ in range(45)):
                 event = {"event_id": f"e{next(numbers)}", "customer_id": f"c{int(40 * random.random() ** 3)}",
-                         "occurred_at": stamp(start + day * DAY + time)}
+                         "occurred_at": stamp(start + day * DAY + time), "imported": False}
                 if random.random() < 0.15:
                     event |= {"type": "click", "action": "cart"}
                 elif fault == "lost" and time > begins:

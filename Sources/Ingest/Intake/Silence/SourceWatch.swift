@@ -75,11 +75,11 @@ package final class SourceWatch {
             }
         case .skipped(.leftToShop):
             if let arrivedAt { note(.order, at: arrivedAt, from: source, arrivedAt: arrivedAt) }
-        case .rejected:
+        case .rejected(let rejection):
             // A record that cannot even be parsed was meant to be an order, unless the source also sends clicks.
             let isOrder =
                 mapper.matchedKind.map { $0 == .purchase || $0 == .order } ?? (source?.clicks.rhythm.latest == nil)
-            guard isOrder else { return }
+            guard isOrder || rejection.reason == .noOrder else { return }
             if let arrivedAt { advance(to: arrivedAt) }
             if source?.orders.addRejected() == true { judge() }
         case .skipped, .waiting: break
