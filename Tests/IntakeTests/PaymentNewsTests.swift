@@ -1,7 +1,8 @@
 // Tests the later news of payments in each vendor's format, and records that should hold an order but do not.
 import Codec
-import Intake
 import Testing
+
+@testable import Intake
 
 private func stripe(_ type: String, _ second: Int, _ object: String) -> String {
     #"{"type":"\#(type)","api_version":"2025-03-31.basil","created":\#(1_757_000_000 + second),"data":{"object":{"customer":"c","currency":"eur","created":1757000000,\#(object)}}}"#
@@ -128,6 +129,30 @@ private func row(deletedAt: String) -> String {
     @Test(arguments: cases) func recordsLeaveTheirResult(format: String, records: [String], result: [String]) throws {
         let topic = try TopicCase(input: "format: \(format)", records.joined(separator: "\n"))
         #expect(try EngineTopicTests.customers(topic) == result)
+    }
+
+    /// With several sources, the intake combines the records of an order before the engine sees them.
+    @Test func aSalesReportKeepsRefundsAndCancellations() {
+        func report(_ time: Int64, _ status: SaleReport.Status = .counts, returned: Int64 = 0) -> SaleReport {
+            var report = SaleReport(role: .shop, shop: "s", id: "1", occurredAt: 0)
+            (report.updatedAt, report.status, report.amount, report.returned) = (time, status, 100, returned)
+            report.isImported = time == 9
+            return report
+        }
+        func dispute(_ time: Int64, _ amount: Int64) -> SaleReport {
+            var report = report(0, .unknown)
+            report.changes = [.init(key: 1, time: time, refund: amount)]
+            return report
+        }
+        func left(_ records: SaleReport...) -> Int64 {
+            let last = records.dropFirst().reduce(into: records[0]) { $0.apply($1, isPurchase: false) }
+            return last.status == .counts ? last.amount - last.refunded : 0
+        }
+        #expect(left(report(1), report(1, .gone), report(1, .gone), report(1)) == 0)
+        #expect(left(report(1, .gone), report(1)) == 100)
+        #expect(left(report(9), report(1, .gone), report(9)) == 0)
+        #expect(left(report(9), report(1, returned: 30), report(1, returned: 60)) == 40)
+        #expect(left(report(1), dispute(2, 0), dispute(3, 70)) == 30)
     }
 
     @Test func aRejectionNamesItsRemedy() throws {

@@ -85,8 +85,9 @@ package struct SaleReport: Equatable, Sendable {
         if !new.isImported && new.status != .unknown { (shop, ownID, isImported) = (new.shop, new.ownID, false) }
         for change in new.changes where new.currency == currency || status == .unknown || change.refund == nil {
             if let index = changes.firstIndex(where: { $0.key == change.key }) {
-                // A dispute that is won after all repeats its refund with an amount of 0.
-                if change.time > changes[index].time && change.refund == 0 { changes[index] = change }
+                // A dispute that is won after all repeats its refund with an amount of 0, and may be lost again.
+                let isRevised = (change.refund == 0) != (changes[index].refund == 0)
+                if change.time > changes[index].time && isRevised { changes[index] = change }
             } else if changes.count < Self.maxChanges {
                 changes.append(change)
                 if new.status == .counts && status == .counts {
@@ -94,20 +95,27 @@ package struct SaleReport: Equatable, Sendable {
                 }
             }
         }
-        // An export may be older than its date suggests, so it neither undoes a refund nor hides one.
-        let floor = wasImported || new.isImported ? max(returned ?? 0, new.returned ?? 0) : nil
-        if isReplaced(by: new, isPurchase: isPurchase) {
-            earlierAmount = new.currency == currency && status == .counts ? max(earlierAmount, amount) : 0
+        // An export may be older than its date suggests, so it neither undoes a refund nor hides one. Its time
+        // stays on the report, so the same holds for every older record.
+        let isOlder = new.updatedAt < updatedAt && new.returned != nil && new.amount == amount
+        let floor = wasImported || new.isImported || isOlder ? max(returned ?? 0, new.returned ?? 0) : nil
+        if isReplaced(by: new, isPurchase: isPurchase, wasImported: wasImported) {
+            earlierAmount = new.currency != currency ? 0 : max(earlierAmount, status == .counts ? amount : 0)
             (status, currency, amount, returned) = (new.status, new.currency, new.amount, new.returned ?? returned)
             (occurredAt, updatedAt, hasWeakBuyer) = (new.occurredAt, new.updatedAt, new.hasWeakBuyer)
         }
         returned = floor ?? returned
     }
 
-    private func isReplaced(by new: SaleReport, isPurchase: Bool) -> Bool {
+    /// Cancellations follow the engine's rules (docs/inputs.md, "Which update wins"), because the engine sees only what
+    /// the reports add up to.
+    private func isReplaced(by new: SaleReport, isPurchase: Bool, wasImported: Bool) -> Bool {
         if new.status == .unknown { return false }
         if status == .unknown || status == .pending { return true }
         if new.status == .pending || isPurchase { return false }
+        if wasImported && !new.isImported && new.status == .gone && new.amount > 0 { return true }
+        let isCancelled = status == .gone && amount > 0 && earlierAmount > 0 && !wasImported
+        if isCancelled && new.status == .counts && (new.isImported || new.updatedAt == updatedAt) { return false }
         if new.updatedAt != updatedAt { return new.updatedAt > updatedAt }
         // Of two updates with the same time, the one with the refund is the later.
         return (new.returned ?? .max) >= (returned ?? 0) && (status == .gone || new.amount <= amount)
