@@ -6,12 +6,13 @@ import Worker
 
 extension Configuration {
     /// Returns why a daemon that runs with `running` cannot reload this configuration. `started` and `partitions`
-    /// describe the topics that it writes to.
-    package func reloadProblems(after running: Configuration, writingTo started: OutputTopics, partitions: Int32)
-        -> [String]
-    {
+    /// describe the topics that it writes to. `canAddInputs` says that the daemon restarts by itself for a new input.
+    package func reloadProblems(
+        after running: Configuration, writingTo started: OutputTopics, partitions: Int32, canAddInputs: Bool = false
+    ) -> [String] {
         let problems = changesBeyondRestart(after: running, partitions: partitions)
-        let keys = keysRequiringRestart(after: running, writingTo: started)
+        var keys = keysRequiringRestart(after: running, writingTo: started)
+        if canAddInputs && !inputs(addedTo: running).isEmpty { keys.removeAll { $0 == Self.inputsKey } }
         // A restart would apply the other changes too, so it is advised only once they are gone.
         if !problems.isEmpty || keys.isEmpty { return problems }
         let advice =
@@ -21,6 +22,16 @@ extension Configuration {
             return ["\(advice). To take the state along, follow docs/tasks/move.md instead"]
         }
         return ["\(advice). If the new brokers are another cluster, follow docs/tasks/move.md instead"]
+    }
+
+    private static let inputsKey = "inputs (which topics are read, and which of them through the intake)"
+
+    /// Returns the topics of the new inputs, or none if an input of `running` is gone or is read in another way.
+    package func inputs(addedTo running: Configuration) -> [String] {
+        let (direct, mapped) = (directInputs, inputSources.map(\.topic))
+        let (oldDirect, oldMapped) = (running.directInputs, running.inputSources.map(\.topic))
+        guard oldDirect.allSatisfy(direct.contains), oldMapped.allSatisfy(mapped.contains) else { return [] }
+        return (direct + mapped).filter { !(oldDirect + oldMapped).contains($0) }
     }
 
     /// Describes the changes that a restart would ignore, or after which it would not find the state.
@@ -73,7 +84,7 @@ extension Configuration {
             }
         }
         compare("http.listen") { $0.settings.listen?.value }
-        compare("inputs (which topics are read, and which of them through the intake)") {
+        compare(Self.inputsKey) {
             [$0.directInputs.sorted(), $0.sources.map(\.topic).sorted()]
         }
         compare("identity (whether it is set)") { $0.identity != nil }

@@ -50,11 +50,11 @@ package final class Cockpit: Sendable {
         package var daemonReport: (@Sendable () -> DaemonReport)?
         /// Returns which sources have stopped, or nil if the daemon does not report that.
         package var sources: @Sendable () -> SourcesReport? = { nil }
-        /// Returns the body of the /status response of the sender, `rfmd deliver`. The closure is nil if no destination
-        /// is configured.
+        /// Returns the body of the /status response of the sender, `rfmd deliver`, or nil if no destination is
+        /// configured.
         package var senderStatus: SenderStatusFetcher?
 
-        package typealias SenderStatusFetcher = @Sendable () -> Result<String, TextFailure>
+        package typealias SenderStatusFetcher = @Sendable () -> Result<String, TextFailure>?
 
         /// If an automatic refit of the model is being held back, returns the share of customers whose segment it would
         /// change. Otherwise returns nil.

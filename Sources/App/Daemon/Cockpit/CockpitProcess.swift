@@ -12,11 +12,13 @@ import Worker
 package struct CockpitProcess {
     private let configuration: Configuration
     private let host: any ServiceHost
+    /// The cockpit watches the file. Under `rfmd serve`, a reload makes it look at once.
+    private let answersReloads: Bool
     private var logger: Logger { host.logger }
     private var notifier: ServiceNotifier { host.notifier }
 
-    package init(_ configuration: Configuration, on host: any ServiceHost) {
-        (self.configuration, self.host) = (configuration, host)
+    package init(_ configuration: Configuration, on host: any ServiceHost, answersReloads: Bool = false) {
+        (self.configuration, self.host, self.answersReloads) = (configuration, host, answersReloads)
         host.onReload = { [logger = host.logger] request in
             logger.warning(.cockpitReloadUnsupported, "the cockpit cannot reload its configuration: restart it")
             request.respond("the cockpit cannot reload its configuration: restart it")
@@ -39,10 +41,11 @@ package struct CockpitProcess {
         let pathAdvice =
             ProcessSetup.isSystemdService || configuration.settings.data != nil
             ? nil : CockpitPathAdvice.text(configuration.settings, configuration: configPath)
+        let sender = SenderMonitor(configuration)
         let service: CockpitService
         do throws(TextFailure) {
             service = try CockpitService(
-                configuration, monitor, logger, commands: commands, senderStatus: SenderMonitor.fetcher(configuration))
+                configuration, monitor, logger, commands: commands, senderStatus: { sender.fetch() })
         } catch {
             defer { pathAdvice.map(printError) }
             return fail(error.text)
@@ -54,6 +57,17 @@ package struct CockpitProcess {
         let linkDueAt = TrustedClock.monotonic() + 5_000
         var nextNotifyAt: Int64 = 0
         var watcher = ConfigurationWatcher(configPath)
+        let applyChange = {
+            guard let changed = watcher.change() else { return }
+            service.apply(changed)
+            sender.apply(changed)
+        }
+        if answersReloads {
+            host.onReload = { request in
+                applyChange()
+                request.respond(ReloadResponse.applied)
+            }
+        }
         while !host.wait(milliseconds: service.hasLoadedState ? restMilliseconds : 200) {
             service.poll()
             if shouldPrintLink, service.hasLoadedState || TrustedClock.monotonic() >= linkDueAt, let link = service.link
@@ -63,7 +77,7 @@ package struct CockpitProcess {
             }
             if TrustedClock.monotonic() < nextNotifyAt { continue }
             nextNotifyAt = TrustedClock.monotonic() + 1_000
-            watcher.change().map(service.apply)
+            applyChange()
             notifier.watchdog()
             notifier.status(service.statusLine)
         }

@@ -24,6 +24,8 @@ package final class CockpitService {
     private let listeners: CockpitListeners?
     private let starter: FollowerStarter
     private let history: HistorySetup
+    private let logger: Logger
+    private let fits = FitCatalog()
     private let fitWatcher: FitWatcher?
     private let editor: CockpitEditor?
     private var alerts: AlertPublisher?
@@ -47,7 +49,7 @@ package final class CockpitService {
         senderStatus: Cockpit.Options.SenderStatusFetcher? = nil
     ) throws(TextFailure) {
         let settings = configuration.settings.cockpit
-        self.monitor = monitor
+        (self.monitor, self.logger) = (monitor, logger)
         stores = try CockpitStores(settings, configuration.campaigns, logger)
         var options = Cockpit.Options(configuration)
         options.source = source
@@ -55,7 +57,7 @@ package final class CockpitService {
         options.daemonReport = { monitor.report }
         options.sources = { monitor.sources }
         options.senderStatus = senderStatus
-        let fits = FitCatalog()
+        let fits = fits
         let client = configuration.brokers(instance: "\(configuration.instance)-cockpit")
         let live = LiveConfiguration(configuration)
         editor = settings.allowsEditing ? CockpitEditor(live, fits, client, logger) : nil
@@ -97,10 +99,14 @@ package final class CockpitService {
             stop()
             throw TextFailure(text: error.text)
         }
-        if settings.publishesAlerts {
-            let readsFits = fitWatcher != nil
-            alerts = AlertPublisher(cockpit, configuration, logger) { !readsFits || fits.current != nil }
-        }
+        startAlerts(configuration)
+    }
+
+    /// Starts publishing alerts, if the configuration has come to ask for that.
+    private func startAlerts(_ configuration: Configuration) {
+        guard configuration.settings.cockpit.publishesAlerts && alerts == nil else { return }
+        let readsFits = fitWatcher != nil
+        alerts = AlertPublisher(cockpit, configuration, logger) { [fits] in !readsFits || fits.current != nil }
     }
 
     /// A new link that signs a browser in for a limited time.
@@ -128,6 +134,7 @@ package final class CockpitService {
     }
 
     func apply(_ configuration: Configuration) {
+        startAlerts(configuration)
         if editor == nil { stores.campaigns?.apply(configuration.campaigns) }
         let live = LiveConfiguration(configuration)
         if live.editing != nil { editor?.loaded.withLock { $0 = live } }

@@ -50,6 +50,9 @@ package final class DaemonProcess {
         host.onReload = reload.request
     }
 
+    /// Lets a reload add inputs. `restart` must stop this daemon and start another.
+    func restartForNewInputs(with restart: @escaping () -> Void) { reload.restart = restart }
+
     package func run() -> Int32 {
         let settings = configuration.settings
         var client = configuration.brokers(instance: configuration.instance, onLog: librdkafkaHandler)

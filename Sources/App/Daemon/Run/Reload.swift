@@ -23,6 +23,8 @@ final class Reload {
     /// Those who are waiting for the result.
     private var requesters: [ReloadRequest] = []
     private var attempt: Attempt?
+    /// Stops the daemon and starts it again, which is how it comes to read a new input. Only `rfmd serve` can do that.
+    var restart: (() -> Void)?
     /// Whether the running configuration's `PortraitNames` have been saved to disk. These are the names of its
     /// attributes, tags and so on. `rfmd validate` reads them to warn when a change would delete stored values.
     private var hasSavedNames = false
@@ -100,7 +102,8 @@ final class Reload {
         }
         let (service, environment) = (target.service, target.service.environment)
         let problems = next.reloadProblems(
-            after: running, writingTo: environment.outputs, partitions: environment.partitions)
+            after: running, writingTo: environment.outputs, partitions: environment.partitions,
+            canAddInputs: restart != nil)
         if !problems.isEmpty { return reject(problems) }
         let problem = VersionCompatibility.problem(of: next.compiled, after: running.compiled)
         if let problem {
@@ -137,7 +140,7 @@ final class Reload {
         let known = running.outputs.eventTopics(of: running.version)
         let addsProfiles = next.version.writesProfiles && !running.version.writesProfiles
         let hasTopics = !addsProfiles && next.outputs.eventTopics(of: next.version).allSatisfy(known.contains)
-        if hasTopics { return apply(next) }
+        if hasTopics && next.inputs(addedTo: running).isEmpty { return apply(next) }
         do throws(TransportFailure) {
             let admin = try client.admin()
             attempt = Attempt(next: next, step: .preparingTopics(admin, TopicLookup(TopicPreparation(next, admin))))
@@ -148,6 +151,15 @@ final class Reload {
 
     private func apply(_ next: Configuration) {
         guard let target else { preconditionFailure("a configuration was applied before the service started") }
+        let newInputs = next.inputs(addedTo: running)
+        if let restart, !newInputs.isEmpty {
+            let changes =
+                ["rfmd now reads \(newInputs.joined(separator: ", "))"]
+                + PortraitNames(next).changes(since: PortraitNames(running)).map(\.text)
+            logger.notice(.configReloaded, "configuration reloaded", [("changes", changes.joined(separator: "; "))])
+            restart()
+            return finish(([ReloadResponse.applied] + changes).joined(separator: "\n"))
+        }
         next.logWarnings(to: logger)
         if next.version.limits != running.version.limits || next.version.visitors != running.version.visitors {
             MemoryLimit.logBudget(

@@ -22,6 +22,8 @@ final class HostedService: Sendable {
         var retryDelay = HostedService.retryDelays.lowerBound
         var isStopping = false
         var hasUnseenStop = false
+        /// Whether the service is stopping, or has stopped, only to start again.
+        var isRestarting = false
         var reloads: [ReloadRequest] = []
 
         var isRunning: Bool { phase == .starting || phase == .ready }
@@ -39,6 +41,8 @@ final class HostedService: Sendable {
 
     var phase: Phase { state.withLock(\.phase) }
     var isRunning: Bool { state.withLock(\.isRunning) }
+    var isRestarting: Bool { state.withLock(\.isRestarting) }
+    var isOnItsWayUp: Bool { state.withLock { $0.isRestarting || $0.phase == .starting } }
     var status: String { state.withLock(\.status) }
 
     var problem: String? { if case .failed(let reason) = phase { reason } else { nil } }
@@ -60,6 +64,7 @@ final class HostedService: Sendable {
         let (unanswered, status) = state.withLock { state in
             state.phase = code == ExitCode.success ? .off : .failed(reason: state.status)
             if code != ExitCode.success {
+                state.isRestarting = false
                 // As under systemd, starting again cannot fix a configuration.
                 state.retryAt = code == ExitCode.configuration ? .max : TrustedClock.monotonic() + state.retryDelay
                 state.retryDelay = min(2 * state.retryDelay, Self.retryDelays.upperBound)
@@ -76,6 +81,12 @@ final class HostedService: Sendable {
             if !exchange(&state.isStopping, with: true) { state.hasUnseenStop = true }
         }
         wakeup.signal()
+    }
+
+    /// Stops the service, which is then due to start.
+    func restart() {
+        state.withLock { $0.isRestarting = true }
+        requestStop()
     }
 
     /// Passes the request on. A service that is not running reads the configuration when it starts, which is now due.

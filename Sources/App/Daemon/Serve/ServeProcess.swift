@@ -32,6 +32,7 @@ package final class ServeProcess {
     private var configuration: Configuration
     /// A reloaded configuration that the daemon has accepted, on its way to the main thread.
     private let accepted = Mailbox<Configuration>()
+    private let pendingReloads = PendingReloads()
     /// Only the first start of the daemon may accept a loss.
     private var allowsRebuild: Bool
     /// Answers at `http.listen` while the daemon does not.
@@ -57,14 +58,17 @@ package final class ServeProcess {
     }
 
     package func run() -> Int32 {
-        host.onReload = { [unowned self] in reload(for: $0) }
+        host.onReload = { [pendingReloads] in pendingReloads.add(PendingReloads.Item(request: $0)) }
         if configuration.settings.data != nil { ProcessSetup.keepLittleFreedMemory() }
         // The receiver starts first, and needs its topics. If this fails, so will the daemon, and say why.
         try? configuration.prepareDataFolder()
         var (nextReportAt, nextTrimAt): (Int64, Int64) = (0, 0)
         repeat {
+            // These come first, so that the services of a reload that has been applied start before it is answered.
+            let reloads = pendingReloads.takeAll()
             configuration = accepted.take() ?? configuration
             startDueServices()
+            reloads.forEach(advance)
             if !hasStarted && isStartOver { finishStart() }
             if TrustedClock.monotonic() < nextReportAt { continue }
             nextReportAt = TrustedClock.monotonic() + 1_000
@@ -73,7 +77,7 @@ package final class ServeProcess {
             if TrustedClock.monotonic() < nextTrimAt || configuration.settings.data == nil { continue }
             nextTrimAt = TrustedClock.monotonic() + 10_000
             ProcessSetup.returnFreedMemory()
-        } while !host.wait(milliseconds: hasStarted ? 1_000 : 20)
+        } while !host.wait(milliseconds: hasStarted && !pendingReloads.isBusy ? 1_000 : 20)
         return stop()
     }
 
@@ -93,7 +97,8 @@ package final class ServeProcess {
         startDaemonIfDue()
         if daemon.phase == .starting && TrustedClock.monotonic() - startedAt < Self.headStartMilliseconds { return }
         startIfDue(cockpit) { [path, hooks] in
-            CockpitProcess($0, on: $1).run(configPath: path, commands: hooks.pageCommands($0), printLink: nil)
+            CockpitProcess($0, on: $1, answersReloads: true).run(
+                configPath: path, commands: hooks.pageCommands($0), printLink: nil)
         }
         startIfDue(sender) { [path] in SenderProcess(configPath: path, on: $1).run($0) }
     }
@@ -102,11 +107,12 @@ package final class ServeProcess {
         guard daemon.isDueToStart else { return standInForDaemon() }
         standIn = nil
         let (allowsRebuild, others) = (exchange(&allowsRebuild, with: false), [cockpit, sender, receiver])
-        startIfDue(daemon) { [path, hooks] configuration, host in
+        startIfDue(daemon) { [path, hooks, daemon] configuration, host in
             let process = DaemonProcess(
                 configuration, from: path, allowsRebuild: allowsRebuild, on: host,
                 findRepair: hooks.findRepair(configuration), onReady: {})
             process.otherChecks = { ServeProcess.checks(of: others) }
+            process.restartForNewInputs(with: daemon.restart)
             return process.run()
         }
     }
@@ -170,10 +176,11 @@ package final class ServeProcess {
 
     private func report() {
         showLife(extendingTimeout: !hasStarted)
-        let problems = services.compactMap { service in
-            service.problem.map { "the \(service.name) is not running: \($0)" }
-        }
-        host.notifier.status((problems + (daemon.isRunning ? [daemon.status] : [])).joined(separator: "; "))
+        host.notifier.status((failures + (daemon.isRunning ? [daemon.status] : [])).joined(separator: "; "))
+    }
+
+    private var failures: [String] {
+        services.compactMap { service in service.problem.map { "the \(service.name) is not running: \($0)" } }
     }
 
     /// A stalled service silences this, so that the service manager ends the process.
@@ -186,7 +193,21 @@ package final class ServeProcess {
 
     // MARK: Reloading
 
-    /// The daemon comes first, so that no other service applies a file that it rejects. The cockpit watches the file.
+    /// A reload begins once the daemon can take it, and is answered once new webhooks would be stored and counted.
+    private func advance(_ item: PendingReloads.Item) {
+        let awaited = item.notes == nil ? [daemon] : [daemon, receiver]
+        if awaited.contains(where: \.isOnItsWayUp) && TrustedClock.monotonic() < item.deadline {
+            return pendingReloads.add(item)
+        }
+        if let notes = item.notes {
+            let warnings = failures.map { ReloadResponse.warningPrefix + $0 }
+            return item.request.respond(([ReloadResponse.applied] + notes + warnings).joined(separator: "\n"))
+        }
+        if daemon.isRestarting { return pendingReloads.add(item) }
+        reload(for: item.request)
+    }
+
+    /// The daemon comes first, so that no other service applies a file that it rejects.
     private func reload(for request: ReloadRequest) {
         let next: Configuration
         do throws(SettingsProblems) { next = try Configuration.load(path, isForKafka: false) } catch {
@@ -194,18 +215,20 @@ package final class ServeProcess {
             return daemon.isRunning ? daemon.reload(request) : request.carryOut(host.logger) { throw error }
         }
         let wantsReceiver = !next.settings.receive.routes.isEmpty
-        let others = [sender] + (wantsReceiver ? [receiver] : []) + (cockpit.isRunning ? [] : [cockpit])
-        Self.reload(daemon, for: request) { [accepted] notes in
+        let others = (wantsReceiver ? [receiver] : []) + [sender, cockpit]
+        Self.reload(daemon, for: request) { [accepted, pendingReloads] notes in
             accepted.put(next)
-            Self.reload(others, notes: notes, for: request)
+            Self.reload(others, for: PendingReloads.Item(request: request, notes: notes), then: pendingReloads)
         }
     }
 
-    private static func reload(_ services: [HostedService], notes: [String], for request: ReloadRequest) {
-        guard let service = services.first else {
-            return request.respond(([ReloadResponse.applied] + notes).joined(separator: "\n"))
+    private static func reload(_ services: [HostedService], for item: PendingReloads.Item, then pending: PendingReloads)
+    {
+        guard let service = services.first else { return pending.add(item) }
+        reload(service, for: item.request) { notes in
+            let next = PendingReloads.Item(request: item.request, notes: (item.notes ?? []) + notes)
+            reload(Array(services.dropFirst()), for: next, then: pending)
         }
-        reload(service, for: request) { reload(Array(services.dropFirst()), notes: notes + $0, for: request) }
     }
 
     /// Answers the request if the service rejects the file, and otherwise passes the service's notes to `onApplied`.
@@ -242,6 +265,26 @@ package final class ServeProcess {
         host.logger.flush()
         return wasDaemonRunning && daemon.problem != nil ? ExitCode.failure : ExitCode.success
     }
+}
+
+/// The reloads that wait for the main thread. Any thread may add one.
+private final class PendingReloads: Sendable {
+    struct Item {
+        let request: ReloadRequest
+        /// What the services have said, once they have applied the file.
+        var notes: [String]?
+        /// A service that takes longer to start is not waited for.
+        let deadline = TrustedClock.monotonic() + 15_000
+    }
+
+    private let state = Mutex<(items: [Item], busyUntil: Int64)>(([], 0))
+
+    /// Whether a reload is likely to need the main thread soon.
+    var isBusy: Bool { state.withLock { TrustedClock.monotonic() < $0.busyUntil } }
+
+    func add(_ item: Item) { state.withLock { $0 = ($0.items + [item], TrustedClock.monotonic() + 2_000) } }
+
+    func takeAll() -> [Item] { state.withLock { exchange(&$0.items, with: []) } }
 }
 
 extension LogCode {

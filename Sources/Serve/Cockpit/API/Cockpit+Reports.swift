@@ -218,8 +218,8 @@ extension Cockpit {
             } else {
                 json.string("sources", nil)
             }
-            if let fetch = options.senderStatus {
-                DestinationsReport(status: fetch()).write(to: json)
+            if let status = options.senderStatus?() {
+                DestinationsReport(status: status).write(to: json)
             } else {
                 json.string("delivery", nil)
             }

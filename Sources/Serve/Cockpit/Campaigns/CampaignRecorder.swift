@@ -109,7 +109,7 @@ package final class CampaignRecorder: Sendable {
         if let version {
             state.withLock { $0.expectsEvents = !version.playbooks.isEmpty || version.contact.readsFeedback }
         }
-        if version?.playbooks.isEmpty == false, let status = try? options.senderStatus?().get() {
+        if version?.playbooks.isEmpty == false, let status = try? options.senderStatus?()?.get() {
             try saveDelivered(status)
         }
         if state.withLock({ startedAt >= $0.nextMergeAt }) { try applyMerges(shards, now: options.now()) }
