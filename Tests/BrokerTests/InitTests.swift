@@ -31,6 +31,15 @@ extension BrokerTests {
             #expect(!text.contains("EUR"))
         }
 
+        @Test func addCreatesTheTopicOfASecondSourceAndNamesTheNextSteps() throws {
+            let fixture = try DaemonFixture("init-add")
+            let (topic, path) = ("\(fixture.inputs[0])-hooks", try run(fixture, fixture.inputs[0]).1)
+            let added = try Command.run(
+                try Repository.binary(), ["add", "source", "woocommerce", "--topic", topic, "-c", path])
+            #expect(added.status == 0 && added.errorText.contains(" receive --config \(path)"), "\(added.errorText)")
+            #expect(try run(fixture, topic).0.status == 0)
+        }
+
         @Test func aMissingTopicIsCreatedOnlyOnRequest() throws {
             let fixture = try DaemonFixture("init-missing")
             let topic = String(fixture.inputs[0].dropLast())

@@ -48,7 +48,7 @@ private func usageError(_ arguments: String...) -> String {
 
     /// The commands that read the configuration.
     private static let configuredCommands: Set<String> = [
-        "serve",
+        "serve", "add",
         "run", "status", "top", "validate", "import", "replay", "cockpit", "query", "explain", "whatif", "fit", "dlq",
         "recount", "backtest", "suggest", "reload", "explore", "deliver", "receive", "campaigns", "report", "erase",
         "merge",

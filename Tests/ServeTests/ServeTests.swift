@@ -17,6 +17,7 @@ import Testing
     @Test func fullDiskLosesNothingAndNeedsNoRestart() throws { try run("full_disk") }
     @Test func damagedFileNamesARestoreThatWorks() throws { try run("damage") }
     @Test func importsCountEachSaleOnceBesideWebhooks() throws { try run("imports") }
+    @Test func addConnectsARunningShopWithoutRefusingAWebhook() throws { try run("adding") }
 
     /// The schedules only wait, so the other scenarios run meanwhile.
     @Test func serveSetsUpAndSupervisesAShop() throws { try run("schedules", "first_start", "supervision", "silence") }

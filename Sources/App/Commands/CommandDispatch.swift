@@ -84,6 +84,7 @@ private func run(_ invocation: Invocation) throws -> Int32 {
     case "reload": try ReloadCommand.run(invocation)
     case "status", "top": try StatusCommand.run(invocation)
     case "init": try InitCommand.run(invocation)
+    case "add": try AddCommand.run(invocation)
     case "explore": return try ExploreCommand.run(invocation)
     case "demo": try DemoCommand.run(invocation)
     case "import": try ImportCommand.run(invocation)

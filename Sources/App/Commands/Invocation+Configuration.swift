@@ -12,7 +12,8 @@ import Worker
 extension Invocation {
     /// The value of --config, or else the default path.
     var configPath: String {
-        value("config") ?? (command == "serve" ? OptionTable.defaultServeConfig : OptionTable.defaultConfig)
+        let isLocal = command == "serve" || command == "add" && access(OptionTable.defaultServeConfig, F_OK) == 0
+        return value("config") ?? (isLocal ? OptionTable.defaultServeConfig : OptionTable.defaultConfig)
     }
 
     /// Whether --config was omitted and the default file is missing.

@@ -77,13 +77,17 @@ enum ReloadCommand {
             NextStep("reload each by its process id", commands.joined(separator: "\n  ")).show()
             throw exit
         }
-        if let process = all.first(where: { !StopSignals.areHandled(by: $0) }) {
-            throw invocation.failure("the \(role(of: process)) (process \(process)) has only just started: try again")
-        }
+        try all.forEach(requireStarted)
         return all
     }
 
-    private static func reload(_ process: pid_t) throws(TextFailure) {
+    /// Until a process handles its signals, SIGHUP would end it.
+    static func requireStarted(_ process: pid_t) throws(TextFailure) {
+        if StopSignals.areHandled(by: process) { return }
+        throw TextFailure(text: "the \(role(of: process)) (process \(process)) has only just started: try again")
+    }
+
+    static func reload(_ process: pid_t) throws(TextFailure) {
         // SIGHUP terminates many programs, so make sure that the process is rfmd.
         if let name = Files.contents(of: "/proc/\(process)/comm"), name != "rfmd\n" {
             throw TextFailure(text: "process \(process) is not rfmd")

@@ -5,10 +5,16 @@ import TextIO
 
 struct RunningService {
     /// `rfmd serve` counts as a daemon, and passes a reload on to its other services itself.
-    enum Role: String { case daemon, sender, receiver }
+    enum Role: String {
+        case daemon, sender, receiver
+
+        /// The separate unit that runs this service.
+        var unit: String { self == .daemon ? "rfmd" : self == .sender ? "rfmd-deliver" : "rfmd-receive" }
+    }
 
     let process: pid_t
     let role: Role
+    let isServe: Bool
     /// The path of the configuration, as given on the process's command line.
     private let path: String
 
@@ -28,6 +34,7 @@ struct RunningService {
             invocation.operands.isEmpty || invocation.command == "serve"
         else { return nil }
         (self.process, self.role, path) = (process, role, invocation.configPath)
+        isServe = invocation.command == "serve"
     }
 
     /// Returns the processes that would read the file at `path` on reload, sorted by process id.

@@ -49,22 +49,18 @@ enum UserCommand {
     /// input. On failure it prints an error and returns nil.
     private static func password(for name: String) -> String? {
         guard isatty(STDIN_FILENO) == 1 else { return readLine() ?? reportMissingPassword() }
-        var saved = termios()
-        tcgetattr(STDIN_FILENO, &saved)
-        var silent = saved
-        silent.c_lflag &= ~tcflag_t(ECHO)
-        tcsetattr(STDIN_FILENO, TCSAFLUSH, &silent)
-        defer { tcsetattr(STDIN_FILENO, TCSAFLUSH, &saved) }
-        printError("Password for \(name): ")
-        let first = readLine()
-        printError("\nRepeat the password: ")
-        let second = readLine()
-        printError("\n")
-        guard let first, first == second else {
-            printError("rfmd cockpit user: the passwords do not match. Nothing was changed\n")
-            return nil
+        return Prompt.withoutEcho(on: STDIN_FILENO) {
+            printError("Password for \(name): ")
+            let first = readLine()
+            printError("\nRepeat the password: ")
+            let second = readLine()
+            printError("\n")
+            guard let first, first == second else {
+                printError("rfmd cockpit user: the passwords do not match. Nothing was changed\n")
+                return nil
+            }
+            return first
         }
-        return first
     }
 
     private static func reportMissingPassword() -> String? {

@@ -8,6 +8,7 @@ import HTTPClient
 import Model
 import Rules
 import Settings
+import TextIO
 import Worker
 
 package struct ConfiguredDestination: Equatable {
@@ -92,12 +93,18 @@ extension Configuration {
         return "http://\(settings.cockpit.hostNames.first?.value ?? Configuration.hostName()):\(port)"
     }
 
+    /// With a data folder, a relative path starts at the configuration file, so that a shop can be moved as a whole.
+    private var secretsFolder: String {
+        guard settings.data != nil, let file = resolvedPath(settings.file) else { return "" }
+        return String(file[...(file.lastIndex(of: "/") ?? file.startIndex)])
+    }
+
     /// Reads a secret. It adds a problem if that fails, or if `check` returns a message.
     func readSecret(_ deferred: DeferredSecret, _ problems: inout [DestinationProblem], check: (Secret) -> String?)
         -> Secret?
     {
         do throws(DeferredSecret.Failure) {
-            let secret = Secret(try deferred.read())
+            let secret = Secret(try deferred.read(in: secretsFolder))
             if let message = check(secret) {
                 problems.append((problem(deferred.location, deferred.key, message), false))
             }

@@ -84,7 +84,7 @@ package enum OptionTable {
     ]
 
     package static let commands: [CommandSpec] = [
-        serve,
+        serve, add,
         CommandSpec(
             "run", "read events from Kafka and publish changes until SIGTERM", group: .service,
             details: """

@@ -36,8 +36,12 @@ struct DeliverCommand {
         let command = DeliverCommand(invocation: invocation, configuration: configuration)
         let named = configuration.settings.destinations.first { $0.name.value == invocation.operands.dropFirst().first }
         switch subcommand {
-        case _ where named?.kind == .postgres: try command.runForTable(subcommand)
-        case "test": try command.test()
+        case _ where named?.kind == .postgres:
+            try command.runForTable(subcommand)
+            command.senderStep.show()
+        case "test":
+            try command.test()
+            command.senderStep.show()
         case "sync": try command.sync()
         case "status": try command.status()
         case "move": try command.move()
@@ -93,7 +97,7 @@ struct DeliverCommand {
         return isService ? NextStep("start the sender", "systemctl start rfmd-deliver") : step("start the sender")
     }
 
-    private func runForTable(_ subcommand: String) throws {
+    func runForTable(_ subcommand: String) throws {
         let name = invocation.operands[1]
         guard ["test", "sync"].contains(subcommand), invocation.value("to") == nil else {
             throw invocation.usageError(
@@ -110,10 +114,9 @@ struct DeliverCommand {
         } catch { throw TextFailure(text: "\(name): \(error.reason ?? error.name)") }
         printOut(
             "\(name) \(subcommand == "test" ? "can write to" : "will load all profiles into") \(destination.table).\n")
-        senderStep.show()
     }
 
-    private func test() throws {
+    func test() throws {
         let name = invocation.operands[1]
         guard names.contains(name) else { throw unknownDestination(name) }
         let found = try configuration.destinations(named: name).first?.destination
@@ -141,7 +144,6 @@ struct DeliverCommand {
             try check(verdict, from: destination, type: EventType.actionDue.rawValue)
             printOut("\(name) accepted a sample action for \(route.playbook) / \(route.arm).\n")
         }
-        senderStep.show()
     }
 
     /// Returns normally if the receiver accepted the sample. Otherwise it explains the verdict and throws.
@@ -163,7 +165,9 @@ struct DeliverCommand {
         case .misconfigured(let text): (reason, advice) = (text, "Check the destination's URL and secrets")
         case .gone(let text): (reason, advice) = (text, "The receiver has retired this URL: configure a new one")
         }
-        printError("rfmd deliver: \(name) did not confirm the sample: \(destination.redacted(reason))\n\(advice).\n")
+        printError(
+            "rfmd \(invocation.command): \(name) did not confirm the sample: \(destination.redacted(reason))\n\(advice).\n"
+        )
         throw CommandExit(code: ExitCode.failure)
     }
 }

@@ -1,9 +1,11 @@
 // The configuration that `rfmd init` writes, and the summary of what the command found in the topic. The configuration
 // may route the topic through the intake, the stage that maps records and repartitions them by customer.
 import Codec
+import Delivery
 import Import
 import Model
 import Settings
+import TextIO
 
 struct ConfigurationDraft {
     var brokers: String
@@ -28,7 +30,7 @@ struct ConfigurationDraft {
     private var schema: PortraitSchema {
         let found = sampledNames.adding(exportedNames ?? PortraitSchema())
         // Without a consent, the opt-outs that the route receives would be dropped.
-        guard webhookSetup?.receivesOptOuts == true, found.fields(of: .consent).isEmpty else { return found }
+        guard receivesOptOuts, found.fields(of: .consent).isEmpty else { return found }
         return found.adding(PortraitSchema(attributes: [.init("marketing", .consent)]))
     }
 
@@ -50,8 +52,10 @@ struct ConfigurationDraft {
 
     /// The route for a vendor's --format.
     var webhookSetup: WebhookSetup? {
-        chosenFormat.flatMap { WebhookSetup(format: $0, topic: topic, state: state) }
+        chosenFormat.flatMap(ReceiveRoute.Kind.init).map { WebhookSetup(format: chosenFormat, kind: $0) }
     }
+
+    private var receivesOptOuts: Bool { [.shopify, .segment, .rudderstack].contains(webhookSetup?.kind) }
 
     // MARK: The file
 
@@ -70,7 +74,7 @@ struct ConfigurationDraft {
             ]
         }
         lines += ["", "inputs:", "  - topic: \(YAMLText.quoted(topic))"] + inputLines.map { "    \($0)" }
-        lines += webhookSetup?.configurationLines ?? []
+        lines += routeLines
         lines += [
             "", "# Keeps a guest's history when they register, and moves reassigned orders (docs/identity.md).",
             #"# List placeholder addresses before the first start, as in identity: { ignore: ["noemail@*"] }."#,
@@ -122,6 +126,18 @@ struct ConfigurationDraft {
             + (input.binaryAmountPath == nil ? [] : [scaleNote])
     }
 
+    /// The secret's file is the one that `rfmd add source` fills. The systemd service gets a credential instead.
+    private var routeLines: [String] {
+        guard let name = webhookSetup?.kind.rawValue else { return [] }
+        let source = state.map { "file: \(YAMLText.quoted("\($0.stem)-\(name).secret"))" } ?? "credential: \(name)"
+        return [
+            "", "# 'rfmd receive' writes webhooks to the topic (docs/receive.md). Remove this if something else does.",
+            "receive:", "  # Webhooks wait here while Kafka is away.", "  spool: \(WebhookSetup.spool(state))",
+            "  routes:", "    - path: /\(name)", "      topic: \(YAMLText.quoted(topic))",
+            "      kind: \(name)", "      secrets: [{ \(source) }]",
+        ]
+    }
+
     private static let mappingSkeleton = [
         "# Uncomment this mapping, and replace the paths with those of your records (docs/mapping.md).",
         "# format: mapped", "# events:", "#   - type: purchase", "#     fields:", "#       order_id: /order/id",
@@ -165,7 +181,23 @@ struct ConfigurationDraft {
         } else if !hasRecords && chosenFormat ?? "native" != "native" {
             findings.append("Opt-outs are recorded only once you declare a consent (docs/portraits.md).")
         }
+        if webhookSetup != nil && !receivesOptOuts {
+            findings.append(
+                "This format reports no opt-outs, so import them, or add a source that does (docs/consent.md).")
+        }
         return findings
+    }
+
+    func webhookInstructions(configPath: String) -> String {
+        guard let setup = webhookSetup else { return "" }
+        let name = setup.kind.rawValue
+        let secret = setup.isSecretIssued ? setup.secretTitle : "the output of 'openssl rand -hex 32'"
+        guard let state else {
+            return setup.instructions(secret: "\(secret), saved as the credential '\(name)' of rfmd-receive.service")
+        }
+        return setup.instructions(secret: "\(secret), saved as \(state.stem)-\(name).secret with mode 600")
+            + "This command \(setup.isSecretIssued ? "asks for" : "generates") the secret, and saves it:\n"
+            + "  rfmd add source \(name) --config \(ShellText.word(configPath))\n"
     }
 
     private var formatFindings: [String] {
@@ -221,4 +253,9 @@ struct ConfigurationDraft {
 enum YAMLText {
     /// Returns a quoted YAML string that the configuration loader reads as `text`, without expanding variables.
     static func quoted(_ text: String) -> String { ByteBuffer.text { $0.appendJSON(text.replacing("$", with: "$$")) } }
+
+    /// Like `quoted`, but leaves a simple name or path as it is.
+    static func word(_ text: String) -> String {
+        text.wholeMatch(of: /[A-Za-z0-9_\/][A-Za-z0-9_.\/-]*/) == nil ? quoted(text) : text
+    }
 }

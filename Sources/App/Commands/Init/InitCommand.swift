@@ -52,7 +52,7 @@ enum InitCommand {
             (createdTopic ? ["Created the topic '\(draft.topic)'."] : []) + draft.findings
             + (file.path.map { ["Wrote \($0)."] } ?? [])
         var report = sentences.map { TextTable.wrapped(ShellText.escaped($0), indent: 0) + "\n" }.joined()
-        report += draft.webhookSetup?.instructions ?? ""
+        report += draft.webhookInstructions(configPath: file.path ?? NewConfigurationFile.defaultName)
         // If the configuration went to standard output, print the report to standard error to keep them apart.
         if file.path == nil { printError(report) } else { printOut(report) }
         if draft.guessesFormat, draft.detection != nil {

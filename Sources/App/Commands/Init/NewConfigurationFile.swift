@@ -91,7 +91,8 @@ struct NewConfigurationFile {
     private static func failure(_ path: String, _ code: Int32) -> TextFailure {
         TextFailure(
             text: code == EEXIST
-                ? "'\(path)' already exists, and is never overwritten: name another file, or '-' for standard output"
+                ? "'\(path)' already exists, and is never overwritten. To connect another source to it, run "
+                    + "'rfmd add source KIND --config \(ShellText.word(path))'. Otherwise name another file, or '-' for standard output"
                 : "cannot create '\(path)': \(String(cString: strerror(code)))")
     }
 }

@@ -56,7 +56,7 @@ struct TopicSample {
                     isCompacted: try admin.configuration(of: topic)["cleanup.policy"]?.contains("compact") == true)
             }
             if createsTopic {
-                try create(topic, admin)
+                try create(topic, partitions: TopicPreparation.defaultPartitions, nil, admin)
                 return TopicSample(isNew: true)
             }
             let others = topics.keys.filter { !$0.hasPrefix("__") }.sorted()
@@ -73,11 +73,14 @@ struct TopicSample {
                 + "--create-topic to create it.")
     }
 
-    /// Creates a topic with unlimited retention, so that the state can always be recomputed from it.
-    private static func create(_ topic: String, _ admin: any TopicAdmin) throws(TransportFailure) {
-        let specification = TopicSpecification(
-            name: topic, partitions: TopicPreparation.defaultPartitions,
-            configuration: [("cleanup.policy", "delete"), ("retention.ms", "-1")])
+    /// Creates a topic with unlimited retention, so that the state can always be recomputed from it, unless `erasure`
+    /// limits that.
+    static func create(_ topic: String, partitions: Int32, _ erasure: ErasureRetention?, _ admin: any TopicAdmin)
+        throws(TransportFailure)
+    {
+        let lasting = TopicSpecification(
+            name: topic, partitions: partitions, configuration: [("cleanup.policy", "delete"), ("retention.ms", "-1")])
+        let specification = erasure?.applied(to: lasting) ?? lasting
         try TopicCreation(admin: admin, brokers: admin.brokerConfiguration() ?? [:]).create([specification])
         // Wait until the topic appears in the brokers' metadata, so that the next command finds it.
         let deadline = TrustedClock.monotonic() + maxMilliseconds

@@ -154,6 +154,12 @@ enum ServeCommand {
             "  \(newLink)", "Other commands find this shop through that --config option, as in:",
             "  \(invocation.suggestedCommand(["status"]))",
         ]
+        if configuration.settings.receive.routes.isEmpty {
+            lines += [
+                "To receive new orders, run this with your shop's kind:",
+                "  \(invocation.suggestedCommand(["add", "source", "woocommerce"]))",
+            ]
+        }
         if invocation.isForServeUnit && !ProcessSetup.isSystemdService {
             lines += ["To keep it running, press Ctrl-C, and run:", "  systemctl enable --now \(ServeUnit.name)"]
         }

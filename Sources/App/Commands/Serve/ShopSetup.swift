@@ -71,7 +71,7 @@ struct ShopSetup {
             "", "# The currency cannot change after the first start. The time zone decides when a day begins.",
             "money: { currency: \(YAMLText.quoted(currency))\(rates.isEmpty ? "" : ", rates: { \(rateList) }") }",
             "time: { zone: \(YAMLText.quoted(zone)) }",
-            "", "# Where orders arrive. docs/receive.md connects Shopify, WooCommerce, Stripe and others.",
+            "", "# Where orders arrive. 'rfmd add source' connects Shopify, WooCommerce, Stripe and others.",
             "inputs:", "  - topic: \(Self.input)",
             "", "# These tiers and warnings are fitted to your customers. 'rfmd presets' lists others.",
             "preset: adaptive",

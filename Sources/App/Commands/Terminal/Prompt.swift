@@ -48,6 +48,25 @@ struct Prompt {
         }
     }
 
+    /// Asks once, and does not show what is typed.
+    func askInSecret(_ question: String) -> String? {
+        Prompt.withoutEcho(on: STDERR_FILENO) {
+            show("\(question) ")
+            defer { show("\n") }
+            return readLine()
+        }
+    }
+
+    static func withoutEcho(on terminal: Int32, _ read: () -> String?) -> String? {
+        var saved = termios()
+        tcgetattr(terminal, &saved)
+        var silent = saved
+        silent.c_lflag &= ~tcflag_t(ECHO)
+        tcsetattr(terminal, TCSAFLUSH, &silent)
+        defer { tcsetattr(terminal, TCSAFLUSH, &saved) }
+        return read()
+    }
+
     /// Asks for yes or no. An empty answer and the end of input mean no.
     func agrees(_ question: String) -> Bool {
         let answer = ask("\(question) (yes/no)", suggestion: "no") {

@@ -45,7 +45,14 @@ struct ValidateCommand {
             }
             return ExitCode.configuration
         }
-        for (location, key, message) in configuration.validationWarnings {
+        let passed = UnitCredentials.locations(
+            in: configuration.settings, invocation.installation(configuration.settings))
+        func report(_ problems: [Configuration.DestinationProblem], note: String) -> Bool {
+            Self.report(
+                problems.filter { !$0.isUnavailable || !passed.map(Optional.some).contains($0.problem.location) },
+                note: note)
+        }
+        for (location, key, message) in configuration.validationWarnings where !passed.contains(location) {
             printError("\(path):\(location.line):\(location.column): warning: \(key): \(message)\n")
         }
         configuration.printAdvice(configuration.advice)

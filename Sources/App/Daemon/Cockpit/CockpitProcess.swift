@@ -61,6 +61,7 @@ package struct CockpitProcess {
             guard let changed = watcher.change() else { return }
             service.apply(changed)
             sender.apply(changed)
+            monitor.apply(changed.settings)
         }
         if answersReloads {
             host.onReload = { request in

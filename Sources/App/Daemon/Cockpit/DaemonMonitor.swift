@@ -14,11 +14,12 @@ package final class DaemonMonitor: Sendable {
         var records: Double?
         var sampledAt: Int64 = .min / 2
         var sources: (report: SourcesReport?, fetchedAt: Int64) = (nil, .min / 2)
+        /// The latest settings, which say whether there is a receiver.
+        var settings: Settings?
     }
 
     /// Fetches a path, such as /metrics, from the daemon.
     private let fetch: @Sendable (String) throws(TextFailure) -> String
-    private let fetchReceiver: @Sendable () -> ScrapedMetrics?
     private let address: String
     private let state = Mutex(State())
     /// The sampling interval in milliseconds.
@@ -34,15 +35,15 @@ package final class DaemonMonitor: Sendable {
             { (path: String) throws(TextFailure) in
                 guard let address else { throw .init(text: "the daemon's configuration has no http.listen") }
                 return try address.fetch(path)
-            }, fetchReceiver: { ScrapedMetrics.ofReceiver(settings) })
+            })
+        apply(settings)
     }
 
-    package init(
-        at address: String, _ fetch: @escaping @Sendable (String) throws(TextFailure) -> String,
-        fetchReceiver: @escaping @Sendable () -> ScrapedMetrics? = { nil }
-    ) {
-        (self.address, self.fetch, self.fetchReceiver) = (address, fetch, fetchReceiver)
+    package init(at address: String, _ fetch: @escaping @Sendable (String) throws(TextFailure) -> String) {
+        (self.address, self.fetch) = (address, fetch)
     }
+
+    func apply(_ settings: Settings) { state.withLock { $0.settings = settings } }
 
     /// The state of the sources without their refusals, or nil if the daemon does not report it.
     var sources: SourcesReport? {
@@ -60,7 +61,8 @@ package final class DaemonMonitor: Sendable {
             let metrics = ScrapedMetrics(try fetch("/metrics"))
             let failedChecks = try fetch("/readyz?verbose").split(separator: "\n").filter { $0.hasPrefix("[-]") }
             report.address = address
-            report.sources = SourcesReport(daemon: metrics, receiver: fetchReceiver())
+            report.sources = SourcesReport(
+                daemon: metrics, receiver: state.withLock { $0.settings }.flatMap(ScrapedMetrics.ofReceiver))
             report.version = metrics.version
             report.failedChecks = failedChecks.map { String($0.dropFirst(3)) }
             let now = Double(TrustedClock.systemClocks().real) / 1_000

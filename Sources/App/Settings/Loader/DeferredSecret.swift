@@ -42,10 +42,15 @@ package struct DeferredSecret: Sendable {
         (source, written) = (found[0].source, text)
     }
 
-    /// Returns the secret, stripped of any byte order mark and surrounding whitespace.
-    package func read() throws(Failure) -> String {
+    /// The name of the credential, if the secret is one.
+    package var credential: Located<String>? { source == .credential ? Located(written, location: location) : nil }
+
+    /// Returns the secret, stripped of any byte order mark and surrounding whitespace. A relative path starts at
+    /// `folder`, which ends with a slash, or else at the working directory.
+    package func read(in folder: String = "") throws(Failure) -> String {
         do throws(TextFailure) { try origin.requireAccess(to: "a secret") } catch { throw Failure(message: error.text) }
         var text = try expanded()
+        if source == .file && !text.hasPrefix("/") { text = folder + text }
         if source != .string {
             let path = source == .file ? text : SecretFile.credentialsDirectory.map { "\($0)/\(text)" }
             do throws(TextFailure) {

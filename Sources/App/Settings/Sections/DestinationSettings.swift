@@ -126,7 +126,7 @@ extension SettingsLoader {
 
 extension YAMLNode {
     /// The node's items if it is a list, or else a list that contains just this node.
-    fileprivate var asList: [YAMLNode] {
+    var asList: [YAMLNode] {
         if case .sequence(let items) = content { items } else { [self] }
     }
 }

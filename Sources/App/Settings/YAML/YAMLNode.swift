@@ -15,6 +15,14 @@ package struct YAMLNode: Sendable {
     /// file spells the text differently, for example with escapes.
     package var locations: [FileLocation] = []
     var origin: TextOrigin
+    var extent = Extent()
+
+    /// Where the node is written, including its quotes or brackets.
+    struct Extent {
+        var start = FileLocation(line: 1, column: 1)
+        var end = FileLocation(line: 1, column: 1)
+        var hasBrackets = false
+    }
 
     /// Returns a copy whose locations refer to the file at `fileIndex` instead of the configuration file.
     func inFile(_ fileIndex: Int) -> YAMLNode {
@@ -51,6 +59,8 @@ struct YAMLReader {
     private var parser = yaml_parser_t()
     /// The number of nodes and collection ends read so far, which is checked against `Limits.configurationNodes`.
     private var nodeCount = 0
+    /// Where the latest event ended.
+    private var latestEnd = FileLocation(line: 1, column: 1)
     private let bytes: [UInt8]
     private let source: SourceText
     private let origin: TextOrigin
@@ -115,6 +125,7 @@ struct YAMLReader {
                 location: location,
                 message: "not valid YAML: \(problem)\(isTab ? ": indent with spaces, not tabs" : "")")
         }
+        latestEnd = YAMLReader.location(event.end_mark)
         return event
     }
 
@@ -142,20 +153,25 @@ struct YAMLReader {
         guard nodeCount <= Limits.configurationNodes, depth <= Limits.configurationDepth else {
             throw Failure(location: location, message: "the file has too many values or is nested too deeply")
         }
+        var node: YAMLNode
         switch event.type {
-        case YAML_SCALAR_EVENT: return scalar(event, location)
+        case YAML_SCALAR_EVENT: node = scalar(event, location)
         case YAML_SEQUENCE_START_EVENT:
             var items: [YAMLNode] = []
             while let item = try element(depth + 1) { items.append(item) }
-            return YAMLNode(content: .sequence(items), location: location, origin: origin)
+            node = YAMLNode(content: .sequence(items), location: location, origin: origin)
+            node.extent.hasBrackets = event.data.sequence_start.style == YAML_FLOW_SEQUENCE_STYLE
         case YAML_MAPPING_START_EVENT:
             var pairs: [(key: YAMLNode, value: YAMLNode)] = []
-            while let key = try element(depth + 1) { pairs.append((key, try node(depth: depth + 1))) }
-            return YAMLNode(content: .mapping(pairs), location: location, origin: origin)
+            while let key = try element(depth + 1) { pairs.append((key, try self.node(depth: depth + 1))) }
+            node = YAMLNode(content: .mapping(pairs), location: location, origin: origin)
+            node.extent.hasBrackets = event.data.mapping_start.style == YAML_FLOW_MAPPING_STYLE
         case YAML_ALIAS_EVENT:
             throw Failure(location: location, message: "aliases (*name) are not supported: write out the value in full")
         default: return nil
         }
+        (node.extent.start, node.extent.end) = (location, latestEnd)
+        return node
     }
 
     private mutating func element(_ depth: Int) throws(Failure) -> YAMLNode? {

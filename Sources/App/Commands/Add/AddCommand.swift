@@ -1,0 +1,146 @@
+// `rfmd add` puts a source or a destination into the configuration, and has the running services apply it.
+import Config
+import Daemon
+import Delivery
+import Glibc
+import Model
+import Options
+import Settings
+import TextIO
+
+enum AddCommand {
+    /// A generated secret is shown only to a person, so that it ends up in no log.
+    static var maySeeSecrets: Bool { ProcessSetup.mayPrintSecrets && isatty(STDOUT_FILENO) == 1 }
+
+    static func run(_ given: Invocation) throws {
+        let (kind, name) = try checkUsage(given)
+        var invocation = given
+        // The commands that are suggested have another default.
+        if invocation.configPath != OptionTable.defaultConfig {
+            (invocation.values["config"], invocation.repeated["config"]) = (given.configPath, [given.configPath])
+        }
+        var change = try ConfigurationChange(invocation)
+        let destination = invocation.operands[0] == "destination" ? KindName(rawValue: kind) : nil
+        var instructions = ""
+        if let destination {
+            try DestinationAddition(destination, name: name, change).prepare(&change)
+        } else {
+            instructions = try SourceAddition(kind, name: name, change).prepare(&change)
+        }
+        let configuration = try change.load()
+        try change.commit()
+        let subject = "the \(invocation.operands[0]) '\(name)'"
+        let outcome =
+            change.changesText
+            ? "Saved \(subject) in \(invocation.configPath)."
+            : "\(invocation.configPath) already has \(subject). To add another, give it a --name."
+        let sentences = ([outcome] + change.notes).map { TextTable.wrapped(ShellText.escaped($0), indent: 0) + "\n" }
+        printOut(sentences.joined() + instructions)
+        printAdvice(configuration, invocation)
+        try apply(configuration, after: change.before, invocation)
+        if destination?.isMarketing == true {
+            NextStep(
+                "once your history is in, send the existing customers",
+                invocation.suggestedCommand(["deliver", "sync", name])
+            ).show()
+        }
+    }
+
+    private static func checkUsage(_ invocation: Invocation) throws -> (kind: String, name: String) {
+        let what = invocation.operands[0]
+        guard ["source", "destination"].contains(what) else {
+            throw invocation.misuse("expected 'source KIND' or 'destination KIND', such as 'source woocommerce'")
+        }
+        let (kinds, foreignOptions) =
+            what == "source"
+            ? (SourceAddition.kinds, DestinationAddition.options) : (DestinationAddition.kinds, SourceAddition.options)
+        let kind = invocation.operands.dropFirst().first ?? ""
+        guard kinds.contains(kind) else {
+            throw invocation.usageError(
+                "expected a kind of \(what)\(Spelling.hint(kind, among: kinds)): \(kinds.joined(separator: ", "))")
+        }
+        if let option = invocation.givenOptions.intersection(foreignOptions).min() {
+            throw invocation.usageError("--\(option) does not apply to a \(what)")
+        }
+        let name = invocation.value("name") ?? kind
+        guard DestinationSettings.isValid(name: name) else {
+            throw invocation.usageError("--name expects up to 64 letters, digits, '-' and '_', such as shop-de")
+        }
+        return (kind, name)
+    }
+
+    /// Prints the advice, with the command that makes each setting of an input that it names.
+    private static func printAdvice(_ configuration: Configuration, _ invocation: Invocation) {
+        // A destination's test has printed its own.
+        for advice in configuration.advice where !advice.key.hasPrefix("destinations") {
+            configuration.printAdvice([advice])
+            guard let match = advice.key.wholeMatch(of: /inputs\[(\d+)\]\.(\w+)/), let index = Int(match.1),
+                let start = advice.value.firstRange(of: "\(match.2): ")?.upperBound,
+                let value = advice.value[start...].prefixMatch(of: /\w+|\[.*\]/)?.0
+            else { continue }
+            let input = configuration.settings.inputs[index]
+            let kind = SourceAddition.kinds.contains(input.formatName) ? input.formatName : "bearer"
+            let words = ["add", "source", kind, "--topic", input.topic.value, "--set", "\(match.2)=\(value)"]
+            printError("To set that, run:\n  \(invocation.suggestedCommand(words))\n")
+        }
+    }
+
+    // MARK: Applying
+
+    private static func apply(_ configuration: Configuration, after before: Configuration, _ invocation: Invocation)
+        throws
+    {
+        let servers = RunningService.all(.daemon, reading: invocation.configPath).filter(\.isServe)
+        for server in servers {
+            do throws(TextFailure) {
+                try ReloadCommand.requireStarted(server.process)
+                try ReloadCommand.reload(server.process)
+            } catch {
+                let exit = invocation.failure("the file is saved, but rfmd has not applied it: \(error.text)")
+                NextStep("once that is solved, apply it", invocation.suggestedCommand(["reload"])).show()
+                throw exit
+            }
+            printError("rfmd (process \(server.process)) has applied the configuration.\n")
+        }
+        if !servers.isEmpty { return }
+        let installation = invocation.installation(configuration.settings)
+        if installation.isServe && !invocation.isDaemonRunning {
+            return invocation.startStep(configuration.settings).show()
+        }
+        let restartsDaemon = !configuration.keysRequiringRestart(after: before).isEmpty
+        let role: RunningService.Role? =
+            invocation.operands[0] == "destination"
+            ? .sender : configuration.settings.receive.routes.isEmpty ? nil : .receiver
+        let steps =
+            installation == .units
+            ? unitCommands(for: role, restartsDaemon: restartsDaemon)
+            : processCommands(for: role, restartsDaemon: restartsDaemon, invocation)
+        NextStep("apply the change", steps.joined(separator: "\n  ")).show()
+    }
+
+    /// The receiver comes first, so that it stores the new webhooks while the daemon restarts.
+    static func unitCommands(for role: RunningService.Role?, restartsDaemon: Bool) -> [String] {
+        let daemon = ["systemctl \(restartsDaemon ? "restart" : "reload-or-restart") rfmd"]
+        guard let unit = role?.unit else { return daemon }
+        let other = ["systemctl enable \(unit)", "systemctl reload-or-restart \(unit)"]
+        return role == .receiver ? other + daemon : daemon + other
+    }
+
+    private static func processCommands(for role: RunningService.Role?, restartsDaemon: Bool, _ invocation: Invocation)
+        -> [String]
+    {
+        func isRunning(_ role: RunningService.Role) -> Bool {
+            !RunningService.all(role, reading: invocation.configPath).isEmpty
+        }
+        let run = invocation.suggestedCommand(["run"])
+        var steps =
+            !isRunning(.daemon) ? [run] : restartsDaemon ? ["\(run)    # after stopping the running daemon"] : []
+        if !restartsDaemon && isRunning(.daemon) || role.map(isRunning) == true {
+            steps.append(invocation.suggestedCommand(["reload"]))
+        }
+        if let role, !isRunning(role) {
+            steps.append(invocation.suggestedCommand([role == .sender ? "deliver" : "receive"]))
+        }
+        return steps
+    }
+}

@@ -1,0 +1,40 @@
+// The command that adds a source or a destination to the configuration.
+
+extension OptionTable {
+    static let add = CommandSpec(
+        "add", "connect a source of orders or a destination, without editing the configuration", group: .data,
+        details: """
+            source KIND: add an input and its topic. KIND is a format, such as woocommerce, stripe or segment, or \
+            'bearer' or 'standard' for your own webhooks. For a vendor whose webhooks rfmd can verify, it also adds a \
+            route, stores its secret, and prints what to enter at the vendor.
+
+            destination KIND: add a destination once it has passed the test of 'rfmd deliver test'. KIND is postgres, \
+            webhook, klaviyo, customerio, segment, braze, slack, dingtalk, wecom or feishu.
+
+            The file keeps its comments, and is replaced only if the result is valid. A running 'rfmd serve' applies \
+            it at once. Repeating the command changes only what its options say.
+
+            Secrets are stored next to the configuration, in files that only their owner can read. The command \
+            generates those that you may choose, and asks for the others at a terminal. In a script, name a file that \
+            holds the secret, or '-' for the next line of standard input.
+            """,
+        options: [
+            configOption(defaultText: "\(defaultServeConfig) if it exists, or else \(defaultConfig)"),
+            Option("name", "NAME", defaultText: "KIND", help: "the name, which tells two of one kind apart"),
+            Option("secret-file", "FILE", help: "read the signing secret or the API key from this file"),
+            Option(
+                "set", "KEY=VALUE",
+                help:
+                    "set a key of the input or the destination, or with route.KEY or top.KEY one of the route or the file; may be repeated"
+            ),
+            Option(
+                "topic", "TOPIC", defaultText: "webhooks.NAME, or shop.NAME without a route",
+                help: "the input's topic (for source)"),
+            Option(
+                "signed", "KIND", help: "receive webhooks through a route of this kind, such as bearer (for source)"),
+            Option("url", "URL", help: "the URL, if it holds no secret (for destination)"),
+            Option("url-file", "FILE", help: "read the URL from this file (for destination)"),
+            Option("site-id-file", "FILE", help: "read Customer.io's site id from this file (for destination)"),
+            Option("to", "ADDRESS", help: "send a marketing system's test to this address (for destination)"),
+        ], operands: "source|destination KIND", operandCount: 1...2)
+}

@@ -1,0 +1,153 @@
+// Runs `rfmd add` on the configuration of a shop that is not running. Tests/Serve/adding.py covers a running one.
+import Config
+import Delivery
+import Foundation
+import Model
+import Settings
+import TestSupport
+import Testing
+
+@testable import Commands
+
+@Suite struct AddCommandTests {
+    private static let initial = """
+        # Mine.
+        data: data
+        inputs:
+          - topic: shop.events   # the till
+        identity: {}
+        receive: { listen: "127.0.0.1:19482" }
+
+        """
+    private let folder: TemporaryFolder
+    private let path: String
+
+    init() throws {
+        folder = try TemporaryFolder()
+        path = try folder.write(Self.initial, to: "rfmd.yaml")
+    }
+
+    /// Returns all that the command prints, on one line.
+    @discardableResult private func add(_ words: String..., input: String = "", status: Int32 = 0) throws -> String {
+        let result = try Command.run(try Repository.binary(), ["add", "-c", path] + words, input: Data(input.utf8))
+        let text = result.outputText + result.errorText
+        #expect(result.status == status, "\(words): \(text)")
+        return text.split(whereSeparator: \.isWhitespace).joined(separator: " ")
+    }
+
+    private func text(_ name: String = "rfmd.yaml") throws -> String {
+        try String(contentsOf: folder.url(name), encoding: .utf8)
+    }
+
+    private func mode(_ name: String) throws -> Int? {
+        try FileManager.default.attributesOfItem(atPath: folder.url(name).path)[.posixPermissions] as? Int
+    }
+
+    private var files: [String] { get throws { try FileManager.default.contentsOfDirectory(atPath: folder.url.path) } }
+
+    @Test func everyKindOfSourceCanBeAddedAndRepeated() throws {
+        for kind in BuiltInFormats.names + ["bearer", "standard"] {
+            _ = try folder.write(Self.initial, to: "rfmd.yaml")
+            let isIssued = ["shopify", "stripe"].contains(kind)
+            try add("source", kind, isIssued ? "--secret-file=-" : "--name=\(kind)", input: "whsec_issued\n")
+            let (first, configuration) = (try text(), try Configuration.load(path))
+            #expect(configuration.settings.inputs.count == 2, "\(kind)")
+            let routes = try configuration.receiveRoutes().map(\.path)
+            #expect(routes == (ReceiveRoute.Kind(rawValue: kind) == nil ? [] : ["/\(kind)"]))
+            #expect(first.hasPrefix("# Mine.\n") && first.contains("shop.events   # the till\n"))
+            #expect(try add("source", kind).contains("already has") && text() == first, "\(kind)")
+        }
+    }
+
+    @Test func aGeneratedSecretIsOnlyInItsFile() throws {
+        let output = try add("source", "woocommerce")
+        let secret = try text("rfmd-woocommerce.secret").trimmingCharacters(in: .newlines)
+        #expect(try secret.count == 64 && mode("rfmd-woocommerce.secret") == 0o600)
+        #expect(try !output.contains(secret) && !text().contains(secret))
+        #expect(output.contains("http://127.0.0.1:19482/woocommerce") && output.contains("No source reports opt-outs"))
+        try add("source", "woocommerce")
+        #expect(try text("rfmd-woocommerce.secret") == secret + "\n")
+        #expect(try Configuration.load(path).settings.schema.attributes.contains(.init("email", .contact)))
+    }
+
+    @Test func aTrackerGetsVisitorsAndAConsent() throws {
+        let output = try add("source", "segment")
+        #expect(output.contains("does not forward deletions") && !output.contains("No source reports opt-outs"))
+        let settings = try Configuration.load(path).settings
+        #expect(settings.visitors != nil && settings.schema.attributes.contains(.init("marketing", .consent)))
+    }
+
+    @Test func stripeWaitsForItsSecret() throws {
+        let output = try add("source", "stripe", status: 64)
+        #expect(output.contains("https://YOUR-HOST/stripe") && output.contains("snapshot"))
+        let refusal = try add("source", "stripe", "--secret-file", "-", input: "sk_live_hush\n", status: 78)
+        #expect(refusal.contains("not an API key") && !refusal.contains("hush"))
+        #expect(try text() == Self.initial && files == ["rfmd.yaml"])
+        try add("source", "stripe", "--secret-file", "-", input: "whsec_one\n")
+        try add("source", "stripe", "--secret-file", "-", input: "wrong\n", status: 78)
+        #expect(try text("rfmd-stripe.secret") == "whsec_one\n")
+        try add("source", "stripe", "--secret-file", try folder.write("whsec_$two\r\n", to: "given"))
+        #expect(try text("rfmd-stripe.secret") == "whsec_$two\n")
+    }
+
+    @Test func aSecondShopKeepsItsIDsApart() throws {
+        try add("source", "woocommerce")
+        try add("source", "woocommerce", "--name", "fr")
+        try add("source", "woocommerce", "--name", "fr", "--set", "free_orders=skip")
+        let input = "{ topic: webhooks.fr, format: woocommerce, shop: fr, prefix: fr-, free_orders: skip }"
+        #expect(try text().contains(input) && text("rfmd-fr.secret") != text("rfmd-woocommerce.secret"))
+        #expect(try Configuration.load(path).receiveRoutes().map(\.topic) == ["webhooks.woocommerce", "webhooks.fr"])
+        #expect(try add("source", "segment", "--name", "fr", status: 64).contains("belongs to another source"))
+    }
+
+    @Test func aLinkedFileKeepsItsLinkModeAndOwner() throws {
+        let real = folder.url("real.yaml").path
+        try FileManager.default.moveItem(atPath: path, toPath: real)
+        try FileManager.default.createSymbolicLink(atPath: path, withDestinationPath: "real.yaml")
+        let owner = geteuid() == 0 ? 65_534 : geteuid()
+        #expect(chmod(real, 0o640) == 0 && chown(real, owner, .max) == 0)
+        try add("source", "bearer")
+        #expect(try FileManager.default.destinationOfSymbolicLink(atPath: path) == "real.yaml")
+        #expect(try text("real.yaml").contains("webhooks.bearer") && mode("real.yaml") == 0o640)
+        for name in ["real.yaml", "real-bearer.secret"] {
+            var status = stat()
+            #expect(stat(folder.url(name).path, &status) == 0 && status.st_uid == owner, "\(name)")
+        }
+    }
+
+    @Test func aMistakeChangesNothing() throws {
+        #expect(try add("source", "woocomerce", status: 64).contains("did you mean 'woocommerce'"))
+        #expect(try add("source", "woocommerce", "--set", "prefx=a", status: 78).contains("prefix"))
+        try add("source", "woocommerce", "--set", "prefix=a, shop: b", status: 64)
+        try add("source", "woocommerce", "--name", "../up", status: 64)
+        try add("source", "woocommerce", "--set", "route.secrets=hush", status: 64)
+        try add("destination", "slack", "--url", "http://127.0.0.1:1/hush", status: 64)
+        try add("destination", "postgres", "--url", "postgresql://me:hush@127.0.0.1:1/shop", status: 64)
+        let url = "postgresql://me:hush@127.0.0.1:1/shop\n"
+        let failure = try add("destination", "postgres", "--url-file", "-", input: url, status: 1)
+        #expect(failure.contains("has failed its test") && !failure.contains("hush"))
+        #expect(try text() == Self.initial && files == ["rfmd.yaml"])
+    }
+
+    @Test func aSecondInitPointsToAdd() throws {
+        #expect(try Command.run(try Repository.binary(), ["init", path]).errorText.contains("rfmd add source KIND"))
+    }
+
+    @Test func onlyTheCredentialsThatAUnitLacksAreReported() throws {
+        try FileManager.default.createDirectory(
+            at: folder.url("rfmd-receive.service.d"), withIntermediateDirectories: true)
+        let dropIn =
+            "[Service]\nLoadCredential=old:/a\nLoadCredential=\nLoadCredential=hook:/a\n#LoadCredential=off:/a\n"
+        _ = try folder.write(dropIn, to: "rfmd-receive.service.d/routes.conf")
+        let routes = ["old", "hook", "off"].map {
+            "  - { path: /\($0), topic: t, kind: bearer, secrets: { credential: \($0) } }\n"
+        }
+        let text = "data: /data\ninputs: [{ topic: t }]\nreceive:\n  routes:\n" + routes.joined()
+        let settings = try Configuration.load(text: text, file: "", origin: .operatorFile).settings
+        func lines(_ installation: Installation) -> [Int] {
+            UnitCredentials.locations(in: settings, installation) { UnitCredentials.names(of: $0, in: folder.url.path) }
+                .map(\.line)
+        }
+        #expect(lines(.units) == [6] && lines(.serveUnit).isEmpty && lines(.processes).isEmpty)
+    }
+}
