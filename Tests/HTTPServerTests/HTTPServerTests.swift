@@ -24,6 +24,13 @@ import Testing
         #expect(head.status == 200 && head.body.isEmpty)
     }
 
+    @Test func aNULCutsNeitherAPathNorAQueryShort() throws {
+        let server = try server()
+        #expect(try WebResponse.fetch("\(server.address)/echo%00x").status == 404)
+        let response = try WebResponse.fetch("\(server.address)/%65cho?id=c1%00x&n%00m=a+b%2B%2500%zz%E5%8D%A1%")
+        #expect(response.body == "id=c1\0x&n\0m=a b+%00%zz卡% 金卡\n")
+    }
+
     @Test(arguments: ["POST", "PUT", "DELETE"]) func writeMethodsAreNotAllowed(method: String) throws {
         let server = try server()
         let response = try WebResponse.fetch("\(server.address)/echo", method: method)

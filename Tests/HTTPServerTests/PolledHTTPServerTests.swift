@@ -8,7 +8,7 @@ import Testing
     private final class Upload {
         private let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
 
-        init(to server: PolledHTTPServer) throws {
+        init(to server: PolledHTTPServer, target: String = "/") throws {
             var address = sockaddr_in()
             address.sin_family = sa_family_t(AF_INET)
             address.sin_addr.s_addr = inet_addr("127.0.0.1")
@@ -19,7 +19,7 @@ import Testing
                 }
             }
             try #require(result == 0)
-            write("POST / HTTP/1.1\r\nHost: shop\r\nContent-Length: 100000\r\n\r\n", to: server)
+            write("POST \(target) HTTP/1.1\r\nHost: shop\r\nContent-Length: 100000\r\n\r\n", to: server)
         }
 
         deinit { close(descriptor) }
@@ -41,6 +41,20 @@ import Testing
             }
             return String(decoding: bytes, as: UTF8.self)
         }
+    }
+
+    @Test func aNULCutsNeitherAPathNorAQueryShort() throws {
+        var received: [String?] = []
+        let server = try PolledHTTPServer(
+            at: #require(ListenAddress("127.0.0.1:0")), onLimit: { _ in },
+            handler: { request, exchange in
+                received = [request.path, request.parameters["token"]]
+                exchange.respond(HTTPResponse(200, ""))
+            })
+        let upload = try Upload(to: server, target: "/shop%00x?token=a%00%2541")
+        upload.write(kilobytes: 100, to: server)
+        #expect(upload.statusLine(from: server) == "HTTP/1.1 200")
+        #expect(received == ["/shop\0x", "a\0%41"])
     }
 
     @Test(arguments: [(150_000, "HTTP/1.1 429"), (Int.max, "HTTP/1.1 200")])

@@ -1,9 +1,15 @@
 // Exposes libmicrohttpd to Swift, and wraps its variadic functions with the settings that all rfmd servers share.
 #pragma once
 #include <microhttpd.h>
+#include <string.h>
 
 // How long a connection may be idle, in seconds, unless `rfmd_http_set_timeout` changes that.
 #define RFMD_HTTP_IDLE_SECONDS 10U
+
+// Leaves paths and queries percent-encoded, because libmicrohttpd passes them on as C strings, which %00 would cut short.
+static inline size_t rfmd_http_keep_escapes(void *context, struct MHD_Connection *connection, char *text) {
+  return strlen(text);
+}
 
 // Starts a server with limits on the number of connections, their memory and their idle time, so that many, large or
 // slow requests cannot tie it up. It listens on `address`, or on the already listening `socket` if `address` is NULL.
@@ -23,7 +29,8 @@ static inline struct MHD_Daemon *rfmd_http_start(
   return MHD_start_daemon(
       flags, 0, NULL, NULL, answer, context, MHD_OPTION_ARRAY, where, MHD_OPTION_NOTIFY_COMPLETED, ended, context,
       MHD_OPTION_CONNECTION_LIMIT, 64U, MHD_OPTION_CONNECTION_TIMEOUT, RFMD_HTTP_IDLE_SECONDS,
-      MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)32768, MHD_OPTION_END);
+      MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)32768, MHD_OPTION_UNESCAPE_CALLBACK, rfmd_http_keep_escapes, NULL,
+      MHD_OPTION_END);
 }
 
 // Starts a server that has no thread and may suspend connections. The caller enforces all time limits.
@@ -33,7 +40,8 @@ static inline struct MHD_Daemon *rfmd_http_start_polled(
   return MHD_start_daemon(
       MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME | (address->sa_family == AF_INET6 ? MHD_USE_IPv6 : 0), 0, NULL, NULL, answer,
       context, MHD_OPTION_SOCK_ADDR, address, MHD_OPTION_NOTIFY_COMPLETED, ended, context, MHD_OPTION_NOTIFY_CONNECTION,
-      connected, context, MHD_OPTION_CONNECTION_LIMIT, connections, MHD_OPTION_END);
+      connected, context, MHD_OPTION_CONNECTION_LIMIT, connections, MHD_OPTION_UNESCAPE_CALLBACK, rfmd_http_keep_escapes,
+      NULL, MHD_OPTION_END);
 }
 
 static inline int rfmd_http_epoll(struct MHD_Daemon *daemon) {

@@ -25,14 +25,24 @@ package struct HTTPRequest: Sendable {
     private static let peerHangUp: Int16 = 0x2000
 
     init(_ connection: OpaquePointer, _ method: String, path: String, body: [UInt8]) {
-        (self.method, self.path, self.body) = (method, path, body)
-        parameters = Dictionary(HTTPRequest.values(.GET_ARGUMENT_KIND, connection)) { _, last in last }
+        (self.method, self.path, self.body) = (method, HTTPRequest.unescaped(path), body)
+        let query = HTTPRequest.values(.GET_ARGUMENT_KIND, connection)
+        parameters = Dictionary(query.map { (HTTPRequest.unescaped($0), HTTPRequest.unescaped($1)) }) { _, last in last
+        }
         headers = Dictionary(HTTPRequest.values(.HEADER_KIND, connection)) { first, _ in first }
         let socket = rfmd_http_socket(connection)
         isDisconnected = {
             var state = pollfd(fd: socket, events: HTTPRequest.peerHangUp, revents: 0)
             return poll(&state, 1, 0) > 0
         }
+    }
+
+    /// Decodes percent escapes, including that of NUL.
+    private static func unescaped(_ text: String) -> String {
+        guard text.utf8.contains(UInt8(ascii: "%")) else { return text }
+        var bytes = Array(text.utf8CString)
+        let count = MHD_http_unescape(&bytes)
+        return bytes.withUnsafeBytes { String(decoding: $0.prefix(count), as: UTF8.self) }
     }
 
     private static func values(_ kind: MHD_ValueKind, _ connection: OpaquePointer) -> [(String, String)] {
