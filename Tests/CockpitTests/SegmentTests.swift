@@ -47,6 +47,16 @@ import Testing
         #expect(log.withLock { $0 } == [">a", "a>华东'\"", "华东'\">"])
     }
 
+    @Test func aRuleMayBeAsLongAsTheOpenAPIDescriptionSays() throws {
+        let description = try Repository.text("Sources/Serve/Cockpit/openapi.json")
+        let promise = try #require(description.firstMatch(of: /A rule of at most ([\d,]+) bytes/)).1
+        let limit = try #require(Int(promise.replacing(",", with: "")))
+        for (bytes, status) in [(limit + 1, 422), (limit, 204)] {
+            let rule = "recency >\(String(repeating: " ", count: bytes - 10))1"
+            #expect(send("POST", ["name": "a", "where": rule], to: try shop()) == UInt32(status))
+        }
+    }
+
     @Test func badInputCreatesNoFile() throws {
         let shop = try shop()
         for name in [" ", "a\nb", String(repeating: "n", count: 999)] {

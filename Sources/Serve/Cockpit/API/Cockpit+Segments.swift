@@ -5,9 +5,6 @@ import Model
 import Rules
 
 extension Cockpit {
-    /// A segment's rule must fit into the URLs of the requests that it filters.
-    private static let maxSegmentRuleBytes = 4_096
-
     func listSegments() throws(Problem) -> HTTPResponse {
         let segments = try withSegmentStore { store throws(DatabaseFailure) in try store.all() }
         let rules = try AllShards(shards).activeRules().rules
@@ -28,8 +25,8 @@ extension Cockpit {
     func saveSegment(_ request: HTTPRequest, _ principal: Principal) throws(Problem) -> HTTPResponse {
         let (name, query) = (CustomerQuery.trimmed(request.parameters["name"]) ?? "", CustomerQuery(request.parameters))
         try CampaignRequest.check(name: name, of: "segment")
-        guard let rule = query.source.condition, rule.utf8.count <= Cockpit.maxSegmentRuleBytes else {
-            let advice = "a segment needs a rule of 1 to \(Cockpit.maxSegmentRuleBytes) bytes"
+        guard let rule = query.source.condition else {
+            let advice = "a segment needs a rule of 1 to \(Limits.expressionBytes) bytes"
             throw Problem(422, "invalid query", advice, parameter: "where")
         }
         _ = try query.compiled(for: AllShards(shards).activeRules().rules)
