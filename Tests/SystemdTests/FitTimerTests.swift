@@ -16,6 +16,28 @@ import Testing
         #expect(exposure.status == 0, "\(exposure.outputText)\(exposure.errorText)")
     }
 
+    /// Between them, these zones skip each hour from 22:00 to 04:00 on one night of 2027.
+    @Test(arguments: [
+        "Pacific/Easter", "America/Nuuk", "Africa/Cairo", "Europe/London", "Europe/Berlin", "Europe/Athens",
+    ])
+    func noTimerSkipsADayWhenTheClocksChange(zone: String) throws {
+        let units = try FileManager.default.contentsOfDirectory(atPath: Repository.root.appending(path: "systemd").path)
+        for unit in units where unit.hasSuffix(".timer") {
+            let hour = try #require(try Repository.text("systemd/\(unit)").firstMatch(of: /\nOnCalendar=\S+ (\S+)/)).1
+            let run = try Command.run(
+                "env",
+                ["TZ=\(zone)", "systemd-analyze", "calendar", "--base-time=2027-01-01", "--iterations=365", "\(hour)"])
+            let last = run.outputText.split(separator: "\n").last { $0.contains("#365") }
+            #expect(last?.contains("2027-12-31") == true, "\(unit): \(run.errorText)")
+        }
+    }
+
+    @Test func aFailedBackupIsRetriedUnlessTheConfigurationIsWrong() throws {
+        let lines = try Repository.text("systemd/rfmd-backup.service").split(separator: "\n")
+        #expect(lines.contains("Restart=on-failure") && lines.contains { $0.hasPrefix("StartLimitBurst=") })
+        #expect(lines.contains { $0.hasPrefix("RestartPreventExitStatus=64 78") })
+    }
+
     @Test func theDaemonStartsTheTimer() throws {
         #expect(try Repository.text("systemd/rfmd.service").contains(#/\nWants=.*rfmd-fit\.timer rfmd-backup\.timer/#))
     }

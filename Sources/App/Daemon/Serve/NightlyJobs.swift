@@ -1,4 +1,4 @@
-// Runs the backup and the refit for `rfmd serve`, at the hours of the systemd timers that a separate daemon has. Each runs
+// Runs the backup and the refit for `rfmd serve`, in place of the systemd timers that a separate daemon has. Each runs
 // the same command as its timer, in a child process, so that its memory is returned and its crash harms nothing.
 import Codec
 import Config
@@ -15,7 +15,7 @@ final class NightlyJobs: Sendable {
     private enum Job: String, CaseIterable {
         case backup, fit
 
-        /// The hour of the shop's day after which the job is due.
+        /// The hour of the shop's day after which the job is due. A night that skips this hour still has its jobs.
         var hour: Int64 { self == .backup ? 1 : 4 }
     }
 
