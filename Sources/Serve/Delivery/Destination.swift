@@ -112,17 +112,23 @@ extension Destination {
     /// anything that `mask` hides and all control characters, then truncates the result to 256 bytes.
     package func redacted(_ text: String, mask: ContactMask? = nil) -> String {
         let whole = ([url, key, siteID, proxy].compactMap(\.self) + secrets).map { $0.revealed() }
-        // A receiver may quote any part of a URL, and libcurl's errors include the host name.
-        let parts = whole.flatMap { $0.split { "/?&=:@ ".contains($0) } }.filter { $0.count >= 6 }.map(String.init)
+        let parts = whole.flatMap(secretParts)
         // Basic authentication sends the key in base64.
         let basic = key.map {
             [Base64.encode(Array("\(siteID?.revealed() ?? $0.revealed()):\(siteID == nil ? "" : $0.revealed())".utf8))]
         }
-        var safe = text
+        func isLetter(_ byte: UInt8) -> Bool { (UInt8(ascii: "a")...UInt8(ascii: "z")).contains(byte) }
+        // Compare bytes, because a combining mark after the secret would change its last character.
+        var bytes = Array(text.utf8)
         for secret in (whole + parts + (basic ?? [])).sorted(by: { $0.count > $1.count }) where !secret.isEmpty {
-            // Compare bytes, because a combining mark after the secret would change its last character.
-            safe = String(decoding: Array(safe.utf8).replacing(secret.utf8, with: "***".utf8), as: UTF8.self)
+            // A longer word is no quotation: the path /webhook leaves "webhooks" alone.
+            let isWord = !whole.contains(secret) && secret.utf8.allSatisfy(isLetter)
+            for range in bytes.ranges(of: secret.utf8).reversed() {
+                let continues = range.upperBound < bytes.count && isLetter(bytes[range.upperBound])
+                if !(isWord && continues) { bytes.replaceSubrange(range, with: "***".utf8) }
+            }
         }
+        var safe = String(decoding: bytes, as: UTF8.self)
         if let mask { safe = mask.applied(to: safe) }
         var kept = ""
         for scalar in safe.unicodeScalars where kept.utf8.count <= 252 {
@@ -131,5 +137,13 @@ extension Destination {
             kept.unicodeScalars.append(isControl ? " " : scalar)
         }
         return kept
+    }
+
+    /// A receiver may quote any part of a URL, and libcurl's errors include the host name. The names of query
+    /// parameters grant no access, and neither does anything in a database's URL but its passwords.
+    private func secretParts(of secret: String) -> [String] {
+        if kind == .postgres { return PostgresConnection.passwords(in: secret) }
+        return secret.replacing(/[?&][a-z_]+=/, with: " ").split { "/?&=:@ ".contains($0) }.filter { $0.count >= 6 }
+            .map(String.init)
     }
 }

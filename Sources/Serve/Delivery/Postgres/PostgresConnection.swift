@@ -20,6 +20,15 @@ package final class PostgresConnection {
             "expected a URL such as postgresql://USER:PASSWORD@HOST/DATABASE, with special characters percent-encoded"
     }
 
+    /// Returns the decoded values of the options that libpq marks as secret.
+    static func passwords(in url: String) -> [String] {
+        guard let options = PQconninfoParse(url, nil) else { return [] }
+        defer { PQconninfoFree(options) }
+        return sequence(first: options) { $0 + 1 }.prefix { $0.pointee.keyword != nil }
+            .filter { String(cString: $0.pointee.dispchar) == "*" }
+            .compactMap { $0.pointee.val.map { String(cString: $0) } }
+    }
+
     static func quoted(_ name: some StringProtocol) -> String {
         "\"" + name.unicodeScalars.map { $0 == "\"" ? "\"\"" : String($0) }.joined() + "\""
     }
@@ -29,7 +38,8 @@ package final class PostgresConnection {
         // The URL overrides the options before it.
         let options: KeyValuePairs = [
             "application_name": "rfmd", "connect_timeout": "\(max(2, timeout / 1_000))", "keepalives_idle": "20",
-            "keepalives_interval": "5", "dbname": destination.url?.revealed() ?? "", "client_encoding": "UTF8",
+            "keepalives_interval": "5", "target_session_attrs": "read-write",
+            "dbname": destination.url?.revealed() ?? "", "client_encoding": "UTF8",
         ]
         let (keys, values) = (options.map { strdup($0.key) }, options.map { strdup($0.value) })
         defer { for text in keys + values { free(text) } }
@@ -38,7 +48,14 @@ package final class PostgresConnection {
         PQsetNoticeProcessor(handle, { _, _ in }, nil)
     }
 
-    deinit { PQfinish(handle) }
+    /// A pooler would end a transaction that is left open by closing a session that it shares with other clients.
+    deinit {
+        if PQstatus(handle) == CONNECTION_OK && PQtransactionStatus(handle) != PQTRANS_IDLE {
+            timeout = 1_000
+            if (try? results()) != nil { _ = try? run("ROLLBACK") }
+        }
+        PQfinish(handle)
+    }
 
     /// Returns the first column of the result, with an empty string for null. Without parameters, `sql` may hold several
     /// statements.
@@ -96,8 +113,10 @@ package final class PostgresConnection {
     }
 
     private var disconnection: Pause {
-        let text = String(cString: PQerrorMessage(handle)).prefix { $0 != "\n" }
-        return .failing("no connection to PostgreSQL: \(destination.redacted(String(text)))")
+        // libpq writes a line for each host, and indents its hints.
+        let lines = String(cString: PQerrorMessage(handle)).split(separator: "\n").filter { !$0.hasPrefix("\t") }
+        let text = lines.map { $0.trimmingPrefix("connection to server ") }.joined(separator: "; ")
+        return .failing("no connection to PostgreSQL: \(destination.redacted(text))")
     }
 
     /// Reads only an error's SQLSTATE and primary message, because its details quote rows.
@@ -106,6 +125,11 @@ package final class PostgresConnection {
         guard let code = fields[0], let message = fields[1] else { return disconnection }
         let text = "PostgreSQL reports: \(destination.redacted(message)) (SQLSTATE \(code))"
         if code == "42501" { return .misconfigured("\(text). Grant the privileges that docs/profiles.md lists") }
+        if message.contains("statement pooling") {
+            return .misconfigured("\(text). Set the pooler's pool_mode to transaction or session, or bypass it")
+        }
+        // The server has become read-only, and the next connection looks for a host that is not.
+        if code == "25006" { return .failing(text) }
         // These classes concern connections, deadlocks, resources, locks, shutdowns and I/O.
         return ["08", "40", "53", "55", "57", "58"].contains(code.prefix(2)) ? .failing(text) : .misconfigured(text)
     }
