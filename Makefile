@@ -10,8 +10,11 @@ DEB_PACKAGES := build-essential debhelper
 DEB_TEST_PACKAGES := debootstrap lintian systemd-container openssl python3
 PROMTOOL := .build/promtool/promtool
 POSTGRES := .build/postgresql
+PGBOUNCER := .build/pgbouncer
 RECEIVERS := .build/receivers
 TEST_PACKAGES := python3-jsonschema systemd xz-utils iproute2 valgrind openssl curl python3-venv postgresql-client-15
+# PgBouncer needs these.
+TEST_PACKAGES += libc-ares2 libevent-2.1-7
 # Java is needed only to start a Kafka broker, and to compile a topic policy for it.
 JAVA_PACKAGES := $(if $(KAFKA_HOME),$(shell command -v javac >/dev/null 2>&1 || echo default-jdk-headless))
 
@@ -186,6 +189,7 @@ packages-test:
 	@$(call packages,$(PACKAGES) $(TEST_PACKAGES) $(JAVA_PACKAGES))
 	@test -x $(PROMTOOL) || { $(promtool); }
 	@test -x /usr/lib/postgresql/15/bin/postgres || test -d $(POSTGRES)/usr || { $(postgres); }
+	@test -x $(PGBOUNCER)/pgbouncer || { $(pgbouncer); }
 	@cmp -s Tests/Receivers/requirements.txt $(RECEIVERS)/requirements.txt || { $(judges); }
 	@$(has-swift)
 
@@ -198,6 +202,11 @@ promtool = mkdir -p $(dir $(PROMTOOL)) && cd $(dir $(PROMTOOL)) && apt-get downl
 postgres = mkdir -p $(POSTGRES) && cd $(POSTGRES) && apt-get download -q postgresql-15 >/dev/null 2>&1 && dpkg-deb -x postgresql-15_*.deb . && \
     rm -r postgresql-15_*.deb usr/lib/postgresql/15/lib/bitcode usr/share/locale || \
     echo "cannot get Debian's package postgresql-15, so its tests will fail: run apt-get update" >&2
+
+# Extracts PgBouncer for Tests/pgbouncer.sh from Debian's package, because installing that would start a service.
+pgbouncer = mkdir -p $(PGBOUNCER) && cd $(PGBOUNCER) && apt-get download -q pgbouncer >/dev/null 2>&1 && \
+    dpkg-deb --fsys-tarfile pgbouncer_*.deb | tar -x --strip-components=3 ./usr/sbin/pgbouncer && rm pgbouncer_*.deb || \
+    echo "cannot get Debian's package pgbouncer, so its tests will fail: run apt-get update" >&2
 
 # Installs the libraries with which the mock receivers judge requests. Without them, the tests of `rfmd deliver` on a broker fail.
 judges = python3 -m venv $(RECEIVERS) && $(RECEIVERS)/bin/pip install -q --disable-pip-version-check -r Tests/Receivers/requirements.txt && \
@@ -278,5 +287,5 @@ format:
 lint:
 	swift format lint --strict --recursive --parallel Sources Tests Package.swift
 	@$(call packages,shellcheck eslint mypy python3-venv)
-	shellcheck .ci/run .ci/lint-scripts .ci/same-code Tests/postgres.sh debian/*.sh debian/rfmd.*inst debian/rfmd.*rm
+	shellcheck .ci/run .ci/lint-scripts .ci/same-code Tests/postgres.sh Tests/pgbouncer.sh debian/*.sh debian/rfmd.*inst debian/rfmd.*rm
 	.ci/lint-scripts

@@ -5,89 +5,6 @@ import TestSupport
 import Testing
 import Worker
 
-private final class TableFixture {
-    let topics: DaemonFixture
-    let database: TestPostgres
-    private let port: Int
-    private var sender: DaemonProcess?
-    var user = "admin"
-    var keys = ""
-    var extraYAML = ""
-
-    var topic: String { "\(topics.name).profiles" }
-    var yaml: String {
-        topics.yaml { $0.extraYAML = extraYAML }
-            .replacing("outputs: { topics: {", with: "outputs: { profiles: true, topics: { profiles: \(topic),") + """
-                deliver: { folder: "\(topics.folder.url.path)/deliver", listen: "127.0.0.1:\(port)" }
-                cockpit: { folder: "\(topics.folder.url.path)/cockpit", socket: "\(topics.folder.url.path)/socket" }
-                destinations: [{ name: bi, kind: postgres, url: "\(database.url(user))"\(keys) }]
-
-                """
-    }
-
-    init() throws {
-        topics = try DaemonFixture("table")
-        (database, port) = (try TestPostgres(), try TestCluster.freePorts(1)[0])
-    }
-
-    func start() throws -> DaemonProcess {
-        let process = try DaemonProcess(yaml, subcommand: "deliver")
-        sender = process
-        return try process.awaitReady()
-    }
-
-    func rfmd(_ arguments: String...) throws -> String {
-        let run = try Command.run(
-            try Repository.binary(), arguments + ["-c", try topics.folder.write(yaml, to: "rfmd.yaml")])
-        return run.outputText + run.errorText
-    }
-
-    func send(_ records: NewRecord..., to partition: Int32 = 0) throws {
-        try topics.producer().send(records, to: topic, partition: partition)
-    }
-
-    /// Creates the topics as the daemon would, and reports the profiles as filled.
-    func createTopics(_ configuration: [(String, String)] = []) throws {
-        try topics.cluster.create([topic], partitions: 2, configuration: configuration)
-        try topics.cluster.create([topics.outputs.versions], partitions: 1)
-        try mark(0, "done")
-        try mark(1, "done", " empty")
-    }
-
-    func mark(_ shard: Int, _ step: String, _ suffix: String = "") throws {
-        try announce((Array("profiles:\(topics.group):\(shard)".utf8), Array("\(step) \(topic) 1\(suffix)".utf8)))
-    }
-
-    func announce(_ record: ([UInt8], [UInt8])) throws {
-        try topics.producer().send(
-            [NewRecord(key: record.0, value: record.1, headers: [])], to: topics.outputs.versions, partition: 0)
-    }
-
-    func awaitRows(_ expected: String, of sql: String = "SELECT customer_id, tier FROM rfm_profiles ORDER BY 1") throws
-    {
-        var rows = ""
-        try wait(for: expected, context: "\(rows)\n\(sender?.log ?? "")") {
-            do { rows = try database.run(sql) } catch { rows = "\(error)" }
-            return rows == expected
-        }
-    }
-
-    func awaitPage(_ path: String, _ text: String) throws {
-        var page = ""
-        try wait(for: text, context: "\(page)\n\(sender?.log ?? "")") {
-            page = try WebResponse.fetch("http://127.0.0.1:\(port)\(path)").body
-            return page.contains(text)
-        }
-    }
-}
-
-/// Returns a tombstone if `tier` is nil.
-private func profile(_ id: String, _ tier: String?, genesis: UInt8 = 1, more: String = "") -> NewRecord {
-    NewRecord(
-        key: Array(id.utf8), value: tier.map { Array(#"{"tier":"\#($0)"\#(more)}"#.utf8) },
-        headers: [RecordHeader(name: ProfileEncoder.genesisHeader, value: [genesis])])
-}
-
 extension BrokerTests {
     @Suite struct DeliverPostgres {
         @Test func theManualsQueriesWorkAndMergedAndErasedCustomersLeave() throws {
@@ -140,7 +57,7 @@ extension BrokerTests {
             #expect(try database.run("SELECT to_regclass('rfm_profiles')") == "")
 
             var sender = try fixture.start()
-            try fixture.send(profile("a", "old"), profile("b", "old"))
+            try fixture.send(profileRecord("a", "old"), profileRecord("b", "old"))
             try fixture.awaitRows("a|old b|old")
             // The sender is killed after it has changed the rows, and before it has stored the offsets.
             try database.run(
@@ -148,7 +65,7 @@ extension BrokerTests {
                 CREATE FUNCTION hang() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(600); END';
                 CREATE TRIGGER hang AFTER UPDATE ON rfm_profiles FOR EACH ROW EXECUTE FUNCTION hang()
                 """)
-            try fixture.send(profile("a", "new"), profile("b", nil))
+            try fixture.send(profileRecord("a", "new"), profileRecord("b", nil))
             try fixture.awaitRows("1", of: "SELECT 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep'")
             try sender.kill9()
             try database.crash()
@@ -159,13 +76,13 @@ extension BrokerTests {
             try fixture.awaitPage("/status", #""done":2"#)
 
             try database.crash()
-            try fixture.send(profile("c", "new"), to: 1)
+            try fixture.send(profileRecord("c", "new"), to: 1)
             try fixture.awaitPage("/status", #""failing","reason":"no connection to PostgreSQL"#)
             try database.start()
             try fixture.awaitRows("a|new c|new")
 
             try database.run("REVOKE DELETE ON rfm_profiles FROM sender")
-            try fixture.send(profile("a", nil))
+            try fixture.send(profileRecord("a", nil))
             try fixture.awaitPage("/readyz", "permission denied for table rfm_profiles")
             try fixture.awaitPage("/metrics", #"reason="misconfigured"} 1"#)
             try database.run("GRANT DELETE ON rfm_profiles TO sender")
@@ -186,29 +103,29 @@ extension BrokerTests {
         @Test func aTableFollowsOddTextsNewLaddersAndMovedCustomers() throws {
             let fixture = try TableFixture()
             try fixture.createTopics()
-            var invalid = profile("", "x")
+            var invalid = profileRecord("", "x")
             invalid.key = [0xFF]
             let odd = "\\.\n\t'\"客"
             try fixture.send(
-                invalid, profile("a\0", "x"), profile("a", "\""),
-                profile(odd, #"\\N\u0000"#, more: #","tags":["NULL","a\"\\,}\t"]"#))
+                invalid, profileRecord("a\0", "x"), profileRecord("a", "\""),
+                profileRecord(odd, #"\\N\u0000"#, more: #","tags":["NULL","a\"\\,}\t"]"#))
             let sender = try fixture.start()
             try fixture.awaitRows(
                 "\(odd)|\\N\u{FFFD}|NULL|a\"\\,}\t", of: "SELECT customer_id, tier, tags[1], tags[2] FROM rfm_profiles")
             try fixture.awaitPage("/status", #""read":4,"skipped":3"#)
 
-            try fixture.send(profile(odd, nil), profile("a", "x", more: #","order":"first""#))
+            try fixture.send(profileRecord(odd, nil), profileRecord("a", "x", more: #","order":"first""#))
             try fixture.awaitRows("a|first", of: #"SELECT customer_id, "order" FROM rfm_profiles"#)
-            try fixture.send(profile("a", "moved"), to: 1)
+            try fixture.send(profileRecord("a", "moved"), to: 1)
             try fixture.awaitRows("moved|", of: #"SELECT tier, "order" FROM rfm_profiles"#)
             try fixture.database.run("TRUNCATE rfm_profiles")
-            try fixture.send(profile("b", "x"))
+            try fixture.send(profileRecord("b", "x"))
             try fixture.awaitRows("a|moved b|x")
-            try fixture.send(profile("a", nil), profile("b", "y"))
+            try fixture.send(profileRecord("a", nil), profileRecord("b", "y"))
             try fixture.awaitRows("a|moved b|y")
 
             try fixture.database.run("UPDATE rfm_profiles SET customer_id = 'stale' WHERE customer_id = 'a'")
-            try fixture.send(profile("b", nil, genesis: 2))
+            try fixture.send(profileRecord("b", nil, genesis: 2))
             try fixture.awaitRows("a|moved")
             try fixture.database.run("DELETE FROM rfm_profiles")
             #expect(try fixture.rfmd("deliver", "sync", "bi").contains("will load"))
@@ -219,8 +136,8 @@ extension BrokerTests {
             try fixture.topics.cluster.delete(fixture.topic)
             try fixture.topics.cluster.create([fixture.topic], partitions: 2)
             try fixture.topics.producer().send(
-                (0..<10).map { _ in profile("c", "x", genesis: 2) }, to: fixture.topic, partition: 0)
-            try fixture.send(profile("d", "x"), to: 1)
+                (0..<10).map { _ in profileRecord("c", "x", genesis: 2) }, to: fixture.topic, partition: 0)
+            try fixture.send(profileRecord("d", "x"), to: 1)
             _ = try fixture.start()
             try fixture.awaitRows("c|x d|x")
         }
@@ -228,7 +145,7 @@ extension BrokerTests {
         @Test func aTableLosesTheRowsWhoseTombstonesHaveExpired() throws {
             let fixture = try TableFixture()
             try fixture.createTopics([("delete.retention.ms", "3600000")])
-            try fixture.send(profile("a", "x"))
+            try fixture.send(profileRecord("a", "x"))
             let sender = try fixture.start()
             try fixture.awaitRows("a|x")
             try sender.stop()
@@ -247,7 +164,8 @@ extension BrokerTests {
                 try fixture.awaitRows(rows, of: "SELECT customer_id, tier, contactable FROM rfm_profiles ORDER BY 1")
             }
             try fixture.createTopics()
-            try fixture.send(profile("a", "x", more: no), profile("b", "x", more: yes), profile("stale", "x"))
+            try fixture.send(
+                profileRecord("a", "x", more: no), profileRecord("b", "x", more: yes), profileRecord("stale", "x"))
             var sender = try fixture.start()
             try awaitRows("a|x|f b|x|t stale|x|")
 
@@ -258,16 +176,16 @@ extension BrokerTests {
             try fixture.awaitPage("/status", "is not visible")
             try fixture.topics.cluster.create([fixture.topic], partitions: 2)
             try fixture.mark(0, "done")
-            try fixture.send(profile("a", "y", genesis: 2, more: yes))
+            try fixture.send(profileRecord("a", "y", genesis: 2, more: yes))
             try awaitRows("a|y|f b|x|t stale|x|")
             #expect(!sender.log.contains("stalled"), "\(sender.log)")
 
             try fixture.mark(1, "purge")
-            try fixture.send(profile("b", "y", genesis: 2, more: yes), to: 1)
+            try fixture.send(profileRecord("b", "y", genesis: 2, more: yes), to: 1)
             try awaitRows("a|y|f b|y|t stale|x|")
             try sender.kill9()
             sender = try fixture.start()
-            try fixture.send(profile("b", "y", genesis: 2, more: no), to: 1)
+            try fixture.send(profileRecord("b", "y", genesis: 2, more: no), to: 1)
             try awaitRows("a|y|f b|y|f stale|x|")
             try fixture.mark(1, "done")
             try awaitRows("a|y|f b|y|f")

@@ -3,8 +3,10 @@ import Foundation
 import TestSupport
 
 final class TestPostgres {
-    private let folder: TemporaryFolder
+    let folder: TemporaryFolder
     private var server: BackgroundProcess?
+    private var poolers: [BackgroundProcess] = []
+    static let psql = "/usr/lib/postgresql/15/bin/psql"
 
     init() throws {
         folder = try TemporaryFolder()
@@ -25,6 +27,20 @@ final class TestPostgres {
         }
     }
 
+    /// Starts PgBouncer in front of the server, and returns its URL.
+    func startPooler(mode: String) throws -> String {
+        let (port, log) = (try TestCluster.freePorts(1)[0], folder.url("pooler-log"))
+        poolers.append(
+            try BackgroundProcess(
+                Repository.root.appending(path: "Tests/pgbouncer.sh").path(), [folder.url.path, "\(port)", mode],
+                environment: ["PATH": "/usr/bin:/bin"], log: log))
+        let url = "postgresql://admin@127.0.0.1:\(port)/postgres"
+        try wait(for: "PgBouncer to start", context: (try? String(contentsOf: log, encoding: .utf8)) ?? "") {
+            (try? run("SELECT 1", at: url)) != nil
+        }
+        return url
+    }
+
     func crash() throws {
         server?.signal(SIGQUIT)
         _ = try server?.waitForExit()
@@ -32,8 +48,8 @@ final class TestPostgres {
 
     /// Returns the rows, separated by spaces.
     @discardableResult
-    func run(_ sql: String) throws -> String {
-        let result = try Command.run("/usr/lib/postgresql/15/bin/psql", ["-XAtq", "-R", " ", "-c", sql, url("admin")])
+    func run(_ sql: String, at address: String? = nil) throws -> String {
+        let result = try Command.run(Self.psql, ["-XAtq", "-R", " ", "-c", sql, address ?? url("admin")])
         guard result.status == 0 else { throw UnmetExpectation("\(sql): \(result.errorText)") }
         return result.outputText.trimmingCharacters(in: .newlines)
     }

@@ -181,7 +181,7 @@ package final class DeliveryService: Sendable {
             let ports = FeedPorts(client, destination: slot.name)
             if destination.kind == .postgres, let topic = slot.configured.topics.events.first {
                 slot.running = RunningTable(
-                    destination, topic: topic, ports,
+                    destination, sender: "\(client.instance) in \(folder)", topic: topic, ports,
                     markers: { [versions] in try versions.currentMarkers() },
                     tombstoneRetention: { [client] in
                         Int64(try client.admin().configuration(of: topic)["delete.retention.ms"] ?? "") ?? 86_400_000

@@ -15,14 +15,15 @@ package final class RunningTable: DestinationRunner {
     private let thread = FeedThread()
     private let state = Mutex(RunningDestination.Status())
 
+    /// `sender` tells this sender from others that may be configured to write to the same table.
     package init(
-        _ destination: Destination, topic: String, _ ports: FeedPorts,
+        _ destination: Destination, sender: String, topic: String, _ ports: FeedPorts,
         markers: @escaping @Sendable () throws -> DaemonMarkers,
         tombstoneRetention: @escaping @Sendable () throws -> Int64, report: @escaping @Sendable (DeliveryEvent) -> Void
     ) {
         (self.topic, self.ports, self.tombstoneRetention, self.report) = (topic, ports, tombstoneRetention, report)
         self.markers = markers
-        thread.start("feed") { [self] in run(destination) }
+        thread.start("feed") { [self] in run(destination, as: TableWriter(origin: "\(destination.name) of \(sender)")) }
     }
 
     package var status: RunningDestination.Status { state.withLock { $0 } }
@@ -31,7 +32,7 @@ package final class RunningTable: DestinationRunner {
     package var hasStoppedSending: Bool { true }
     package func requestStop() { thread.requestStop() }
 
-    private func run(_ destination: Destination) {
+    private func run(_ destination: Destination, as writer: TableWriter) {
         var (discontinuity, ladders) = (TableFeed.Discontinuity?.none, destination.ladders)
         var (delay, retryAt) = (Int64(500), Int64.min)
         var hasOpened = false
@@ -40,13 +41,13 @@ package final class RunningTable: DestinationRunner {
             let failedToOpen = !exchange(&hasOpened, with: false)
             do {
                 let table = try ProfileTable(destination) { [thread] in thread.shouldRun }
-                try table.open(ladders: ladders)
+                try table.open(ladders: ladders, as: writer)
                 let feed = try TableFeed(self, table, after: discontinuity)
                 hasOpened = true
                 // A problem that arose after opening counts as solved only by a commit.
                 if failedToOpen { recordSuccess(QueueCounts()) }
                 while thread.shouldRun {
-                    if let counts = try feed.step() {
+                    if let counts = try feed.step(as: writer) {
                         (discontinuity, delay) = (nil, 500)
                         recordSuccess(counts)
                     }

@@ -48,7 +48,7 @@ final class TableFeed {
     private var isLoading: Bool
 
     /// The intervals between commits of changes, and between checks of the topic and of an idle table, in ms.
-    private static let (commitInterval, checkInterval): (Int64, Int64) = (250, 3_000)
+    private static let (commitInterval, checkInterval): (Int64, Int64) = (1_000, 3_000)
     static let replaced = Discontinuity(reason: "the topic was replaced, or the daemon's state was rebuilt")
     private static var now: Int64 { TrustedClock.systemClocks().real }
 
@@ -91,7 +91,7 @@ final class TableFeed {
     }
 
     /// Stages the records that have arrived, or waits a short while for some. Returns their counts if it has committed.
-    func step() throws -> QueueCounts? {
+    func step(as writer: TableWriter) throws -> QueueCounts? {
         let time = TrustedClock.monotonic()
         if time - checkedAt >= TableFeed.checkInterval {
             (ranges, checkedAt) = (try owner.ports.ranges([owner.topic]), time)
@@ -133,7 +133,7 @@ final class TableFeed {
             throw Discontinuity(reason: "a restore's pause has begun or ended")
         }
         let progress = (completeAt, lastRecords.map { $0?.text ?? "-" })
-        try table.commit(progress, in: source, isFullLoad: isLoading, isFilled: isFilled)
+        try table.commit(progress, in: source, as: writer, isFullLoad: isLoading, isFilled: isFilled)
         if isLate && isLoading { throw expired }
         (isLoading, committedOffsets, committedAt) = (false, tail.offsets, TrustedClock.monotonic())
         progressAt += committedAt - time
