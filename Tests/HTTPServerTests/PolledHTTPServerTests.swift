@@ -46,7 +46,7 @@ import Testing
     @Test func aNULCutsNeitherAPathNorAQueryShort() throws {
         var received: [String?] = []
         let server = try PolledHTTPServer(
-            at: #require(ListenAddress("127.0.0.1:0")), onLimit: { _ in },
+            at: #require(ListenAddress("127.0.0.1:0")), onLimit: { _, _ in },
             handler: { request, exchange in
                 received = [request.path, request.parameters["token"]]
                 exchange.respond(HTTPResponse(200, ""))
