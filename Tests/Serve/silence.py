@@ -50,7 +50,7 @@ def test_a_quiet_shop_is_a_problem_until_it_is_accepted(shop: Shop) -> None:
         contact={"wait_for_orders": True}, cockpit=shop.settings["cockpit"] | {"alerts": True},
         destinations=[shop.destination("chat", chat, events=["alerts"])])
     expect(problems(shop), [])
-    shop.rfmd(f"import {shop.folder}/orders.csv --send --yes")
+    shop.rfmd(f"import {shop.folder}/orders.csv --send")
     complaint = f"no source has delivered an order since {instant(now - 6 * HOUR)[:16]}"
     shop.wait_for("the problem in the status", lambda: complaint in "".join(problems(shop)))
     shop.wait_for("the problem on Overview", lambda: source_alerts(shop) == [("orders_stopped", None)])
