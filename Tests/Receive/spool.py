@@ -4,6 +4,7 @@ Usage: RFMD_BINARY=PATH .build/receivers/bin/python spool.py [Spool.test_NAME]
 """
 
 import contextlib
+import re
 import sqlite3
 import subprocess
 import time
@@ -100,7 +101,7 @@ receive:
         # This record is rejected when it is first sent, and again once it has been set aside.
         self.fail_next_writes(MESSAGE_TOO_LARGE, MESSAGE_TOO_LARGE)
         self.assertEqual(self.post(body=order(3)), 200)
-        self.until(lambda: "too large" in self.log.read_text().rpartition("code=spool_waiting")[2])
+        self.until(lambda: re.search(r"code=spool_waiting.*too large", self.log.read_text()))
         self.assertEqual(self.post(body=order(4)), 200)
         self.drain()
         self.assertEqual([record.value() for record in self.records("hooks")[3:]], [order(4)])
