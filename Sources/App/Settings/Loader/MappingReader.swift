@@ -76,6 +76,11 @@ struct MappingReader {
             problems.add(at: kind, "'\(kind.value)' is not one of \(types.joined(separator: ", "))\(hint)")
         }
         let expected = kind.value == "reject" ? section.required("expected", at: node.location)?.value : nil
+        if section.node("expected") != nil && kind.value != "reject" {
+            problems.add(
+                section.locationOfKey("expected"), section.fullKey("expected"),
+                "applies only to events of type 'reject'")
+        }
         let when = section.node("when").map { alternatives($0, section.fullKey("when")) } ?? []
         let addsToOrder = section.choice("same_order", SettingsLoader.SameOrder.self) == .add
         if section.node("same_order") != nil && kind.value != "purchase" {
