@@ -1,4 +1,4 @@
-// Forwards the spool's records to Kafka, on a thread of its own. Each queue has one round of records in flight, and a
+// Forwards the spool's records to Kafka, on a thread of its own. Each topic has one round of records in flight, and a
 // record leaves the spool only when Kafka has it and all older ones. So a kill may repeat a round, but loses nothing.
 import Backup
 import Feed
@@ -62,10 +62,12 @@ final class SpoolForwarder {
         if producer?.hasFailed != false && queues.values.allSatisfy(\.inFlight.isEmpty) {
             producer = try brokers.confirmingProducer(timeout: Self.timeout)
         }
-        for (queue, length) in try spool.lengths() {
+        for (queue, length) in try spool.lengths().sorted(by: { $0.key.isRejected && !$1.key.isRejected }) {
             let progress = queues[queue] ?? Progress()
             queues[queue] = progress
-            guard sends, length > 0, progress.inFlight.isEmpty, now >= progress.notBefore else { continue }
+            // A record that was set aside must not share a batch with the topic's others, which would fail with it.
+            let isBusy = queues.contains { $0.key.topic == queue.topic && !$0.value.inFlight.isEmpty }
+            guard sends, length > 0, !isBusy, now >= progress.notBefore else { continue }
             // A damaged record must not hold up the other topics.
             do { try startRound(of: queue, progress) } catch {
                 progress.notBefore = now + 1_000
