@@ -119,6 +119,7 @@ import Testing
         #expect(try add("source", "woocomerce", status: 64).contains("did you mean 'woocommerce'"))
         #expect(try add("source", "woocommerce", "--set", "prefx=a", status: 78).contains("prefix"))
         try add("source", "woocommerce", "--set", "prefix=a, shop: b", status: 64)
+        try add("source", "woocommerce", "--set", "top.receive.routes=[]", status: 64)
         try add("source", "woocommerce", "--name", "../up", status: 64)
         try add("source", "woocommerce", "--set", "route.secrets=hush", status: 64)
         try add("destination", "slack", "--url", "http://127.0.0.1:1/hush", status: 64)

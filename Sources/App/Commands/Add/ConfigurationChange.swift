@@ -91,8 +91,12 @@ struct ConfigurationChange {
             if isSecret && !value.contains(/^\[? *\{ *(file|credential):/) || Self.hasPassword(value) {
                 throw invocation.usageError("--set \(match.1) would put a secret into the file: see 'rfmd add --help'")
             }
-            guard let parent = keys[0] == "top" ? [] : keys[0] == "route" ? route : entry, keys != ["top"] else {
-                throw invocation.usageError("--set \(match.1): there is no such place")
+            // The entries that the command works on must stay where they are.
+            let replacesEntries = match.1.contains(
+                /^(top|route|top\.receive|top\.(inputs|destinations|receive\.routes)\b.*)$/)
+            guard let parent = keys[0] == "top" ? [] : keys[0] == "route" ? route : entry, !replacesEntries else {
+                throw invocation.usageError(
+                    "--set \(match.1): expected a key of this entry, of its route, or outside the lists of entries")
             }
             editor.set(parent + keys.dropFirst(parent == entry ? 0 : 1), to: value)
         }

@@ -94,7 +94,7 @@ struct ShopSetup {
         lines += ["", "# 'rfmd status' and Prometheus ask here.", "http: { listen: \(address(0)) }"]
         if firstPort != Self.defaultPort {
             lines += [
-                "deliver: { listen: \(address(2)) }", "receive: { listen: \(address(3)), monitor: \(address(4)) }",
+                "deliver: { listen: \(address(2)) }", "receive:", "  listen: \(address(3))", "  monitor: \(address(4))",
             ]
         }
         return lines.map { "\($0)\n" }.joined()
