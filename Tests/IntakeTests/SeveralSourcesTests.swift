@@ -111,7 +111,7 @@ import Worker
         let earlier = S.order(1, number: "1", total: "5.00", charge: "")
         try expect([earlier, S.charge(), S.tracked(total: "42.95")], ["7 2 4795"], peak: 2)
         try expect([S.order(status: "failed", charge: "", updated: 5), S.charge()], ["7 1 4295"])
-        try expect([S.order(status: "cancelled", updated: 500), S.charge()], ["7 0 0"])
+        try expect([S.order(status: "cancelled", updated: 500), S.charge()], ["7 1 500"], first: [earlier])
         try expect([S.charge()], ["cus_1 1 4295"], S(inputs: ["{ topic: stripe, format: stripe }"]))
     }
 
@@ -122,15 +122,18 @@ import Worker
     @Test func aSubscriberIsTheAccountWithTheirAddress() throws {
         let renewal = S.charge("ch_2", number: nil, email: nil, cents: 900)
         let order = S.order(charge: "")
-        for settings in ["identity: {}", "identity: { link_accounts: false }"] {
+        // Only with an attribute is a customer's record an event, which a replay sorts. Otherwise it comes first.
+        let attribute = "attributes: { email: contact }\n"
+        let sorted = S(settings: attribute + "identity: {}")
+        for settings in ["identity: {}", sorted.settings, attribute + "identity: { link_accounts: false }"] {
             try expect([order, S.payer(), renewal], ["7 2 5195"], S(settings: settings))
         }
         try expect([S.payer(), renewal], ["cus_1 1 900"])
-        try expect([order, S.payer(), S.payer("cus_2"), renewal], ["7 2 5195"])
-        try expect([S.payer(), renewal], ["ann@example.org 2 5195"], first: [S.order(customer: 0, charge: "")])
+        try expect([order, S.payer(), S.payer("cus_2"), renewal], ["7 2 5195"], sorted)
+        try expect([S.payer(), renewal], ["ann@example.org 2 5195"], sorted, first: [S.order(customer: 0, charge: "")])
         let other = S.order(2, number: "2", customer: 8, total: "5.00", charge: "")
-        try expect([other, S.payer(), renewal], ["7 2 5195", "8 1 500"], first: [order])
-        try expect([other, renewal], ["7 2 5195", "8 1 500"], first: [S.payer(), order])
+        try expect([other, S.payer(), renewal], ["7 2 5195", "8 1 500"], sorted, first: [order])
+        try expect([other, renewal], ["7 2 5195", "8 1 500"], sorted, first: [S.payer(), order])
     }
 
     @Test func twoSubscribersOfAShopWithOnlyStripeStayApart() throws {
@@ -171,7 +174,7 @@ import Worker
     }
 
     @Test func anErasedBuyersSaleStaysErased() throws {
-        let request = S.Record(topic: "web", json: #"{"type":"delete","userId":"7"}"#)
+        let request = S.Record(topic: "web", json: #"{"type":"delete","userId":"7","timestamp":"\#(S.time(800))"}"#)
         let late = S.charge(customer: "cus_2", email: nil, refunded: 1_000, at: 905)
         try expect([late], [], S(settings: "identity: {}\nerasure: {}"), first: [S.order(), request])
     }
