@@ -150,6 +150,12 @@ import Worker
         try expect([older, S.order(), S.charge()], ["7 1 4295", "8 1 4295"], peak: 2)
     }
 
+    @Test func aTrackersNumberReplacesNoOrderWithThatID() throws {
+        let older = [S.order(2_502, number: "1800", total: "5.00", charge: ""), S.tracked(order: "1800", total: "5")]
+        try expect([S.order(), S.tracked(), S.charge()], ["7 2 4795"], peak: 2, first: older)
+        try expect(older, ["7 2 4795"], peak: 2, first: [S.tracked(), S.order()])
+    }
+
     @Test func twoShopsMayUseTheSameNumbers() throws {
         let shops = ["de", "fr"].map { "{ topic: \($0), format: woocommerce, shop: \($0), prefix: \($0)- }" }
         let records = [

@@ -32,7 +32,11 @@ package final class SaleLedger {
 
     /// The sales that probably repeat another, although nothing has proved it.
     package var suspectedSales: [Sale] {
-        (suspects ?? [:]).filter { stored[$0.value] != nil }.keys.sorted().compactMap { self[$0] }
+        (suspects ?? [:]).sorted { $0.key < $1.key }.compactMap { pair in
+            // A later record may have shown that one of the two has another partner.
+            guard let sale = self[pair.key], let other = self[pair.value] else { return nil }
+            return Set(sale.reports.map(\.role)).isDisjoint(with: other.reports.map(\.role)) ? sale : nil
+        }
     }
 
     /// Returns the sales in which a report of one of these roles has `name` as an id, a number or a reference.
@@ -92,11 +96,21 @@ package final class SaleLedger {
         // The sale keeps the id under which it counts. Of several such ids, it keeps that of the best source.
         func rank(_ sale: Sale) -> (Int, SaleRole) { (sale.state?.status == .counts ? 0 : 1, sale.reports[0].role) }
         if let kept = before.min(by: { rank($0) < rank($1) }) { (sale.key, sale.orderID) = (kept.key, kept.orderID) }
+        if before.isEmpty && isIDTaken(record) { sale.orderID += "/\(record.role.rawValue)" }
         let time = max(record.updatedAt, record.changes.first?.time ?? .min)
         sale.updatedAt = before.reduce(time) { max($0, $1.updatedAt + (sale.reports.count > 1 ? 1 : 0)) }
         for other in before where other.key != sale.key { store(nil, as: other.key) }
         store(sale, as: sale.key)
         return (sale, before)
+    }
+
+    /// Returns true if another sale counts under this id, because a tracker has used a number that is also an order's id.
+    /// If both had the same buyer, one would replace the other.
+    private func isIDTaken(_ record: SaleReport) -> Bool {
+        !record.isImported
+            && sales(named: record.id, by: SaleRole.allCases.filter { $0 != record.role }).contains {
+                $0.orderID == record.id && (record.hasAmbiguousID || $0.reports[0].hasAmbiguousID)
+            }
     }
 
     /// Returns true if a new report must not make the sale count. A tracker cannot know that an order has been paid,

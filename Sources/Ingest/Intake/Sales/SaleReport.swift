@@ -129,6 +129,9 @@ package struct SaleReport: Equatable, Sendable {
     /// A tracker's order id is the shop's id or number.
     var allNumbers: [String] { role == .tracker ? numbers + [ownID] : numbers }
 
+    /// True if the order's id may be another order's number. The two then differ, and the id is short.
+    var hasAmbiguousID: Bool { role == .shop && !numbers.isEmpty && !numbers.contains(ownID) && ownID.utf8.count < 9 }
+
     /// Returns how firmly the records prove that `better`, which has a better role, is the same sale. The result is 0
     /// if they do not. A number alone proves nothing, because other systems count from 1001 too.
     func proof(of better: SaleReport, isOnlyShop: Bool, isSameBuyer: Bool) -> Int {
@@ -138,8 +141,7 @@ package struct SaleReport: Equatable, Sendable {
         guard hasNumber || allNumbers.contains(better.ownID),
             gap <= 60 * CivilTime.millisecondsPerDay || status == .unknown
         else { return 0 }
-        // Where numbers differ from ids, one order's number may be the id of another.
-        let isClear = hasNumber || better.numbers.isEmpty
+        let isClear = hasNumber || !better.hasAmbiguousID
         let isSameShop = isOnlyShop || shop == better.shop || id == better.id
         let isSameAmount = hasSameAmount(as: better)
         let isProven: Bool
