@@ -156,6 +156,11 @@ import Worker
         try expect(older, ["7 2 4795"], peak: 2, first: [S.tracked(), S.order()])
     }
 
+    @Test func aTrackersNumberLinksNoStrangerWhoseOrderHasThatID() throws {
+        let stranger = S.order(2_502, number: "2500", customer: 8, email: "bo@example.org", total: "40.00", charge: "")
+        try expect([stranger, S.tracked(), S.charge()], ["8 1 4000", "cus_1 1 4295"], peak: 2)
+    }
+
     @Test func twoShopsMayUseTheSameNumbers() throws {
         let shops = ["de", "fr"].map { "{ topic: \($0), format: woocommerce, shop: \($0), prefix: \($0)- }" }
         let records = [

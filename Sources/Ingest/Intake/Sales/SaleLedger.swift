@@ -129,7 +129,9 @@ package final class SaleLedger {
         let roles = SaleRole.allCases.filter { $0 != report.role }
         var proven: [(sale: Sale, proof: Int)] = []
         for other in sales(named: report.names, by: roles) where other.key != sale.key {
-            let proofs = other.reports.filter { $0.role != report.role }.map {
+            // Once the shop has named the order, a tracker's name for it is no further evidence.
+            let hasShop = other.reports[0].role == .shop
+            let proofs = other.reports.filter { $0.role != report.role && !(hasShop && $0.role == .tracker) }.map {
                 let (worse, better) = $0.role < report.role ? (report, $0) : ($0, report)
                 return worse.proof(of: better, isOnlyShop: isOnlyShop, isSameBuyer: isSameBuyer($0))
             }

@@ -132,6 +132,12 @@ package struct SaleReport: Equatable, Sendable {
     /// True if the order's id may be another order's number. The two then differ, and the id is short.
     var hasAmbiguousID: Bool { role == .shop && !numbers.isEmpty && !numbers.contains(ownID) && ownID.utf8.count < 9 }
 
+    /// True if the shop's numbers and ids have only just drifted apart.
+    private var hasIDNearNumber: Bool {
+        guard hasAmbiguousID, let id = Int32(ownID) else { return false }
+        return numbers.contains { number in Int32(number).map { abs(Int($0) - Int(id)) < 500 } == true }
+    }
+
     /// Returns how firmly the records prove that `better`, which has a better role, is the same sale. The result is 0
     /// if they do not. A number alone proves nothing, because other systems count from 1001 too.
     func proof(of better: SaleReport, isOnlyShop: Bool, isSameBuyer: Bool) -> Int {
@@ -147,6 +153,9 @@ package struct SaleReport: Equatable, Sendable {
         let isProven: Bool
         if role == .tracker && status == .unknown {
             isProven = isSameBuyer || isSameShop && (isClear || hasWeakBuyer)
+        } else if role == .tracker && !hasNumber && better.hasIDNearNumber {
+            // Another order gets this id as its number within hours, and a wrong match would link a stranger's cookie.
+            isProven = isSameAmount && isSameBuyer || (isSameAmount || isSameBuyer) && gap <= 5 * 60_000
         } else if role == .tracker {
             // A tracker reports at the checkout, but often with a cookie for the buyer, and without shipping and tax.
             let isPlausible = hasWeakBuyer || amount <= 2 * better.amount && better.amount <= 2 * amount
