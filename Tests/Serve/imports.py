@@ -14,7 +14,8 @@ from served_shop import Shop, expect, expect_words
 
 DAY = datetime.datetime.now(datetime.UTC).replace(hour=10, minute=0, second=0, microsecond=0) - datetime.timedelta(5)
 SOURCES = [{"topic": "shop.events"}, {"topic": "woo", "format": "woocommerce"}, {"topic": "stripe", "format": "stripe"}]
-MARKS = itertools.count()
+FIRST_MARK = 9_000
+MARKS = itertools.count(FIRST_MARK)
 
 # Advanced Order Export has the number, and not the id. Both sources know Ann's refund, and only Stripe knows Bo's.
 ORDERS = f"""\
@@ -89,14 +90,15 @@ def send(shop: Shop, *files: str) -> str:
 def check(shop: Shop, wanted: dict) -> None:
     """A new customer's order shows when rfmd has got through all earlier records."""
     await_intake(shop)
-    mark = f"mark-{next(MARKS)}"
+    mark = str(next(MARKS))
     order = {"type": "purchase", "event_id": mark, "customer_id": mark, "amount": "1", "occurred_at": f"{at(0):%FT%TZ}"}
     append(shop, "shop.events", order)
     shop.wait_for("the mark", lambda: mark in shop.totals())
     deadline = time.monotonic() + 10
 
     def found() -> dict:
-        return {name: pair for name, pair in shop.totals().items() if not name.startswith("mark-")}
+        marks = set(map(str, range(FIRST_MARK, int(mark) + 1)))
+        return {name: pair for name, pair in shop.totals().items() if name not in marks}
 
     # A merge takes a few more transactions.
     shop.wait_for("the merges", lambda: found() == wanted or time.monotonic() > deadline)
@@ -136,6 +138,13 @@ def test_both_exports_after_the_webhooks(shop: Shop) -> None:
     append(shop, "woo", anns_order([], 1))
     send(shop, PAYMENTS, ORDERS)
     check(shop, TOTALS)
+
+
+def test_exports_after_one_sources_webhook(shop: Shop) -> None:
+    shop.start(inputs=SOURCES)
+    append(shop, "stripe", anns_charge(0, 0))
+    send(shop, ORDERS)
+    check(shop, SHOP_TOTALS)
 
 
 def test_repair_by_number_after_the_webhooks_have_expired(shop: Shop) -> None:
