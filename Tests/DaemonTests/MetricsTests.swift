@@ -2,7 +2,7 @@
 // match the exported metrics.
 import Codec
 import Foundation
-import LocalLog
+import Intake
 import Model
 import Rules
 import Synchronization
@@ -12,6 +12,7 @@ import Testing
 @testable import Commands
 @testable import Daemon
 @testable import Delivery
+@testable import LocalLog
 @testable import Settings
 @testable import Worker
 
@@ -20,7 +21,7 @@ import Testing
     static func text(
         schema: PortraitSchema = PortraitSchema(attributes: [.init("region", .text)]),
         playbooks: [PlaybookSource] = [PlaybookSource(name: "win_back", trigger: .warning("overdue"))],
-        routesCustomers: Bool = true, _ change: (inout WorkerStatus) -> Void = { _ in }
+        routesCustomers: Bool = true, isServed: Bool = false, _ change: (inout WorkerStatus) -> Void = { _ in }
     ) -> String {
         var worker = WorkerStatus()
         worker.phase = .running
@@ -45,6 +46,7 @@ import Testing
         (sources.isLocal, sources.lag) = (true, 3)
         (sources.oldestPendingTimestamp, sources.readUntil) = (1_796_083_190_000, 1_796_083_190_000)
         (sources.aliases, sources.openMerges, sources.oldestOpenMerge) = (4, 1, 1_796_083_130_000)
+        if isServed { sources.flows = [.init(topic: "shop", kind: .orders, latest: 1_000, problem: .quiet)] }
         var intake = WorkerStatus()
         intake.intake = sources
         let fit = Fit(
@@ -63,7 +65,7 @@ import Testing
                 backups: BackupFolder(settings)),
             fits: fits, areActionsPaused: playbooks.isEmpty ? nil : false,
             edits: EditStatus(edits: EditLog(group: "shop"), inForce: 0, problems: []),
-            now: 1_796_083_200_000,
+            log: isServed ? .init(bytes: 1 << 20, freeDiskBytes: 1 << 40) : nil, now: 1_796_083_200_000,
             monotonicNow: 1_000_000)
         return metrics.text
     }
@@ -223,7 +225,7 @@ import Testing
         let orphan = OrphanedMessages(destination: "b", count: 1, actions: 1, expiry: 1...1)
         let destination = DestinationStatus(name: "a", kind: "webhook", state: "ok", counts: .init(), lag: 0, lostAt: 0)
         let sender = DeliveryEndpoints(statuses: [destination], hasStartingOffsets: true, orphans: [orphan])
-        let existing = names(Self.text() + Self.cockpitText + sender.metrics + (try receiverText()))
+        let existing = names(Self.text(isServed: true) + Self.cockpitText + sender.metrics + (try receiverText()))
         var count = 0
         for file in ["rfmd.rules.yml", "rfmd.rules.test.yml", "rfmd.json"] {
             for match in try Repository.text("docs/alerts/\(file)").matches(of: #/\b(rfmd|process)_[a-z_]+/#) {
@@ -245,7 +247,7 @@ import Testing
 
     @Test func manualDocumentsEveryMetricAndAlert() throws {
         let page = try Repository.text("docs/metrics.md")
-        for name in names(Self.text() + (try receiverText())) where name.hasPrefix("rfmd_") {
+        for name in names(Self.text(isServed: true) + (try receiverText())) where name.hasPrefix("rfmd_") {
             let family = name.replacing(#/_(bucket|sum|count)$/#, with: "")
             #expect(page.contains("`\(family)`") || page.contains("`\(family){"), "docs/metrics.md: \(family)")
         }

@@ -15,7 +15,7 @@ extension SourcesReport {
 
     /// Returns nil unless the process with the metrics `daemon` runs the intake.
     package init?(daemon: ScrapedMetrics, receiver: ScrapedMetrics? = nil) {
-        guard let areActionsHeld = daemon["actions_waiting_for_orders"] else { return nil }
+        guard let areActionsHeld = daemon["sources_hold_actions"] else { return nil }
         func topicAndName(_ label: String) -> (topic: String, name: String) {
             (String(label.prefix { $0 != "/" }), String(label.drop { $0 != "/" }.dropFirst()))
         }
@@ -50,7 +50,7 @@ extension SourcesReport {
             flows.filter { $0.kind == .orders && $0.topic != Flow.wholeShop }
                 .map { ([("topic", $0.topic)], $0.problem == .unreadable ? 1 : 0) })
         metrics.add(
-            "rfmd_actions_waiting_for_orders", .gauge, "1 if actions wait because orders may be missing.",
+            "rfmd_sources_hold_actions", .gauge, "1 if actions wait because orders may be missing.",
             areActionsHeld ? 1 : 0)
     }
 
