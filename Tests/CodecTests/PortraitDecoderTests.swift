@@ -107,6 +107,7 @@ import Testing
         #expect(integers(["TRUE", "Y", "1", "Opted_In", "同意"], .consent).allSatisfy { $0 == 1 })
         #expect(
             integers(["false", "No", "0", "unsubscribed", "否", "Opt-Out", "opted out"], .flag).allSatisfy { $0 == 0 })
-        #expect(integers(["pending", "not_subscribed", "2"], .consent).allSatisfy { $0 == nil })
+        #expect(integers(["implied", "Pending", "confirmed"], .consent) == [2, 3, 4])
+        #expect(integers(["not_subscribed", "2"], .consent) + integers(["pending"], .flag) == [nil, nil, nil])
     }
 }

@@ -61,9 +61,6 @@ import Testing
     }
 
     @Test func aCustomerWhoOrderedBeforeTheMergeGetsTheRefusal() throws {
-        let isRefused = try isRespellingRefused(orderingOnDay: 1)
-        withKnownIssue("a merge passes a refusal to its survivor, but not to the other users of that address") {
-            #expect(isRefused)
-        }
+        #expect(try isRespellingRefused(orderingOnDay: 1))
     }
 }

@@ -17,9 +17,12 @@ extension FuzzTarget {
             let values = [first.value] + FuzzInputReader.parts(of: bytes)
             let histories = values.compactMap { $0.withUnsafeBytes { ContactHistory(encoded: $0) } }
             let isIntact = histories.count == values.count
-            let latest = Dictionary(histories.flatMap(\.statements).map { ($0.consent, $0) }) {
-                $0.time > $1.time || $0.time == $1.time && $0.isRefusal ? $0 : $1
+            let erasedAt = histories.map(\.erasedAt).max() ?? .min
+            var latest = Dictionary(histories.flatMap(\.statements).map { ($0.consent, $0) }) {
+                ($0.time, $0.isRefusal ? 1 : 0, $0.address) > ($1.time, $1.isRefusal ? 1 : 0, $1.address) ? $0 : $1
             }
+            // An erasure removes the address of a grant.
+            for (name, statement) in latest where statement.time <= erasedAt { latest[name]?.address = .absent }
             for order in [values, values.reversed() + values] {
                 let ledger = ContactLedger()
                 for value in order {
@@ -30,7 +33,6 @@ extension FuzzTarget {
                 try Finding.require(
                     sum.statements.count == latest.count && sum.statements.allSatisfy { latest[$0.consent] == $0 },
                     "the ledger has \(sum.statements) instead of \(latest.values)")
-                let erasedAt = histories.map(\.erasedAt).max() ?? .min
                 try Finding.require(
                     sum.entries.allSatisfy { $0.time > erasedAt } || histories.contains { $0.mergedAt > erasedAt },
                     "an entry outlives an erasure, although no later merge has brought it")

@@ -62,6 +62,13 @@ import Testing
         }
     }
 
+    @Test func aColumnWithUnconfirmedOptInsTellsThemFromConfirmedOnes() throws {
+        let importer = try read(customers: customers("Email Marketing: Status", "Pending", "subscribed"))
+        let found = ["pending", "confirmed"].map { Array(days(importer, with: #""marketing":"\#($0)""#).keys) }
+        #expect(found == [["K1"], ["K2"]])
+        #expect(importer.summary.contains("'Pending' in 1 row: not confirmed\n"))
+    }
+
     @Test func notHavingOptedOutIsNoGrant() throws {
         let importer = try read(customers: customers("Opt-out", "no", "yes"))
         #expect(days(importer, with: "implied").isEmpty)

@@ -141,9 +141,9 @@ import Worker
     }
 
     @Test(arguments: [
-        ("\"subscribed\"", #""attributes":{"marketing":"implied"}"#),
+        ("\"subscribed\"", #""attributes":{"marketing":"confirmed"}"#),
         ("\"unsubscribed\"", #""attributes":{"marketing":"denied"}"#),
-        ("\"not_subscribed\"", ""), ("\"pending\"", ""), ("null", ""),
+        ("\"not_subscribed\"", ""), ("\"pending\"", #""attributes":{"marketing":"pending"}"#), ("null", ""),
     ])
     func shopifyConsentStatesAreMapped(state: String, expected: String) throws {
         let record = shopifyCustomer(#""email_marketing_consent":{"state":\#(state)}"#)

@@ -49,7 +49,10 @@ REQUIRED_CASES = [
                                          "grant by plain address", "grant by respelled address")),
     *(f"{case}: an unknown id" for case in ("refused address", "shared address", "refusal after an erasure")),
     "refusal by plain address: a visitor", "refusal of an alias: a customer", "refusal in an unpaid order: a visitor",
-    "unsubscribe in a new spelling", "staff give a refused address",
+    "address that is a refuser's id: a customer", "anonymous call: alias", "anonymous call: stranger",
+    *(f"anonymous id joins an account with {case}" for case in ("no address", "the same address", "another address")),
+    "new address ends a grant", "former address brings its grant back", "pending opt-in ends a grant",
+    "confirmed opt-in", "unsubscribe in a new spelling", "staff give a refused address",
     *(f"new visitor: {kind}" for kind in ("click", "profile", "order", "pending")),
     "visitor who logs in", "visitor who becomes a customer", "forgotten visitor", "visit of a customer"]
 

@@ -1,12 +1,14 @@
-"""Extends the identity oracle with refusals that travel between people and addresses (docs/consent.md)."""
+"""Extends the identity oracle with refusals that travel between people and addresses (docs/consent.md), and with
+anonymous calls (docs/visitors.md)."""
 from collections import defaultdict
+from dataclasses import replace
 
 from customer import Customer
 from events import Event
 from identity import address_of, plain
 from identity_oracle import IdentityOracle
 from ledger import Ledger
-from portrait import Statement, latest_explicit
+from portrait import Statement, latest_explicit, weakened
 
 KEPT_ADDRESSES = 16
 
@@ -48,13 +50,58 @@ class ConsentOracle(IdentityOracle):
 
     def _receive(self, event: Event, number: int) -> None:
         stated = self._explicit(event)
-        if "identity" in self.config.given and (stated or event.kind != "pending"):
+        if getattr(event, "call", None) and event.named_id != event.customer_id:
+            stated = self._receive_from_alias(event, {name: each for name, each in stated.items() if not each.value})
+        elif "identity" in self.config.given and (stated or event.kind != "pending"):
             self._spread(event, stated)
             self._learn_addresses(event)
         self._recall(event.customer_id)
         super()._receive(event, number)
         self.inherited.add(event.customer_id, stated)
         self._record(event.customer_id)
+
+    def _receive_from_alias(self, event: Event, refusals: dict[str, Statement]) -> dict[str, Statement]:
+        """Returns the refusals that count for the account."""
+        given = self._given_by(event)
+        used = [] if self.people.is_staff(event.customer_id) else self._used_by(event.customer_id)
+        event.call = "stranger" if given and used and not set(given) & set(used) else "alias"
+        self.reached[f"anonymous call: {event.call}"] += 1
+        if event.call == "alias":
+            self._spread(event, refusals)
+            return refusals
+        for address in given:
+            self._share(event, refusals, address)
+        return {}
+
+    def _statements(self, event: Event) -> dict[str, Statement]:
+        said, call = super()._statements(event), getattr(event, "call", None)
+        if call not in ("alias", "stranger"):
+            return said
+        if call == "stranger" and event.address != self.portraits[event.customer_id].address():
+            return {}
+        return {name: weakened(each) if self.kinds[name] == "consent" else each for name, each in said.items()
+                if self.kinds[name] != "contact" and (self.kinds[name] != "consent" or each.value is False
+                                                      or event.address)}
+
+    def _collect(self, customer: Customer, event: Event, *outcome: bool) -> bool:
+        call = getattr(event, "call", None)
+        if call == "own" or call is None and any(getattr(event, "contacts", [])):
+            self.portraits[customer.id].is_anonymous = call == "own"
+        return super()._collect(customer, event, *outcome)
+
+    def _handed_over(self, name: str, old: Customer, survivor: Customer) -> list[Statement]:
+        theirs, own = self.portraits[old.id], self.portraits[survivor.id].address()
+        if not theirs.is_anonymous:
+            return theirs.statements[name]
+        if self.kinds[name] == "contact":
+            case = "no address" if not own else "the same address" if own == theirs.address() else "another address"
+            self.reached[f"anonymous id joins an account with {case}"] += 1
+            return [Statement(theirs.attributes[name], 0, False, False)] if theirs.address() and not own else []
+        if own and own == theirs.address():
+            return theirs.statements[name]
+        return [*(each for consent, each in theirs.refusals().items() if consent == name),
+                *(weakened(replace(each, address=each.address or theirs.address()))
+                  for each in theirs.statements[name] if each.value is not False)]
 
     def _drop(self, event: Event) -> None:
         super()._drop(event)
@@ -83,21 +130,38 @@ class ConsentOracle(IdentityOracle):
         if not stated:
             return
         used = [] if self.people.is_staff(event.named_id) else self._used_by(event.customer_id)
-        for address in dict.fromkeys(self._given_by(event) + used):
-            self.ledger.add(address, stated)
-            news = {name: each for name, each in stated.items() if not each.value}
-            case = "shared address"
-            if address == address_of(event.named_id):
-                verb = "grant" if any(each.value for each in stated.values()) else "refusal"
-                news, case = stated, f"{verb} by {'plain' if address == event.named_id else 'respelled'} address"
-            for user in self._users(address) - {event.customer_id}:
-                self._notify(user, news, event, case)
-        self.ledger.add(event.customer_id, stated)
+        given = self._given_by(event)
+        for address in dict.fromkeys(given + used):
+            self._share(event, {name: each for name, each in stated.items() if address in given or not each.address},
+                        address)
+        self._add_to_ledger(event.customer_id, stated, event, event.customer_id)
 
-    def _notify(self, name: str, statements: dict[str, Statement], event: Event, case: str) -> None:
+    def _share(self, event: Event, stated: dict[str, Statement], address: str) -> None:
+        self.ledger.add(address, stated)
+        news = {name: each for name, each in stated.items() if not each.value}
+        case = "shared address"
+        if address == address_of(event.named_id):
+            verb = "grant" if any(each.value for each in stated.values()) else "refusal"
+            news = {name: replace(each, address=address) if each.value else each for name, each in stated.items()}
+            case = f"{verb} by {'plain' if address == event.named_id else 'respelled'} address"
+        for user in sorted(self._users(address) - {event.customer_id}):
+            self._notify(user, news, event, case, event.customer_id)
+
+    def _add_to_ledger(self, name: str, statements: dict[str, Statement], event: Event, author: str) -> None:
+        """Adds to the ledger. An address that refuses because it is someone's id makes its users refuse."""
+        before = self.ledger.refusals(name)
+        self.ledger.add(name, statements)
+        news = {consent: each for consent, each in self.ledger.refusals(name).items()
+                if consent not in before or each.time != before[consent].time}
+        for address in self._addresses_in([name] if news else []):
+            for user in sorted(self._users(address) - {name, author}):
+                self._notify(user, news, event, "address that is a refuser's id", author)
+
+    def _notify(self, name: str, statements: dict[str, Statement], event: Event, case: str,
+                author: str | None = None) -> None:
         if statements and isinstance(event, Event) and self._is_customer(name):
             self._move_clock(self.clock_after(event))
-        self.ledger.add(name, statements)
+        self._add_to_ledger(name, statements, event, author or name)
         if not self._is_customer(name):
             statements = {consent: each for consent, each in statements.items()
                           if each.time >= self.lifted_at.get((plain(name), consent), each.time)}
@@ -116,7 +180,7 @@ class ConsentOracle(IdentityOracle):
         if name in self.customers:
             return
         for consent, statement in self.inherited.history(name).items():
-            self.portraits[name].add_statement(consent, statement)
+            self.portraits[name].replace_statements(consent, [statement])
 
     def _unite(self, old: Customer, survivor: Customer) -> None:
         self._recall(survivor.id)

@@ -65,6 +65,8 @@ class IdentityOracle(PlaybookOracle):
         if isinstance(event, Event):
             event.named_id, event.also = event.customer_id, record.get("also", [])
             event.contacts = [value for name, value in event.attributes.items() if self.kinds[name] == "contact"]
+            if record.get("anonymous") and {"contact", "consent"} & {self.kinds[name] for name in event.attributes}:
+                event.call = "own"
             if record.get("anonymous") and self.people.has_visitors and event.kind in ("click", "profile"):
                 event.is_visit, event.also = True, []
                 event.attributes = {name: value for name, value in event.attributes.items()
@@ -282,8 +284,7 @@ class IdentityOracle(PlaybookOracle):
         name, tags = survivor.id, self.portraits[survivor.id].tags
         records = self.records[old.id] + self.records[name]
         records += [(event, self.clock) for event in self._ties(old, survivor)]
-        consents = [(consent, statement) for own in (self.portraits[old.id], self.portraits[name])
-                    for consent in own.consents() for statement in own.statements[consent]]
+        personal, is_anonymous = self._contacts_and_consents(old, survivor), self.portraits[name].is_anonymous
         self.reached["order under both ids"] += bool(old.orders.keys() & survivor.orders.keys())
         self.reached["refund that finds its order"] += any(
             refund.order_id in other.orders for one, other in ((old, survivor), (survivor, old))
@@ -298,8 +299,9 @@ class IdentityOracle(PlaybookOracle):
         self._remove(old.id)
         self._remove(name)
         self._read_again(records, name)
-        for consent, statement in consents:
-            self.portraits[name].add_statement(consent, statement)
+        for attribute, statements in personal.items():
+            self.portraits[name].replace_statements(attribute, statements)
+        self.portraits[name].is_anonymous = is_anonymous
         joined = self.customers[name]
         if stays_visitor:
             self.visitors[name] = self.clock + UNPAID_KEEP
@@ -318,6 +320,14 @@ class IdentityOracle(PlaybookOracle):
                 self.reached["cooldown that an open warning takes over"] += 1
             else:
                 joined.episodes[warning] = replace(theirs, open=False)
+
+    def _contacts_and_consents(self, old: Customer, survivor: Customer) -> dict[str, list]:
+        """Returns the survivor's statements about them after the merge."""
+        return {name: self._handed_over(name, old, survivor) + self.portraits[survivor.id].statements[name]
+                for name, kind in self.kinds.items() if kind in ("contact", "consent")}
+
+    def _handed_over(self, name: str, old: Customer, _survivor: Customer) -> list:
+        return self.portraits[old.id].statements[name]
 
     def _reopen(self, names: set[str], survivor: Customer) -> None:
         """Opens, without an event, those of the old id's warnings that still hold but may not be raised again."""

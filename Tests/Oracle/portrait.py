@@ -1,9 +1,14 @@
 """A customer's portrait (docs/portraits.md). It keeps every statement and click, and derives each value from them."""
 from collections import defaultdict
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import date
 
 from business_days import EPOCH_ORDINAL, to_datetime
+from identity import plain
+
+PENDING, CONFIRMED = "pending", "confirmed"
+# The workloads' other consent, `sms`, names another channel.
+CONSENT_BY_EMAIL = "marketing"
 
 
 @dataclass
@@ -13,6 +18,10 @@ class Statement:
     time: int
     is_profile: bool
     is_backfill: bool
+    # For a consent: the plain spelling of the event's email address, and the state of a double opt-in. A pending one
+    # has the value None.
+    address: str | None = None
+    opt_in: str | None = None
 
 
 class Portrait:
@@ -24,11 +33,27 @@ class Portrait:
         self.dimensions = defaultdict(dict)
         self.clicks = defaultdict(list)
         self.tags = set()
+        # Whether the contacts and consents come from anonymous calls.
+        self.is_anonymous = False
 
     def add_statement(self, name, statement):
-        self.statements[name].append(statement)
-        resolve = consent_value if self.kinds[name] == "consent" else attribute_value
-        self.attributes[name] = resolve(self.statements[name])
+        self.replace_statements(name, [*self.statements[name], statement])
+
+    def replace_statements(self, name, statements):
+        self.statements[name] = statements
+        if self.kinds[name] != "consent":
+            self.attributes[name] = attribute_value(statements)
+        for consent in self.consents():
+            self.attributes[consent] = consent_value(*self._counting(consent))
+
+    def address(self):
+        return (email := self.attributes.get("email")) and plain(email)
+
+    def _counting(self, consent):
+        """docs/consent.md, "A grant belongs to an address". Returns all statements, and those about this address."""
+        said = self.statements[consent]
+        is_bound = consent == CONSENT_BY_EMAIL and self.kinds.get("email") == "contact"
+        return said, [s for s in said if not is_bound or s.address in (None, self.address())]
 
     def consents(self):
         return {name: self.attributes.get(name) for name, kind in self.kinds.items() if kind == "consent"}
@@ -52,12 +77,27 @@ def attribute_value(statements):
     return winner and winner.value
 
 
-def consent_value(statements):
-    statements = [s for s in statements if s.value is not None]
-    explicit = [s for s in statements if is_explicit(s)]
-    if explicit:
-        return latest_explicit(explicit).value
-    return True if any(s.value for s in statements) else None
+def consent_value(statements, own):
+    """`own` has the statements that came with the customer's address, or without any."""
+    explicit = [s for s in statements if s.value is not None and is_explicit(s)]
+    if explicit and not latest_explicit(explicit).value:
+        return False
+    refusals, pending = [s for s in statements if s.value is False], [s for s in own if s.opt_in == PENDING]
+
+    def counts(grant):
+        if not is_explicit(grant) and grant.opt_in != CONFIRMED:
+            return not refusals and not pending
+        return (all(s.time < grant.time for s in refusals)
+                and not any(s.time > grant.time and s.is_profile and not s.is_backfill for s in pending))
+
+    return any(counts(s) for s in own if s.value) or None
+
+
+def weakened(statement):
+    """An anonymous grant lifts no refusal of an account, and confirms only an address that it gave."""
+    if not statement.value or not is_explicit(statement) and statement.opt_in != CONFIRMED:
+        return statement
+    return replace(statement, is_backfill=True, opt_in=CONFIRMED if statement.address else None)
 
 
 def is_explicit(statement):
@@ -65,7 +105,8 @@ def is_explicit(statement):
 
 
 def latest_explicit(statements):
-    return max(reversed(statements), key=lambda statement: (statement.time, statement.value is False))
+    return max(reversed(statements),
+               key=lambda statement: (statement.time, statement.value is False, statement.address is not None))
 
 
 def replace_values(stored, given):

@@ -7,6 +7,7 @@ from copy import copy
 import events
 import portrait
 from events import Digits, Event, Rejected, read_common_fields
+from identity import plain
 from oracle import Oracle
 from portrait_values import IMPLIED, UNUSABLE, attribute_value, dimension_values
 
@@ -17,12 +18,10 @@ NO_EVENT = "unknown"
 class PortraitEvent(Event):
     """An event that also has `attributes`, `dimensions` and an `action`. All hold only declared and usable values."""
     is_visit = False
-
-
-def statements_of(event):
-    """Returns what the event says about each attribute. An implied grant counts like one from backfill."""
-    return {name: portrait.Statement(value is IMPLIED or value, event.time, event.kind == "profile",
-                                     value is IMPLIED or event.backfill) for name, value in event.attributes.items()}
+    # The plain spelling of its `email`.
+    address = None
+    # For an anonymous call with contacts or consents: "own", "alias" or "stranger".
+    call = None
 
 
 class PortraitOracle(Oracle):
@@ -51,6 +50,7 @@ class PortraitOracle(Oracle):
         else:
             return self._with_refusals(outcome, record) if isinstance(outcome, Rejected) else outcome
         event.attributes = self._attributes(record)
+        event.address = (email := event.attributes.get("email")) and plain(email)
         event.dimensions = {name: values for name in given.get("dimensions", [])
                             if (values := dimension_values(record.get(name)))}
         event.action = self._declared_action(record.get("action"))
@@ -101,9 +101,23 @@ class PortraitOracle(Oracle):
         for consent, statement in refusals.items():
             self.portraits[name].add_statement(consent, statement)
 
+    def _statements(self, event):
+        """Returns what the event says about each attribute. A grant that is not explicit counts like backfill."""
+        said = {}
+        for name, value in event.attributes.items():
+            said[name] = own = portrait.Statement(value, event.time, event.kind == "profile", event.backfill)
+            if self.kinds[name] != "consent" or value is False:
+                continue
+            own.address = getattr(event, "address", None)
+            if value == portrait.PENDING:
+                own.value, own.opt_in = None, value
+            elif value is IMPLIED or value == portrait.CONFIRMED:
+                own.value, own.is_backfill, own.opt_in = True, True, None if value is IMPLIED else value
+        return said
+
     def _explicit(self, event):
         """Returns the event's explicit statements about consents."""
-        return {name: statement for name, statement in statements_of(event).items()
+        return {name: statement for name, statement in self._statements(event).items()
                 if self.kinds[name] == "consent" and statement.value is not None and portrait.is_explicit(statement)}
 
     def _apply_pending_order(self, event):
@@ -170,11 +184,21 @@ class PortraitOracle(Oracle):
         """Applies the event's attributes. A duplicate that changes the portrait leads to a decision."""
         own = self.portraits[customer.id]
         before = dict(own.attributes)
-        for name, statement in statements_of(event).items():
+        for name, statement in self._statements(event).items():
             own.add_statement(name, statement)
+        self._count_consent_cases(event, own, before)
         if not is_new and (has_new_dimensions or any(before.get(n) != v for n, v in own.attributes.items())):
             self._decide_after_duplicate(customer, event)
         return is_new
+
+    def _count_consent_cases(self, event, own, before):
+        name = portrait.CONSENT_BY_EMAIL
+        was, said = before.get(name), event.attributes.get(name)
+        if (was, own.attributes.get(name)) == (True, None):
+            self.reached["pending opt-in ends a grant" if said == portrait.PENDING else "new address ends a grant"] += 1
+        elif was is None and own.attributes.get(name):
+            self.reached["former address brings its grant back"] += said is None
+            self.reached["confirmed opt-in"] += any(s.opt_in == portrait.PENDING for s in own.statements[name])
 
     def _decide_after_duplicate(self, customer, event):
         self.trigger = "duplicate"

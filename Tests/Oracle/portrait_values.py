@@ -4,6 +4,7 @@ from datetime import date
 from fractions import Fraction
 
 from events import is_nobody
+from portrait import CONFIRMED, PENDING
 
 # A conversion returns this for a value that is dropped. It returns None for `null`.
 UNUSABLE = object()
@@ -33,6 +34,8 @@ def convert(kind, value):
         return None
     if kind == "consent" and text.lower() == "implied":
         return IMPLIED
+    if kind == "consent" and text.lower() in (PENDING, CONFIRMED):
+        return text.lower()
     return {"text": to_text, "contact": to_text, "date": to_date, "number": to_number, "flag": to_flag,
             "consent": to_flag}[kind](text)
 

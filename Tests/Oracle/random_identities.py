@@ -56,7 +56,7 @@ class IdentityWorkload:
     """Each person has an account, an address and a cookie, and people sometimes use each other's weaker ids.
 
     `for_daemon` leaves out what may depend on how long a merge takes: rules with memory, grants that overturn a
-    refusal, and orders under another spelling of an address. Without `merges` there are only plain events, which
+    refusal, and anonymous addresses for an account that has none. Without `merges` there are only plain events, which
     checks the workload against a release without them. `timestamps` has the clock at each line."""
 
     def __init__(self, seed: int, steps: int, for_daemon: bool = False, merges: bool = True) -> None:
@@ -75,6 +75,7 @@ class IdentityWorkload:
             self.given |= {"identity": {"max_ids": 5, "ignore": ["*.invalid"]}, "erasure": {"within": "30d"}}
             scenes += [self._link] * 4 + [self._merge, self._move] * 2 + [self._erase]
             scenes += [self._unsubscribe, self._give_address, self._browse] * 2 + [self._by_address, self._fail]
+            scenes += [self._change_address, self._share_browser]
             self.given["identity"] |= {"staff": [STAFF], "max_addresses": random.choice([1, 2]),
                                        "link_accounts": seed % 3 != 0}
             if seed % 2 and not for_daemon:
@@ -205,13 +206,52 @@ class IdentityWorkload:
         email = self.random.choice([self._address()] * 5 + ["noemail@shop.example"])
         name, send = self._anyone(), self.random.choice([self._purchase, self._profile, self._click])
         self._advance_clock()
-        send(customer_id=name, anonymous=name.startswith("k"), attributes={**self._attributes(True), "email": email})
+        send(customer_id=name, anonymous=name.startswith("k") and not self.for_daemon,
+             attributes={**self._attributes(True), "email": email})
+
+    def _consent(self, addresses: list[str]) -> dict:
+        """Returns attributes with one of these addresses, or a statement, or both."""
+        address = self.random.choice(addresses)
+        values = {"email": self.random.choice([address, address, address.replace("@shop", "@SHOP")]),
+                  "marketing": self.random.choice(["implied", "implied", "pending", "confirmed",
+                                                   "implied" if self.for_daemon else True])}
+        return {name: values[name] for name in self.random.choice([["email"], ["marketing"], *[list(values)] * 4])}
+
+    def _change_address(self) -> None:
+        name = self._ids(self._person())[0]
+        addresses = [f"{CONTACT_MARK}.{name}.{end}@shop.example" for end in "ab"]
+        for _ in range(4):
+            self.clock += HOUR
+            self._advance_clock()
+            send = self.random.choice([self._purchase, self._profile])
+            send(customer_id=name, attributes=self._consent(addresses))
+
+    def _share_browser(self) -> None:
+        """The account's owner or a stranger signs up in a browser, before and after the owner logs in there."""
+        name, cookie = self._ids(self._person())[0], f"b{len(self.lines)}"
+        addresses = [f"{CONTACT_MARK}.{name}.a@shop.example", f"{CONTACT_MARK}.{cookie}@shop.example"]
+        self._advance_clock()
+        if self.for_daemon or self.random.random() < 0.7:
+            self._profile(customer_id=name, attributes={"email": addresses[0]})
+        for step in self.random.sample(["call", "call", "login"], 3):
+            self.clock += HOUR
+            self._advance_clock()
+            if step == "login":
+                self._click(customer_id=name, also=[cookie])
+                continue
+            # Which address a grant without one gets at the link may depend on how long other merges take.
+            attributes = {"email": addresses[1]} if self.for_daemon else {}
+            attributes |= self._consent(addresses)
+            if self.random.random() < 0.15:
+                attributes["marketing"] = False
+            self._click(customer_id=cookie, anonymous=True)
+            send = self.random.choice([self._profile, self._profile, self._purchase])
+            send(customer_id=cookie, anonymous=True, attributes=attributes)
 
     def _by_address(self) -> None:
         self._advance_clock()
         if self.random.random() < 0.3:
-            address = self._ids(self._person())[1] if self.for_daemon else self._address()
-            self._purchase(customer_id=address, attributes={"region": RESPELLED})
+            self._purchase(customer_id=self._address(), attributes={"region": RESPELLED})
         else:
             self._profile(customer_id=self._address(), attributes={"marketing": not self.for_daemon})
 

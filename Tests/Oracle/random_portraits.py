@@ -20,7 +20,7 @@ UNUSABLE = {
     "date": ["2001-02-29", "1899-12-31", "2200-01-01", "1980-13-01", "17/05/1980", "soon", True],
     "number": ["many", "1000000000000", number("-1000000000000"), True, [100]],
     "flag": ["maybe", 2, {}],
-    "consent": ["pending", 2, [True]],
+    "consent": ["perhaps", 2, [True]],
 }
 
 
@@ -166,7 +166,9 @@ class PortraitWorkload:
         if kind == "text":
             return self._spelled(random.choice(REGIONS))
         if kind == "contact":
-            return f"{CONTACT_MARK}.{self.count}@example.com"
+            return f"{CONTACT_MARK}.{random.choice('aaAbc')}@example.com"
+        if kind == "consent" and choice < 0.45:
+            return random.choice(["pending", "Pending", "confirmed"])
         if kind == "date":
             return self._date(name)
         if kind == "number":

@@ -49,6 +49,7 @@ import Testing
         ("portraitTextBytes", Int64(Limits.portraitTextBytes)),
         ("valuesPerOrder", Int64(Limits.valuesPerOrder)),
         ("valuesPerCustomer", Int64(Limits.valuesPerCustomer)),
+        ("formerAddresses", Int64(Limits.formerAddresses)),
         ("actionDays", Limits.actionDays),
         ("inputs", Int64(Limits.inputs)),
         ("idsPerCustomer", Int64(Limits.idsPerCustomer)),

@@ -88,7 +88,7 @@ extension SourceMapping {
 extension SourceMapping.Event {
     fileprivate func applying(_ settings: Settings) -> Self {
         var event = self
-        if settings.visitors == nil { event.anonymous = [] }
+        event.keepsVisitors = settings.visitors != nil
         guard settings.schema.dimensions.contains("also"), kind != .erase else { return event }
         // The configuration declares a dimension named `also`. A record's `also` member therefore holds that dimension,
         // and must not be read as additional customer ids.

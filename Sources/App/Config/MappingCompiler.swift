@@ -367,6 +367,7 @@ final class MappingCompiler {
         options.isInMinorUnits = written.unit == "minor"
         options.currencyExponents = written.digits
         options.deductions = self.paths(written.deductions)
+        options.grantee = self.paths(written.grantee)
         options.isLowercased = written.isLowercased
         options.idSeparator = written.after?.utf8.first
         // A lower-cased customer id is an email address, which identifies the same person in every shop, so it does not

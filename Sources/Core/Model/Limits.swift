@@ -105,6 +105,8 @@ package enum Limits {
     package static let valuesPerOrder = 2_048
     /// The maximum number of dimension values across all of a customer's orders and all dimensions.
     package static let valuesPerCustomer = 32_768
+    /// The number of a customer's other email addresses whose statements about a consent are kept.
+    package static let formerAddresses = 16
     /// How many days of per-action click counts are kept.
     package static let actionDays: Int64 = 90
     package static let inputs = 16

@@ -103,6 +103,9 @@ package final class Ruleset: Sendable {
     package let schema: PortraitSchema
     /// The indexes of the consent attributes in `schema.attributes`.
     package let consentFields: [Int]
+    /// The schema's properties of these names, which are too slow to compute for each event.
+    package let addressField: Int?
+    package let addressedConsents: [Int]
     /// True if the customer's portrait (profile) is read by any ladder, warning, tag or playbook (automated campaign).
     package let readsPortraits: Bool
     package let readsUsualGap: Bool
@@ -196,6 +199,7 @@ package final class Ruleset: Sendable {
         self.ladders = ladders
         self.warnings = warnings
         (self.tags, self.schema, consentFields) = (tags, schema, schema.fields(of: .consent))
+        (addressField, addressedConsents) = (schema.addressField, schema.addressedConsents)
         readsPortraits =
             reads.contains(where: \.portrait) || playbookSources.contains { $0.favourite != nil }
             || !playbookSources.isEmpty && !consentFields.isEmpty

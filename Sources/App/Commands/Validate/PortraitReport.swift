@@ -22,7 +22,7 @@ struct PortraitReport {
                 lines.append(.init(name: attribute.name, value: text, path: paths.attributes[attribute.name] ?? ""))
             case .dimension: dimensions[value.field].append(String(decoding: value.bytes, as: UTF8.self))
             case .action: lines.append(.init(name: "action", value: schema.actions[value.field], path: paths.action))
-            case .campaign, .arm: continue
+            case .campaign, .arm, .anonymousCall: continue
             }
         }
         for (name, values) in zip(schema.dimensions, dimensions) where !values.isEmpty {
@@ -47,7 +47,7 @@ struct PortraitReport {
         case .text: return String(decoding: value.bytes, as: UTF8.self)
         case .date: return PortraitValue.text(ofDate: value.integer)
         case .flag: return value.integer == 0 ? "false" : "true"
-        case .consent: return ["refused", "granted", "implied"][Int(value.integer)]
+        case .consent: return ["refused", "granted", "implied", "pending", "confirmed"][Int(value.integer)]
         case .number:
             let number = Decimal(coefficient: value.integer, scale: 6).withoutTrailingZeros
             let places = max(number.scale, 0)

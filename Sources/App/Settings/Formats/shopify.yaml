@@ -146,7 +146,7 @@ events:
     expected: >-
       an order with its financial_status: subscribe without include_fields, so that Shopify sends the whole order, and
       import the orders that were missed
-  # The topic customers_email_marketing_consent/update. The states not_subscribed, pending and invalid say nothing.
+  # The topic customers_email_marketing_consent/update. The states not_subscribed and invalid say nothing.
   - type: profile
     when:
       - { /customer_id: "*", /email_marketing_consent/state: "*" }
@@ -157,7 +157,7 @@ events:
       occurred_at: [/email_marketing_consent/consent_updated_at, { at: timestamp, unit: ms }]
       attributes:
         email: /email_address
-        marketing: { at: /email_marketing_consent/state, values: { granted: subscribed, denied: [unsubscribed, redacted] } }
+        marketing: { at: /email_marketing_consent/state, values: { granted: subscribed, pending: pending, denied: [unsubscribed, redacted] } }
   - type: profile
     when:
       - header/X-Shopify-Topic: [customers/create, customers/update]
@@ -178,7 +178,7 @@ events:
         # The record repeats an old subscription whenever anything changes. Older API versions have only the flag.
         marketing:
           at: [/default_email_address/marketing_state, /email_marketing_consent/state, /email_marketing_consent/marketing_state, /accepts_marketing]
-          values: { implied: [subscribed, true], denied: [unsubscribed, redacted, false] }
+          values: { confirmed: subscribed, implied: true, pending: pending, denied: [unsubscribed, redacted, false] }
 fields:
   # GraphQL uses ids such as gid://shopify/Order/5830114402561, and the field displayFinancialStatus.
   order_id: { at: /id, after: / }
@@ -249,7 +249,9 @@ fields:
     marketing:
       at: [/customer/default_email_address/marketing_state, /customer/email_marketing_consent/state,
            /customer/email_marketing_consent/marketing_state, /buyer_accepts_marketing, /customer_accepts_marketing]
-      values: { granted: [subscribed, true], denied: [unsubscribed, redacted] }
+      values: { confirmed: subscribed, granted: true, pending: pending, denied: [unsubscribed, redacted] }
+      # The box was ticked for the address of the checkout, and the customer may have another one.
+      for: [/email, /contact_email]
   product: [/line_items/*/name, /line_items/nodes/*/name, /line_items/edges/*/node/name, /line_items/*/sku]
   # Only GraphQL orders can include the product's type.
   category: [/line_items/nodes/*/product/product_type, /line_items/edges/*/node/product/product_type]

@@ -340,6 +340,9 @@ struct MappingReader {
             source.fallsThrough = section.checked("else") { $0 == "next" ? nil : "expected 'next'" } != nil
         case "attribute", "dimension", "action", "feedback", "anonymous":
             if field == "attribute" { source.unit = unit(&section, ["s", "ms", "us", "ns", "d"]) }
+            if field == "attribute", let node = section.node("for") {
+                source.grantee = recordPaths(node, section.fullKey("for"), section)
+            }
             if var words = section.section("values") {
                 for text in words.namesWithValue {
                     guard let node = words.node(text) else { continue }

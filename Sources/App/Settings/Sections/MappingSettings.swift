@@ -34,6 +34,8 @@ package struct MappingSettings: Sendable {
         package var prefix: Located<String>?
         /// The paths of the amounts that are subtracted from a sum (`minus`).
         package var deductions: [Located<String>] = []
+        /// The paths of the email address for which a consent was granted (`for`).
+        package var grantee: [Located<String>] = []
         /// The number of decimal places, by currency code.
         package var digits: [String: Int] = [:]
         /// The record values that map to each order status: `counts`, `gone` (cancelled or fully refunded) and

@@ -1,5 +1,6 @@
 // Normalises customer ids that spreadsheets or people have reformatted. `rfmd import` stores customers under the
 // normalised id. Lookups apply the same rules, so that a customer can be found by the id as it appears in the export.
+import Model
 
 package enum IDSpelling {
     /// Returns the ids that the import may have normalised `text` to, most likely first. The list does not contain
@@ -26,12 +27,7 @@ package enum IDSpelling {
     /// `+491511234567`, and collapses repeated spaces in a name.
     package static func normalised(_ text: String, _ isPhone: Bool) -> String {
         guard text.utf8.contains(where: { [0x20, 0x3A, 0x28, 0x2D, 0x2F, 0x3C].contains($0) }) else { return text }
-        if text.contains("@") {
-            let address =
-                text.hasSuffix(">") ? text.lastIndex(of: "<").map { text[text.index(after: $0)...].dropLast() } : nil
-            let rest = address ?? text[...]
-            return String(rest.lowercased().hasPrefix("mailto:") ? rest.dropFirst(7) : rest)
-        }
+        if text.contains("@") { return text.bareAddress }
         if text.first == "+" || text.hasPrefix("0"), text.allSatisfy({ $0.isWholeNumber || "+ -()/.".contains($0) }) {
             let digits = text.filter { $0.isWholeNumber || $0 == "+" }
             if text.first == "+" || text.contains(" ") || isPhone, (8...16).contains(digits.count) {

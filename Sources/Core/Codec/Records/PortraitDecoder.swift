@@ -23,6 +23,10 @@ final class PortraitDecoder {
 
     private let schema: PortraitSchema
     private let knowsPlaceholders: Bool
+    /// The greatest value of a consent. Earlier editions do not know the words for a double opt-in.
+    private let lastConsent: ConsentStatement.Kind
+    /// The slot of the intake's `AnonymousCall`.
+    private let callSlot: Int?
     private var attributes: [Source] = []
     private var dimensions: [Source] = []
     /// The slots of all attributes, in raw memory. Most records have no attributes, and this list lets the decoder
@@ -41,6 +45,8 @@ final class PortraitDecoder {
         let grantParents = PortraitMapping.grantParents(isCloudEvents: input.readsCloudEventHeaders)
         self.schema = schema
         knowsPlaceholders = edition >= .second
+        lastConsent = edition >= .third ? .confirmed : .implied
+        callSlot = edition >= .third ? PortraitDecoder.lookup("/" + AnonymousCall.key, false, plan).slot : nil
         func source(_ field: Int, _ written: Mapping.Source?, allowsWildcard: Bool = false) -> Source? {
             switch written {
             case nil: return nil
@@ -92,6 +98,13 @@ final class PortraitDecoder {
     func decode(_ kind: Mapping.Kind, _ values: UnsafePointer<csj_value>) -> UnsafeRawBufferPointer {
         update.removeAll()
         if hasConstantAttribute || attributeSlots.contains(where: { values[$0].type != CSJ_ABSENT.rawValue }) {
+            if let callSlot, values[callSlot].type > CSJ_NULL.rawValue, values[callSlot].type != CSJ_CONTAINER.rawValue,
+                let call = AnonymousCall.allCases.first(where: {
+                    RecordDecoder.text(values[callSlot]).elementsEqual($0.name.utf8)
+                })
+            {
+                update.appendPortraitValue(.anonymousCall, field: call.rawValue)
+            }
             for index in attributes.indices { readAttribute(attributes[index], isProfile: kind == .profile, values) }
         }
         if kind == .purchase || kind == .order {
@@ -158,13 +171,15 @@ final class PortraitDecoder {
                 if !isPlaceholder { appendText(.text, source.field, text) }
                 return
             }
-            guard var integer = PortraitValue.integer(text, as: source.type) else {
+            guard var integer = PortraitValue.integer(text, as: source.type),
+                source.type != .consent || integer <= lastConsent.rawValue
+            else {
                 droppedValues += 1
                 return
             }
             isPlaceholder = source.type == .date && knowsPlaceholders && PortraitValue.isPlaceholder(date: integer)
             if isPlaceholder { return }
-            if source.impliesGrants && isProfile && integer != 0 { integer = PortraitItem.impliedConsent }
+            if source.impliesGrants && isProfile && integer == 1 { integer = PortraitItem.impliedConsent }
             withUnsafeBytes(of: integer) { update.appendPortraitValue(.integer, field: source.field, $0) }
         }
         if (isNull || isPlaceholder) && isProfile { update.appendPortraitValue(.cleared, field: source.field) }

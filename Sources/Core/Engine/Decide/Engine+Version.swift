@@ -123,6 +123,8 @@ extension Engine {
         let isUpgrade = rules.isUpgrade(of: sweep.oldRules)
         let recalledFacts = addsConsent || isUpgrade ? recall(ordinal) : 0
         if isUpgrade { remember(ordinal) }
+        // The new rules may declare another attribute for the address, or none.
+        settleGrants(ordinal)
         resolveRemovedWarnings(ordinal, row, sweep, mute)
         for tag in removedTags { emitTag(.tagLeft, name: sweep.oldNames.tags[tag], removal(ordinal, row, sweep, mute)) }
         dropObsoleteDowngrades(row)

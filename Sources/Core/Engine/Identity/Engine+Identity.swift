@@ -112,11 +112,12 @@ extension Engine {
         if suspensions[Array(id)] == nil { suspend(id, at: nil, mute: .none) }
         var ordinal = catchUp(id, to: followsSender || clock == nil ? state?.body?.clock : nil)
         guard var suspension = suspensions[Array(id)] else { preconditionFailure("the customer is not suspended") }
-        if let state, let body = state.body, ordinal != nil || !joinIfUnpaid(state, to: id) {
+        if let state, var body = state.body, ordinal != nil || !joinIfUnpaid(state, to: id) {
             let survivor = ordinal ?? addCustomer(id, hash: table.hash(id), seenAt: body.firstSeen)
             let isNew = ordinal == nil && !adoptVisitor(id, as: survivor)
             // A visitor has triggered nothing yet, so the changes that their clicks cause may trigger playbooks.
             if state.isVisitor { suspension.note(.event) }
+            body.portrait = portrait(body.portrait, joining: address(of: survivor))
             unite(body, with: survivor, isNew: isNew, &suspension)
             // Changes caused by a merge never trigger playbooks, which are automated campaigns. Merging an id without
             // paid orders, such as a cookie, does not change the purchase history. In that case the event that linked

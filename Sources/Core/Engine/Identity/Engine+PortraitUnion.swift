@@ -15,17 +15,29 @@ extension Engine {
         let schema = rules.schema
         let fields: [PortraitItem.Kind: [String]] = [
             .attribute: schema.names(of: .attribute), .clicks: schema.actions, .orderValue: schema.dimensions,
+            .statement: schema.names(of: .statement), .anonymous: schema.names(of: .anonymous),
         ]
+        // The statements come first, while the survivor's consent attributes are still their own.
+        let statements = moved.filter { $0.item.kind == .statement }
+        defer { settleGrants(ordinal) }
         // The values of one order and dimension are consecutive. `group` identifies the current run of values, and
         // `storesValues` says whether they are copied to the surviving customer.
         var (group, storesValues) = (nil as (order: UInt64, dimension: Int)?, false)
-        for named in moved {
+        for named in statements + moved.filter({ $0.item.kind != .statement }) {
             guard let field = fields[named.item.kind]?.firstIndex(of: named.name) else { continue }
             var item = named.item
             item.field = UInt8(field)
             guard Engine.isValid(item, rules), (item.textCode(schema) == nil) == named.text.isEmpty else { continue }
             switch item.kind {
-            case .attribute: uniteAttribute(item, text: named.text, ordinal, mergedAt: mergedAt)
+            case .statement: if let said = ConsentStatement(item) { add(said, field: field, ordinal) }
+            case .anonymous: setMark(.anonymous, to: true, ordinal)
+            case .attribute:
+                if rules.consentFields.contains(field), let said = ConsentStatement(item),
+                    said.kind == .refused || !statements.contains(where: { $0.name == named.name })
+                {
+                    note(said, field: field, ordinal)
+                }
+                uniteAttribute(item, text: named.text, ordinal, mergedAt: mergedAt)
             case .clicks: countClicks(item.value, action: field, at: min(item.time, now), ordinal, now: now)
             case .orderValue:
                 let order = UInt64(bitPattern: item.value)
@@ -35,7 +47,7 @@ extension Engine {
                     (group, storesValues) = ((order, field), isEmpty || orders[order] == .both)
                 }
                 if storesValues { named.text.withUnsafeBytes { addValue($0, dimension: field, to: order, ordinal) } }
-            case .onlyProfiles, .tags: continue
+            case .onlyProfiles, .tags, .withheld: continue
             }
         }
     }

@@ -65,7 +65,7 @@ struct MovedCustomer {
         body.playbookEntries = engine.playbookStates[ordinal].entries
         if engine.rules.edition >= .second { body.waits = engine.playbookStates[ordinal].steps.filter { !$0.isAction } }
         let schema = engine.rules.schema
-        for var item in engine.portraits.items(ordinal) where item.kind != .tags {
+        for var item in engine.portraits.items(ordinal) where item.kind != .tags && item.kind != .withheld {
             let text = item.textCode(schema).map { Array(engine.portraits.texts[$0]) } ?? []
             // A text attribute's `value` is a code in this engine's table of texts, and means nothing to another.
             if item.kind == .attribute && !text.isEmpty { item.value = 0 }
@@ -178,10 +178,10 @@ extension PortraitSchema {
     /// Returns the names used to match moved items of this kind, in field order.
     func names(of kind: PortraitItem.Kind) -> [String] {
         switch kind {
-        case .attribute: attributes.map { "\($0.name) \($0.type.rawValue)" }
+        case .attribute, .statement, .withheld: attributes.map { "\($0.name) \($0.type.rawValue)" }
         case .clicks: actions
         case .orderValue: dimensions
-        case .onlyProfiles, .tags: [""]
+        case .onlyProfiles, .tags, .anonymous: [""]
         }
     }
 }

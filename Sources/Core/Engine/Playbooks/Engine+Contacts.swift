@@ -86,7 +86,9 @@ extension Engine {
                 item.value != PortraitItem.impliedConsent
             else { continue }
             let name = rules.schema.attributes[field].name
-            history.statements.append(.init(name, at: item.time, isRefusal: item.value == 0))
+            let grants = statements(about: field, ordinal).filter { $0.kind == .granted && $0.time == item.time }
+            history.statements.append(
+                .init(name, at: item.time, isRefusal: item.value == 0, address: grants.last?.address ?? .absent))
         }
         return history
     }
@@ -94,8 +96,11 @@ extension Engine {
     private func adopt(_ statements: [ContactHistory.Statement], _ ordinal: Int) {
         for field in rules.consentFields {
             for statement in statements where statement.consent == rules.schema.attributes[field].name {
+                let kind: ConsentStatement.Kind = statement.isRefusal ? .refused : .granted
+                note(ConsentStatement(kind, address: statement.address, time: statement.time), field: field, ordinal)
                 uniteAttribute(statement.item(field: field), text: [], ordinal)
             }
         }
+        settleGrants(ordinal)
     }
 }

@@ -18,7 +18,7 @@ extension Engine {
             buffer.append(item.kind.rawValue)
             buffer.append(item.field)
             buffer.append(item.kind == .attribute && code != nil ? 0 : item.value)
-            if item.kind == .attribute || item.kind == .clicks { buffer.append(item.time) }
+            if item.kind.hasTime { buffer.append(item.time) }
             guard let code else { continue }
             buffer.append(UInt8(portraits.texts[code].count))
             buffer.append(contentsOf: portraits.texts[code])
@@ -35,7 +35,7 @@ extension Engine {
             let corruptData = ByteReader.CorruptDataError(offset: reader.offset)
             guard let kind = PortraitItem.Kind(rawValue: try reader.read()) else { throw corruptData }
             let (field, value) = (Int(try reader.read(UInt8.self)), try reader.read(Int64.self))
-            let time = kind == .attribute || kind == .clicks ? try reader.read(Int64.self) : 0
+            let time = kind.hasTime ? try reader.read(Int64.self) : 0
             var item = PortraitItem(kind, field: field, value: value, time: time)
             let earlier = portraits.items(ordinal)
             if kind == .orderValue { orderValues += 1 }
@@ -58,7 +58,9 @@ extension Engine {
     static func isValid(_ item: PortraitItem, _ rules: Ruleset) -> Bool {
         let (field, value) = (Int(item.field), item.value)
         switch item.kind {
-        case .onlyProfiles: return field == 0 && value == 0
+        case .onlyProfiles, .anonymous: return field == 0 && value == 0
+        case .statement: return rules.consentFields.contains(field) && ConsentStatement(item) != nil
+        case .withheld: return rules.consentFields.contains(field) && value == 0
         case .tags: return field == 0 && value > 0 && value >> rules.tags.count == 0
         case .clicks: return field < rules.schema.actions.count && value > 0 && value < 1 << 40
         case .orderValue: return field < rules.schema.dimensions.count
@@ -74,4 +76,8 @@ extension Engine {
             }
         }
     }
+}
+
+extension PortraitItem.Kind {
+    fileprivate var hasTime: Bool { self == .attribute || self == .clicks || self == .statement }
 }

@@ -13,7 +13,7 @@ extension Engine {
         at now: Int64
     ) -> Bool {
         portraits.prefetchItems(ordinal)
-        var hasChanged = false
+        var hasChanged = input.kind != .pendingOrder && setAttributes(input, ordinal)
         let isOrder = input.kind == .purchase || input.kind == .order
         var order: UInt64?
         // `dimension` is the dimension being read, `storesValues` says whether its values are stored for the order, and
@@ -21,8 +21,6 @@ extension Engine {
         var (dimension, storesValues, count) = (-1, false, 0)
         for value in PortraitUpdate(input.portrait) {
             switch value.kind {
-            case .text, .integer, .cleared:
-                if input.kind != .pendingOrder, setAttribute(value, input, ordinal) { hasChanged = true }
             case .dimension:
                 guard isOrder, value.field < rules.schema.dimensions.count else { continue }
                 if dimension < 0 { order = find(.order, orderKey(input), row)?.pointee.key }
@@ -40,7 +38,7 @@ extension Engine {
                     addValue(value.bytes, dimension: dimension, to: order, ordinal)
                 }
                 hasChanged = true
-            case .campaign, .arm: continue
+            case .text, .integer, .cleared, .campaign, .arm, .anonymousCall: continue
             case .action:
                 guard input.kind == .click, outcome != .duplicate, value.field < rules.schema.actions.count else {
                     continue
@@ -65,10 +63,48 @@ extension Engine {
 
     // MARK: Attributes
 
-    private func setAttribute(_ update: PortraitUpdate.Value, _ input: EngineInput, _ ordinal: Int) -> Bool {
-        guard update.field < rules.schema.attributes.count else { return false }
-        let type = rules.schema.attributes[update.field].type
-        guard update.kind == .cleared || type.isText == (update.kind == .text) else { return false }
+    /// Returns true if an attribute has changed.
+    private func setAttributes(_ input: EngineInput, _ ordinal: Int) -> Bool {
+        let update = PortraitUpdate(input.portrait)
+        let call = update.anonymousCall
+        var (hasChanged, givesContact) = (false, false)
+        // The consents before the event. They are read only if it can change them.
+        var before: EffectConsents?
+        for value in update where value.kind == .text || value.kind == .integer || value.kind == .cleared {
+            guard value.field < rules.schema.attributes.count else { continue }
+            let type = rules.schema.attributes[value.field].type
+            guard value.kind == .cleared || type.isText == (value.kind == .text) else { continue }
+            if let call, !accepts(value, from: call, address: update.address(in: rules.addressField), ordinal) {
+                continue
+            }
+            if before == nil && (type == .consent || value.field == rules.addressField) {
+                before = consents(of: ordinal)
+            }
+            if type != .consent {
+                if type == .contact && value.kind == .text { givesContact = true }
+                if setAttribute(value, type, input, ordinal) { hasChanged = true }
+                continue
+            }
+            // Many systems send null for unknown values, and that must not erase a refusal.
+            guard value.kind == .integer, let kind = ConsentStatement.Kind(rawValue: value.integer) else { continue }
+            var said = ConsentStatement(kind, address: update.address(in: rules.addressField), time: input.occurredAt)
+            if kind == .granted && !input.isLiveProfile { said.kind = .implied }
+            // An order or a backfill may repeat a state that is out of date, so it cannot undo a confirmation.
+            if kind == .pending && !input.isLiveProfile { said.time = Limits.earliestTime }
+            if call != nil && call != .own { said = said.weakened }
+            if setConsent(said, field: value.field, ordinal) { hasChanged = true }
+        }
+        if call == .own || call == nil && givesContact { setMark(.anonymous, to: call == .own, ordinal) }
+        guard let before else { return hasChanged }
+        settleGrants(ordinal)
+        if consents(of: ordinal) == before { return hasChanged }
+        profileMarks?.insert(ordinal)
+        return true
+    }
+
+    private func setAttribute(
+        _ update: PortraitUpdate.Value, _ type: PortraitSchema.AttributeType, _ input: EngineInput, _ ordinal: Int
+    ) -> Bool {
         // The intake does not record the addresses in anonymous clicks, so a refusal could not find their user.
         if type == .contact && input.isAnonymous && input.kind == .click { return false }
         var new = PortraitItem(.attribute, field: update.field, time: input.occurredAt)
@@ -76,17 +112,7 @@ extension Engine {
         let items = portraits.items(ordinal)
         let index = items.lowerBound(new)
         let old = index < items.count && !new.precedes(items[index]) ? items[index] : nil
-        if type == .consent {
-            // Many systems send null for unknown values, and that must not erase a refusal.
-            if update.kind == .cleared { return false }
-            if new.value != 0 && !input.isLiveProfile { new.value = PortraitItem.impliedConsent }
-            if let old, !new.replacesConsent(old) {
-                if new.value == 0 && old.value != 0 { remember(ordinal, after: new) }
-                return false
-            }
-        } else if let old, new.time < old.time {
-            return false
-        }
+        if let old, new.time < old.time { return false }
         var oldCode = type.isText && old?.value != PortraitItem.cleared ? old.map { UInt32($0.value) } : nil
         if update.kind == .text, let code = oldCode, portraits.texts[code].hasSameBytes(as: update.bytes) {
             (new.value, oldCode) = (Int64(code), nil)
@@ -99,7 +125,7 @@ extension Engine {
             }
             // If there was no room for the new string, `new` is still marked as cleared, so the outdated value is
             // removed.
-        } else if old == nil && type != .consent && !hasRoomForItem() {
+        } else if old == nil && !hasRoomForItem() {
             return false
         }
         if let oldCode { portraits.texts.release(oldCode) }
@@ -108,8 +134,6 @@ extension Engine {
         } else {
             portraits.replace(at: index, with: new, of: ordinal)
         }
-        if type == .consent && new.value != PortraitItem.impliedConsent { remember(ordinal) }
-        if type == .consent && old?.value != new.value { profileMarks?.insert(ordinal) }
         return old?.value != new.value
     }
 
@@ -246,9 +270,7 @@ extension Engine {
     func consents(of ordinal: Int) -> EffectConsents {
         var consents = EffectConsents()
         let items = portraits.items(ordinal)
-        for field in rules.consentFields {
-            consents[field] = items.index(of: .attribute, field: field).map { items[$0].value != 0 }
-        }
+        for field in rules.consentFields { consents[field] = items.value(ofAttribute: field).map { $0 != 0 } }
         return consents
     }
 }

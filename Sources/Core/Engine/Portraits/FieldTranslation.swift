@@ -27,8 +27,8 @@ struct FieldTranslation {
         var item = item
         let field: Int?
         switch item.kind {
-        case .onlyProfiles: field = 0
-        case .attribute: field = attributes[Int(item.field)]
+        case .onlyProfiles, .anonymous: field = 0
+        case .attribute, .statement, .withheld: field = attributes[Int(item.field)]
         case .clicks: field = actions[Int(item.field)]
         case .orderValue: field = dimensions[Int(item.field)]
         case .tags:

@@ -28,9 +28,10 @@ extension Engine {
     /// Passes a merged visitor's unpaid orders to `id`, which is no customer. Returns false if `id` must become one,
     /// because the state has more than that or the visitors have no room.
     func joinIfUnpaid(_ state: MovedCustomer, to id: UnsafeRawBufferPointer) -> Bool {
-        guard state.isVisitor, let body = state.body, let clock, body.activity == nil,
+        guard state.isVisitor, var body = state.body, let clock, body.activity == nil,
             body.hasOrders || body.entries.contains(where: \.isPendingOrder)
         else { return false }
+        body.portrait = portrait(body.portrait, joining: .absent)
         return openVisitors(rules).addVisitor(id, body, until: clock + Engine.unpaidVisitorLifetime)
     }
 

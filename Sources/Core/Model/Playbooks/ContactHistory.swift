@@ -7,9 +7,18 @@ package struct ContactHistory: Equatable, Sendable {
         package var consent: String
         package var time: Int64
         package var isRefusal: Bool
+        /// The address that a grant belongs to. A refusal has none.
+        package var address: AddressDigest
 
-        package init(_ consent: String, at time: Int64, isRefusal: Bool) {
+        package init(_ consent: String, at time: Int64, isRefusal: Bool, address: AddressDigest = .absent) {
             (self.consent, self.time, self.isRefusal) = (consent, time, isRefusal)
+            self.address = isRefusal ? .absent : address
+        }
+
+        /// Of two grants at the same time, one with an address wins, so that no copy can widen a grant.
+        fileprivate func replaces(_ old: Statement) -> Bool {
+            item(field: 0).replacesConsent(old.item(field: 0))
+                && (time != old.time || isRefusal || address >= old.address)
         }
 
         /// The statement as a customer's attribute.
@@ -56,12 +65,13 @@ package struct ContactHistory: Equatable, Sendable {
     package mutating func add(_ other: ContactHistory) {
         for new in other.statements {
             if let index = statements.firstIndex(where: { $0.consent == new.consent }) {
-                if new.item(field: 0).replacesConsent(statements[index].item(field: 0)) { statements[index] = new }
+                if new.replaces(statements[index]) { statements[index] = new }
             } else {
                 statements.append(new)
             }
         }
         erasedAt = max(erasedAt, other.erasedAt)
+        for index in statements.indices where statements[index].time <= erasedAt { statements[index].address = .absent }
         entries = entries(after: erasedAt)
         for entry in other.entries(after: erasedAt) { entries.addUnlessKnown(entry) }
         mergedAt = max(mergedAt, other.mergedAt)
@@ -83,18 +93,22 @@ package struct ContactHistory: Equatable, Sendable {
         buffer.append(UInt8(mergedAt == .min ? 1 : 2))
         buffer.append(erasedAt)
         if mergedAt != .min { buffer.append(mergedAt) }
-        let facts =
-            statements.map { ($0.isRefusal ? Fact.refusal : .grant, $0.consent, $0.time) }
-            + entries.map { (Fact.entry, $0.playbook, $0.time) }
-        for (fact, name, time) in facts {
+        func append(_ fact: Fact, _ name: String, _ time: Int64) {
             buffer.append(fact.rawValue)
             buffer.appendLengthPrefixed(name)
             buffer.append(time)
         }
+        for statement in statements {
+            let hasAddress = statement.address != .absent
+            let fact: Fact = statement.isRefusal ? .refusal : hasAddress ? .grantWithAddress : .grant
+            append(fact, statement.consent, statement.time)
+            if fact == .grantWithAddress { buffer.append(statement.address.rawValue) }
+        }
+        for entry in entries { append(.entry, entry.playbook, entry.time) }
         return buffer.array
     }
 
-    private enum Fact: UInt8 { case refusal, grant, entry }
+    private enum Fact: UInt8 { case refusal, grant, entry, grantWithAddress }
 
     /// Returns nil unless the bytes are exactly what `encoded` returns.
     package init?(encoded bytes: UnsafeRawBufferPointer) {
@@ -114,7 +128,12 @@ package struct ContactHistory: Equatable, Sendable {
                 entries.append(Entry(playbook: name, time: time))
             } else {
                 guard entries.isEmpty else { return nil }
-                statements.append(Statement(name, at: time, isRefusal: fact == .refusal))
+                var address = AddressDigest.absent
+                if fact == .grantWithAddress {
+                    guard let digest = try? reader.read(UInt32.self), digest != 0 else { return nil }
+                    address = AddressDigest(rawValue: digest)
+                }
+                statements.append(Statement(name, at: time, isRefusal: fact == .refusal, address: address))
             }
         }
     }
@@ -156,9 +175,12 @@ extension PortraitUpdate {
         compactMap { value in
             guard value.kind == .integer, value.field < schema.attributes.count,
                 schema.attributes[value.field].type == .consent,
-                value.integer == 0 || isLiveProfile && value.integer != PortraitItem.impliedConsent
+                value.integer == 0 || isLiveProfile && value.integer == 1
             else { return nil }
-            return .init(schema.attributes[value.field].name, at: time, isRefusal: value.integer == 0)
+            let isAddressed = value.integer == 1 && schema.addressedConsents.contains(value.field)
+            return .init(
+                schema.attributes[value.field].name, at: time, isRefusal: value.integer == 0,
+                address: isAddressed ? address(in: schema.addressField) : .absent)
         }
     }
 }

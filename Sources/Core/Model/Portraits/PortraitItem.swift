@@ -5,7 +5,7 @@
 // refers to a string by a numeric code, which is an index into a table that all customers of a partition share.
 
 package struct PortraitItem: BitwiseCopyable, Sendable {
-    /// Items are sorted by kind first.
+    /// Items are sorted by kind first, with the order values last.
     package enum Kind: UInt8, BitwiseCopyable, Sendable {
         /// Marks a customer who has appeared only in `profile` events.
         case onlyProfiles
@@ -19,6 +19,14 @@ package struct PortraitItem: BitwiseCopyable, Sendable {
         /// Holds one value of an order's dimension, such as a category. `value` is the order's key, `field` is the
         /// dimension, and `code` identifies the string. These items are sorted by key, and then by field.
         case orderValue
+        /// Holds a `ConsentStatement` about the consent `field`. These items are sorted by field, and then by value.
+        case statement
+        /// Marks the consent `field` as unknown, because its grant does not count for the customer's address.
+        case withheld
+        /// Marks a customer whose contacts and consents come from anonymous calls.
+        case anonymous
+
+        @inline(__always) fileprivate var rank: UInt8 { self == .orderValue ? .max : rawValue }
     }
 
     /// The `value` of an attribute that a `profile` event has cleared. The item is kept, so that an older event that
@@ -48,9 +56,10 @@ package struct PortraitItem: BitwiseCopyable, Sendable {
     /// Returns true if this item must come before `other`.
     @inline(__always)
     package func precedes(_ other: PortraitItem) -> Bool {
-        if kind != other.kind { return kind.rawValue < other.kind.rawValue }
+        if kind != other.kind { return kind.rank < other.kind.rank }
         if kind == .orderValue && value != other.value { return value < other.value }
-        return field != other.field ? field < other.field : kind == .clicks && time < other.time
+        if field != other.field { return field < other.field }
+        return kind == .clicks && time < other.time || kind == .statement && value < other.value
     }
 }
 
@@ -71,6 +80,20 @@ extension UnsafeBufferPointer<PortraitItem> {
     package func index(of kind: PortraitItem.Kind, field: Int = 0) -> Int? {
         let index = lowerBound(PortraitItem(kind, field: field))
         return index < count && self[index].kind == kind && self[index].field == field ? index : nil
+    }
+
+    /// Returns an attribute's value, or nil if it is unknown.
+    @inline(__always)
+    package func value(ofAttribute field: Int) -> Int64? {
+        guard let value = index(of: .attribute, field: field).map({ self[$0].value }), value != PortraitItem.cleared
+        else { return nil }
+        let mayBeGrant = value == 1 || value == PortraitItem.impliedConsent
+        return mayBeGrant && index(of: .withheld, field: field) != nil ? nil : value
+    }
+
+    /// Returns the indexes of the statements about one consent.
+    package func statements(about field: Int) -> Range<Int> {
+        lowerBound(PortraitItem(.statement, field: field))..<lowerBound(PortraitItem(.statement, field: field + 1))
     }
 
     /// Returns the indexes of the daily click counts of one action, oldest first.

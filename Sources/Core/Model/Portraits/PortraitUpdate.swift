@@ -14,6 +14,8 @@ package struct PortraitUpdate: Sequence, IteratorProtocol {
         /// `campaign` holds the campaign name of a feedback event, and its field is the index of the `FeedbackKind`.
         /// `arm` holds the campaign's variant, if the event names one.
         case campaign, arm
+        /// It has no bytes, and its field is the raw value of an `AnonymousCall`.
+        case anonymousCall
     }
 
     package struct Value {

@@ -22,8 +22,9 @@ package enum PortraitValue {
         switch type {
         case .date: date(text)
         case .number: number(text)
-        case .consent where matches(text, lowercase: impliedWord): PortraitItem.impliedConsent
-        case .flag, .consent: flag(text).map { $0 ? 1 : 0 }
+        case .consent:
+            consentWords.first { matches(text, lowercase: $0.word) }?.kind.rawValue ?? integer(text, as: .flag)
+        case .flag: flag(text).map { $0 ? 1 : 0 }
         case .text, .contact: nil
         }
     }
@@ -66,7 +67,9 @@ package enum PortraitValue {
         return "\(String(digits[..<4]))-\(String(digits[4..<6]))-\(String(digits[6...]))"
     }
 
-    private static let impliedWord = Array("implied".utf8)
+    private static let consentWords: [(word: [UInt8], kind: ConsentStatement.Kind)] = [
+        (Array("implied".utf8), .implied), (Array("pending".utf8), .pending), (Array("confirmed".utf8), .confirmed),
+    ]
     private static let wordPairs: [(yes: String, no: String)] = [
         ("true", "false"), ("yes", "no"), ("y", "n"), ("1", "0"), ("on", "off"), ("subscribed", "unsubscribed"),
         ("granted", "denied"), ("是", "否"), ("同意", "拒绝"),

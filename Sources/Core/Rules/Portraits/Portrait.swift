@@ -50,10 +50,7 @@ package final class Portrait {
     // MARK: Attributes and tags
 
     /// Returns the stored form of an attribute (see `PortraitValue.integer`), or the code of its text.
-    package func attribute(_ field: Int) -> Int64? {
-        guard let index = items.index(of: .attribute, field: field) else { return nil }
-        return items[index].value == PortraitItem.cleared ? nil : items[index].value
-    }
+    package func attribute(_ field: Int) -> Int64? { items.value(ofAttribute: field) }
 
     /// Returns a flag or a consent.
     package func flag(_ field: Int) -> Bool? { attribute(field).map { $0 != 0 } }

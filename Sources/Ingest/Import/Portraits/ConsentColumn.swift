@@ -59,6 +59,16 @@ final class ConsentColumn {
         return (entry.meaning, time)
     }
 
+    /// Returns true if the row's value is a double opt-in that has not been confirmed.
+    func isUnconfirmed(_ row: Row) -> Bool { hasUnconfirmed && isUnconfirmed(row.text(index)) }
+
+    private func isUnconfirmed(_ value: String) -> Bool {
+        ["pending", "unconfirmed"].contains(ConsentHeader.compact(value)) && meaning(of: value) == .nothing
+    }
+
+    /// True if the column tells unconfirmed opt-ins apart, so that its grants are confirmed ones.
+    private(set) lazy var hasUnconfirmed = table.profiles[index].valueCounts.keys.contains { isUnconfirmed($0) }
+
     // MARK: Meanings
 
     private func meaning(of value: String) -> ConsentMeaning? {
@@ -137,7 +147,8 @@ final class ConsentColumn {
         var text = "    '\(header)' in \(table.name)\(isOptOut ? ", an opt-out column" : "")\n"
         for (value, entry) in counted.prefix(ColumnProfile.maxDistinctValues) {
             let name = value.isEmpty ? "empty" : value == ConsentColumn.anyDate ? value : "'\(value.prefix(64))'"
-            text += "      \(name) in \(entry.rows.counted("row")): \(entry.meaning?.text ?? "not understood")\n"
+            let meaning = isUnconfirmed(value) ? "not confirmed" : entry.meaning?.text ?? "not understood"
+            text += "      \(name) in \(entry.rows.counted("row")): \(meaning)\n"
         }
         let more = counted.count - ColumnProfile.maxDistinctValues
         return text + (more > 0 ? "      and \(more.counted("other value"))\n" : "")

@@ -214,6 +214,7 @@ final class ImportedPortraits {
             // A granted consent is written as `implied`, so that it cannot override an opt-out. The export may be older
             // than the opt-out, and a file of events has no Kafka header that could mark it as backfill.
             case .consent where text == "true": buffer.appendJSON("implied")
+            case .consent where text != "false": buffer.appendJSON(text)
             case .flag, .consent: buffer.append(text: text)
             default: buffer.appendJSON(attribute.type == .contact && hidesContacts ? "…" : text)
             }

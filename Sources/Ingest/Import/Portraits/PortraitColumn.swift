@@ -103,8 +103,10 @@ struct PortraitColumn {
     private func consent(_ row: Row) -> [String] {
         let statements = consents.map { $0.statement(row) }
         let refusals = statements.filter { $0.meaning == .refusal }
-        if refusals.isEmpty { return statements.contains { $0.meaning == .grant } ? ["true"] : [] }
-        return refusals.contains { $0.time == nil } ? ["false"] : []
+        if !refusals.isEmpty { return refusals.contains { $0.time == nil } ? ["false"] : [] }
+        if consents.contains(where: { $0.isUnconfirmed(row) }) { return ["pending"] }
+        let granting = zip(consents, statements).filter { $0.1.meaning == .grant }
+        return granting.isEmpty ? [] : granting.contains { $0.0.hasUnconfirmed } ? ["confirmed"] : ["true"]
     }
 
     struct RefusedConsent {

@@ -16,6 +16,9 @@ package final class ConsentReader {
         decoder = RecordDecoder(mapping, money: version.money, schema: schema, contact: version.contact)
     }
 
+    /// True if customers have an email address that a grant can belong to.
+    var readsAddresses: Bool { schema.addressField != nil }
+
     /// An unsubscribe without a usable time is dated `receivedAt`.
     func read(_ event: RecordMapper.Event, receivedAt: Int64, now: Int64) -> (
         said: ContactHistory, contacts: [[UInt8]]

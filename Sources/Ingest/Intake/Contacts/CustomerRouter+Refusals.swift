@@ -1,35 +1,53 @@
 // Carries a refusal from the person to their email addresses, and from an address to everyone who uses it
-// (docs/consent.md). It goes no further, so one shared address cannot silence a chain of strangers.
+// (docs/consent.md). It does not go on to their other addresses, except for one that is their id, so one shared address
+// cannot silence a chain of strangers.
 import Codec
 import Model
 
 extension CustomerRouter {
     /// Shares what an event says about consents, and gives its customer the refusals of its addresses. Call it after
-    /// the event's links, and before the event is passed on.
-    func shareConsents(of event: RecordMapper.Event, receivedAt: Int64, now: Int64, _ emit: (Output) -> Void) {
-        guard identity != nil, let (said, contacts) = consents?.read(event, receivedAt: receivedAt, now: now) else {
-            return
+    /// the event's links, and before the event is passed on. Returns true for a stranger's call, which is an anonymous
+    /// one that gives only addresses which the account does not use.
+    func shareConsents(of event: RecordMapper.Event, receivedAt: Int64, now: Int64, _ emit: (Output) -> Void) -> Bool {
+        guard identity != nil, case (var said, let contacts)? = consents?.read(event, receivedAt: receivedAt, now: now)
+        else {
+            return false
         }
         let namedID = Array(event.customer)
         let person = aliases.survivor(of: namedID)
-        var addresses = addresses(in: event, contacts)
+        let given = addresses(in: event, contacts)
+        let isFromAlias = event.call != nil && person != namedID
+        if isFromAlias {
+            said = said.refusals
+            let used = addingAddresses(of: person, to: [])
+            if !given.isEmpty && !used.isEmpty && !given.contains(where: used.contains) {
+                for address in given { share(said, with: address, from: person, event, emit) }
+                return true
+            }
+        }
+        var addresses = given
         // An anonymous click makes no entry in the book, because nothing would ever remove it. A visitor who signs up
         // with an address needs one, or a later refusal by that address would miss the customer they become.
         let isAnonymousClick = event.kind == .click && (event.isAnonymous || event.also.contains(namedID))
-        let isOwner = !isStaff(namedID) && !isAnonymousClick
+        let isOwner = !isStaff(namedID) && !isAnonymousClick && !isFromAlias
         if isOwner {
             for address in addresses where aliases.survivor(of: address) != person { noteUse(of: address, by: person) }
         }
         if !said.isEmpty {
             addresses = addingAddresses(of: namedID, to: addresses)
-            for address in addresses { share(said, with: address, from: person, event, emit) }
-            note(said, for: person)
+            // A grant that names its address lifts no refusal of the person's other addresses.
+            let general = ContactHistory(statements: said.statements.filter { $0.address == .absent })
+            for address in addresses {
+                share(given.contains(address) ? said : general, with: address, from: person, event, emit)
+            }
+            spread(said, from: person, except: person, event, emit)
         }
-        guard isOwner else { return }
+        guard isOwner else { return false }
         var history = said
         history.add(refusals(of: addresses))
         history.statements.removeAll(where: said.statements.contains)
         send(history, to: person, event, emit)
+        return false
     }
 
     /// Gives the survivor the refusals of a merged id and its addresses. Its shard has them only if it was a customer.
@@ -47,8 +65,8 @@ extension CustomerRouter {
         for address in addingAddresses(of: namedID, to: addresses(in: event, contacts)) where identity != nil {
             share(said.refusals, with: address, from: person, event, emit)
         }
-        note(said.refusals, for: person)
-        send(said.refusals, to: person, event, emit)
+        spread(said.refusals, from: person, except: person, event, emit)
+        deliver(said.refusals, to: person, event, emit)
     }
 
     /// Returns the plain spelling if the event is an unsubscribe that spells an address in a new way. Under its own
@@ -122,18 +140,62 @@ extension CustomerRouter {
             news.statements.removeAll { !$0.isRefusal || refused.contains($0.consent) }
         }
         if news.isEmpty { return }
-        var reached: Set<[UInt8]> = [person]
-        for user in ([address] + book.users(of: address)).map(aliases.survivor) where reached.insert(user).inserted {
-            send(news, to: user, event, emit)
+        for (index, statement) in news.statements.enumerated()
+        where !statement.isRefusal && consents?.readsAddresses == true {
+            news.statements[index].address = address.withUnsafeBytes(AddressDigest.init(of:))
+        }
+        for user in users(of: address) where user != person { send(news, to: user, except: person, event, emit) }
+    }
+
+    private func users(of address: [UInt8]) -> [[UInt8]] {
+        var seen: Set<[UInt8]> = []
+        return ([address] + book.users(of: address)).map(aliases.survivor).filter { seen.insert($0).inserted }
+    }
+
+    /// Gives statements to a customer. `author` is the customer whose own event carries them.
+    private func send(
+        _ history: ContactHistory, to id: [UInt8], except author: [UInt8]? = nil, _ event: RecordMapper.Event,
+        _ emit: (Output) -> Void
+    ) {
+        if history.isEmpty || isGone(id) { return }
+        spread(history, from: id, except: author ?? id, event, emit)
+        deliver(history, to: id, event, emit)
+    }
+
+    /// Records statements for an id. If the id is an address, that address now refuses too, so a refusal that is new to
+    /// it goes on to its users. A new customer under another spelling would get it from the ledger in any case.
+    private func spread(
+        _ history: ContactHistory, from id: [UInt8], except author: [UInt8], _ event: RecordMapper.Event,
+        _ emit: (Output) -> Void
+    ) {
+        var waiting = [(history, id)]
+        while let (history, id) = waiting.popLast() {
+            let before = refusals(of: [id]).statements
+            note(history, for: id)
+            guard identity != nil, let address = usableAddresses([id]).first else { continue }
+            var news = refusals(of: [id])
+            news.statements.removeAll { new in
+                before.contains { $0 == new || $0.consent == new.consent && book.isCrowded(address) }
+            }
+            if news.isEmpty { continue }
+            for user in users(of: address) where user != id && user != author && !isGone(user) {
+                waiting.append((news, user))
+                emit(control(news, for: user, event))
+            }
         }
     }
 
-    func send(_ history: ContactHistory, to id: [UInt8], _ event: RecordMapper.Event, _ emit: (Output) -> Void) {
+    /// Gives statements to one customer, and to nobody else.
+    func deliver(_ history: ContactHistory, to id: [UInt8], _ event: RecordMapper.Event, _ emit: (Output) -> Void) {
         if history.isEmpty || isGone(id) { return }
         // The shard notes this too, but the router would see that only after a restart.
         note(history, for: id)
+        emit(control(history, for: id, event))
+    }
+
+    private func control(_ history: ContactHistory, for id: [UInt8], _ event: RecordMapper.Event) -> Output {
         var record = ControlRecord(.consent, time: event.time ?? history.statements.map(\.time).max())
         record.state = history.encoded
-        emit(.control(record, customer: id, isBackfill: event.isBackfill))
+        return .control(record, customer: id, isBackfill: event.isBackfill)
     }
 }

@@ -16,9 +16,9 @@ struct AnonymousRule: Sendable {
         return paths.map(\.text) == ["/anonymous"] && options.words.isEmpty
     }
 
-    /// Returns nil if the rule marks nothing. An order makes a customer of any id, so it needs no mark.
+    /// Returns nil if the rule marks nothing.
     init?(_ event: SourceMapping.Event) {
-        guard !event.anonymous.isEmpty, [.click, .profile, .feedback].contains(event.kind) else { return nil }
+        if event.anonymous.isEmpty { return nil }
         let sources = event.fields[.customerID] ?? []
         let own = Set(sources.flatMap(\.paths).map(\.text))
         func namesID(_ mark: SourceMapping.Source) -> Bool {
@@ -39,12 +39,16 @@ extension RecordMapper {
     func writeCustomer(_ customer: Range<Int>, _ rule: MappingRule) -> Bool {
         json.append(contentsOf: ",\"customer_id\":")
         json.appendJSON(fields.bytes(customer))
-        guard let marks = rule.anonymous else { return false }
+        guard isAnonymous(customer, by: rule.anonymous, rule) else { return false }
+        json.append(text: AnonymousRule.member)
+        return true
+    }
+
+    func isAnonymous(_ customer: Range<Int>, by marks: AnonymousRule?, _ rule: MappingRule) -> Bool {
+        guard let marks else { return false }
         let origin = marks.ids.first {
             fields.customerIDs([$0.source], rule).contains { $0.elementsEqual(fields.bytes(customer)) }
         }
-        guard origin?.isAnonymous == true || fields.text(of: marks.flags)?.text.isTrueFlag == true else { return false }
-        json.append(text: AnonymousRule.member)
-        return true
+        return origin?.isAnonymous == true || fields.text(of: marks.flags)?.text.isTrueFlag == true
     }
 }

@@ -1,6 +1,6 @@
 // Joins a payer to the shop's customer who has the same address. A payer is a customer id that a payment provider has
 // made up, such as Stripe's `cus_…`. Unlike one of the shop's accounts, it does not keep an address to itself.
-import Codec
+import Model
 
 extension CustomerRouter {
     /// Returns the id and the survivor of the link that an event's additional id leads to. If that id is an address

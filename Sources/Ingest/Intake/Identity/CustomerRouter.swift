@@ -131,11 +131,11 @@ package final class CustomerRouter {
         }
         if let address = plainAddress(ofUnsubscribe: event) {
             // A shard may know this spelling from before the router first ran.
-            send(refusals(in: event, receivedAt: receivedAt, now: now), to: Array(event.customer), event, emit)
+            deliver(refusals(in: event, receivedAt: receivedAt, now: now), to: Array(event.customer), event, emit)
             address.withUnsafeBytes {
                 var respelled = event
                 respelled.customer = $0
-                shareConsents(of: respelled, receivedAt: receivedAt, now: now, emit)
+                _ = shareConsents(of: respelled, receivedAt: receivedAt, now: now, emit)
             }
             return emit(.event(event, survivor: aliases.survivor(of: address)))
         }
@@ -155,7 +155,8 @@ package final class CustomerRouter {
         }
         let namedID = Array(event.customer)
         for id in event.weakerIDs { link(id, to: namedID, event, at: time, now: now, emit) }
-        shareConsents(of: event, receivedAt: receivedAt, now: now, emit)
+        var event = event
+        if shareConsents(of: event, receivedAt: receivedAt, now: now, emit) { event.call = .stranger }
         let survivor = aliases.survivor(of: namedID)
         removeFromFormerOwner(event, at: time, newOwner: survivor, emit)
         // If no attribute is declared, a profile update is read only to link its ids, and is not passed on.

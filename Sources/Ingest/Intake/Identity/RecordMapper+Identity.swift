@@ -156,7 +156,7 @@ extension RecordMapper.Event {
 
     func replacingJSON(_ json: UnsafeRawBufferPointer) -> Self {
         var event = self
-        event.json = json
+        (event.json, event.call) = (json, nil)
         return event
     }
 
@@ -172,6 +172,8 @@ extension RecordMapper.Event {
         if json[(end + 1)...].starts(with: AnonymousRule.member.utf8) { end += AnonymousRule.member.utf8.count }
         buffer.append(contentsOf: UnsafeRawBufferPointer(rebasing: json[..<start]))
         customer.withUnsafeBytes(buffer.appendJSON)
-        buffer.append(contentsOf: UnsafeRawBufferPointer(rebasing: json[(end + 1)...]))
+        let ending = call == nil ? 0 : AnonymousCall.own.ending.utf8.count
+        buffer.append(contentsOf: UnsafeRawBufferPointer(rebasing: json[(end + 1)...].dropLast(ending)))
+        if let call { buffer.append(text: (call == .own ? .alias : call).ending) }
     }
 }

@@ -23,7 +23,8 @@ final class DirectReader {
         guard let direct = mapping.direct else { return nil }
         decoder = RecordDecoder(direct, money: mapping.money)
         rules = Mapping.Kind.allCases.map { kind in
-            mapping.directEvents.first { $0.kind.rawValue == kind.name }.map { MappingRule($0, schema: mapping.schema) }
+            mapping.directEvents.first { $0.kind.rawValue == kind.name }
+                .map { MappingRule($0, schema: mapping.schema, links: mapping.identity != nil) }
         }
         members = NativeMembers(mapping, rules.compactMap { $0 })
     }

@@ -15,7 +15,10 @@ final class MappingRule: Sendable {
     let references: [SourceMapping.Source]
     let into: [SourceMapping.Source]
     let person: [SourceMapping.Source]
+    /// Marks a visit. An order makes a customer of any id, so it needs no such mark.
     let anonymous: AnonymousRule?
+    /// Marks an event whose contacts and consents could reach an account through a link.
+    let anonymousCall: AnonymousRule?
     let isOptional: Bool
     let rejection: Rejection?
     private let sources: [[SourceMapping.Source]]
@@ -29,7 +32,9 @@ final class MappingRule: Sendable {
         (addsToOrder, when, excluded) = (event.addsToOrder, event.when, event.excluded)
         (portrait, feedback, isOptional) = (PortraitRule(event, schema), event.feedback, event.isOptional)
         (orderNumbers, references) = (event.orderNumbers, event.references)
-        anonymous = AnonymousRule(event)
+        let isVisit = event.keepsVisitors && [.click, .profile, .feedback].contains(event.kind)
+        let isPersonal = links && schema.attributes.contains { $0.type == .contact || $0.type == .consent }
+        (anonymous, anonymousCall) = (isVisit ? AnonymousRule(event) : nil, isPersonal ? AnonymousRule(event) : nil)
         rejection = event.rejection
         sources = Field.allCases.map { event.fields[$0] ?? [] }
     }

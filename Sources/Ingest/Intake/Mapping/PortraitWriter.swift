@@ -42,9 +42,11 @@ final class PortraitWriter {
     }
 
     /// Appends the portrait data of the event that `fields` is reading. Each JSON member is preceded by a comma.
-    func write(_ rule: MappingRule, to json: ByteBuffer) {
-        var isFirst = true
+    /// Returns true if the data includes a contact or a consent.
+    func write(_ rule: MappingRule, to json: ByteBuffer) -> Bool {
+        var (isFirst, isPersonal) = (true, false)
         for attribute in rule.portrait.attributes where !fields.view.record.isLimitedToClicks {
+            if isGrantForAnotherAddress(attribute, rule) { continue }
             let start = json.count
             json.append(text: isFirst ? ",\"attributes\":{" : ",")
             appendKey(attribute.name, to: json)
@@ -53,6 +55,7 @@ final class PortraitWriter {
             let clears = rule.kind == .profile && !(rule.isOptional && attribute.type == .consent)
             if appendAttribute(attribute, isProfile: rule.kind == .profile, clears: clears, to: json) {
                 isFirst = false
+                if attribute.type == .contact || attribute.type == .consent { isPersonal = true }
             } else {
                 json.truncate(to: start)
             }
@@ -60,6 +63,7 @@ final class PortraitWriter {
         if !isFirst { json.append(UInt8(ascii: "}")) }
         for dimension in rule.portrait.dimensions { appendDimension(dimension, to: json) }
         appendAction(rule.portrait.action, to: json)
+        return isPersonal
     }
 
     private func appendKey(_ name: String, to json: ByteBuffer) {
@@ -132,6 +136,17 @@ final class PortraitWriter {
         rule.portrait.attributes.compactMap {
             $0.type == .consent && $0.sources.contains(where: { read($0) }) && consent == 0 ? $0.name : nil
         }
+    }
+
+    /// Returns true if the box was ticked for another address than the customer's. A shop's record of an old order
+    /// has the address of that checkout beside the customer's present one.
+    private func isGrantForAnotherAddress(_ attribute: PortraitRule.Entry, _ rule: MappingRule) -> Bool {
+        guard attribute.type == .consent, case .at(_, let options)? = attribute.sources.first(where: { read($0) }),
+            consent == 1 || consent == PortraitItem.impliedConsent,
+            let grantee = fields.scalar(options.grantee).flatMap({ Array($0.bytes.trimmed).plainAddress }),
+            rule.portrait.addresses.contains(where: { read($0) }), let own = text.array.plainAddress
+        else { return false }
+        return own != grantee
     }
 
     /// The value in `text`, read as a consent.

@@ -1,5 +1,6 @@
 // One result of mapping a source record: an event in rfmd's own (native) format, or a request to erase or merge
 // customers.
+import Model
 
 extension RecordMapper {
     /// A mapped event or request. Its buffers are valid until the next call to `read`.
@@ -28,6 +29,9 @@ extension RecordMapper {
         package var isOrder = false
         /// True if `visitors` is configured and the record marks the customer id as anonymous. It is false for orders.
         package var isAnonymous = false
+        /// Set if the id is anonymous, with or without `visitors`, and the event has contacts or consents. The mapper
+        /// writes `own` into `json`, and the router corrects the value here if the id is an alias.
+        package var call: AnonymousCall?
         /// Other ids of the same customer, from the strongest (such as an account) to the weakest (such as a cookie).
         package var also: [[UInt8]] = []
         /// For a pending order, the other ids that are email addresses and have ordered before.

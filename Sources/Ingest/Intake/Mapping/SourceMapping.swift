@@ -67,6 +67,8 @@ package struct SourceMapping: Sendable {
         /// A translation table: a source value that matches one of `patterns` is replaced by `text`. If the table is
         /// not empty, a value that matches no entry counts as missing.
         package var words: [(text: String, patterns: [TextPattern])] = []
+        /// The paths of the email address for which a consent was granted (`for`).
+        package var grantee: [RecordPath] = []
 
         package init() {}
     }
@@ -174,6 +176,8 @@ package struct SourceMapping: Sendable {
         package var person: [Source] = []
         /// What marks the customer id as anonymous: flags, or some of the id's own paths.
         package var anonymous: [Source] = []
+        /// False if an anonymous id is a customer like any other, because `visitors` is not configured.
+        package var keepsVisitors = true
         /// True for a built-in format's rule for customer records. The rule is used only if an attribute is declared or
         /// ids are linked. It skips any record that it cannot read, so that declaring an attribute causes no dead
         /// letters.

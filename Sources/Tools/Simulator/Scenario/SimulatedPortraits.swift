@@ -21,7 +21,7 @@ final class SimulatedPortraits {
         var schema = PortraitSchema(
             attributes: [
                 .init("region", .text), .init("born", .date), .init("points", .number), .init("marketing", .consent),
-                .init("name", .contact),
+                .init("name", .contact), .init("email", .contact),
             ], dimensions: ["category", "channel"], actions: ["view", "cart"])
         var tags = [
             TagSource(name: "east", rule: "customer.region == \"east\" && customer.marketing"),
@@ -49,8 +49,9 @@ final class SimulatedPortraits {
         let attributes: [(name: String, values: [String])] = [
             ("region", ["\"east\"", "\"east\"", "\"west\"", "null"]),
             ("born", ["\"2008-03-02\"", "\"1990-01-01\"", "\"soon\""]),
-            ("points", ["1.5", "\"many\""]), ("marketing", ["true", "true", "false", "null"]),
-            ("name", ["\"A\"", "\"B\""]),
+            ("points", ["1.5", "\"many\""]),
+            ("marketing", ["true", "true", "true", "false", "false", "null", "\"pending\"", "\"confirmed\""]),
+            ("name", ["\"A\"", "\"B\""]), ("email", ["\"a@x.org\"", "\"A@x.org\"", "\"b@x.org\"", "null"]),
         ]
         let members = attributes.filter { _ in random.one(in: 3) }.map { "\"\($0.name)\":\(random.pick($0.values))" }
         let categories = (0..<random.int(0...3)).map { _ in random.pick(["\"tea\"", "\"mug\"", "\"lamp\""]) }
@@ -58,8 +59,10 @@ final class SimulatedPortraits {
         let start =
             record.hasPrefix(click) && random.one(in: 3)
             ? "{\"type\":\"profile\"" + record.dropFirst(click.count) : record
+        // These records do not pass through the intake, which would write this mark.
+        let end = random.one(in: 6) ? random.pick([AnonymousCall.own, .alias]).ending : "}"
         return start.dropLast() + ",\"attributes\":{\(members.joined(separator: ","))},"
             + "\"category\":[\(categories.joined(separator: ","))],\"channel\":\"web\","
-            + "\"action\":\"\(random.pick(["view", "cart", "share"]))\"}"
+            + "\"action\":\"\(random.pick(["view", "cart", "share"]))\"" + end
     }
 }

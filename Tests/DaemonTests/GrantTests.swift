@@ -1,0 +1,203 @@
+// Replays records of several formats, to test for which address a grant counts, and what an anonymous call may change.
+import Foundation
+import TestSupport
+import Testing
+
+@Suite struct GrantTests {
+    /// Returns each change of one customer's consent, and the reason of each withdrawal.
+    /// `DAY` in the nth record stands for the nth of March, and `DAY2` for the second.
+    private func consents(
+        of customer: String = "7", _ format: String, _ records: [String], settings: String = "identity: {}",
+        attributes: String = "email: contact", consent: String = "marketing"
+    ) throws -> [String] {
+        let text = """
+            inputs: [{ topic: t, format: \(format) }]
+            preset: none
+            attributes: { \(consent): consent, \(attributes) }
+            ladders:
+              - name: reach
+                rungs:
+                  - { name: granted, when: "customer.\(consent)" }
+                  - { name: refused, when: "customer.\(consent) == false" }
+                  - { name: unknown }
+            \(settings)
+            """
+        let lines = zip(1..., records).map { day, record in
+            record.replacing(/DAY(\d?)/) { "\"2025-03-0\($0.1.isEmpty ? "\(day)" : String($0.1))T10:00:00Z\"" }
+                .replacing("NUMBER", with: "\(day)")
+        }
+        let folder = try TemporaryFolder()
+        let run = try Command.run(
+            try Repository.binary(), ["replay", "-", "-c", try folder.write(text, to: "rfmd.yaml")],
+            input: Data(lines.joined(separator: "\n").utf8))
+        try #require(run.status == 0 && !run.errorText.contains(#""reason""#), "\(run.errorText)")
+        return run.outputText.split(separator: "\n").filter { $0.contains(#""customer_id":"\#(customer)""#) }
+            .compactMap { $0.firstMatch(of: /"(?:to|reason)":"(\w+)"/).map { String($0.1) } }
+    }
+
+    private static func profile(_ email: String?, _ consent: String? = nil, id: String = "7", _ more: String = "")
+        -> String
+    {
+        let attributes = [email.map { #""email":"\#($0)""# }, consent.map { #""marketing":"\#($0)""# }]
+        let time = more.contains("occurred_at") ? "" : #","occurred_at":DAY"#
+        return #"{"type":"profile","event_id":"eNUMBER","customer_id":"\#(id)"\#(time)\#(more),"#
+            + #""attributes":{\#(attributes.compactMap { $0 }.joined(separator: ","))}}"#
+    }
+
+    private static let (ann, work, bea) = ("ann@b.org", "ann@work.org", "bea@b.org")
+
+    // MARK: Addresses
+
+    @Test(arguments: ["", "identity: {}"], ["true", "implied"])
+    func aGrantCountsWhileItsAddressIsTheCustomers(settings: String, grant: String) throws {
+        let records = [
+            Self.profile(Self.ann, grant), Self.profile("Ann <ANN@b.org>"), Self.profile(Self.work),
+            Self.profile(Self.work, "implied"), Self.profile(Self.bea), Self.profile(Self.ann),
+        ]
+        let expected = ["granted", "unknown", "granted", "unknown", "granted"]
+        #expect(try consents("native", records, settings: settings) == expected)
+    }
+
+    @Test func aLateGrantOfTheOldAddressDoesNotCount() throws {
+        let records = [
+            Self.profile(Self.work, nil, #","occurred_at":DAY2"#),
+            Self.profile(Self.ann, "true", #","occurred_at":DAY1"#),
+        ]
+        #expect(try consents("native", records) == ["unknown"])
+    }
+
+    @Test func aGrantWithoutAnAddressOrForAnotherChannelStaysValid() throws {
+        let moves = [Self.profile(Self.ann), Self.profile(Self.work)]
+        #expect(try consents("native", [Self.profile(nil, "true")] + moves) == ["granted"])
+        let sms = Self.profile(Self.ann, "true").replacing("marketing", with: "sms_offers")
+        #expect(try consents("native", [sms] + moves, consent: "sms_offers") == ["granted"])
+    }
+
+    @Test func aRefusalEndsTheGrantsOfAllAddresses() throws {
+        let records = [
+            Self.profile(Self.ann, "true"), Self.profile(nil, "false"), Self.profile(Self.work, "true"),
+            Self.profile(Self.ann, "implied"),
+        ]
+        #expect(try consents("native", records) == ["granted", "refused", "granted", "unknown"])
+    }
+
+    @Test(arguments: [(ann, "granted"), (work, "unknown")])
+    func aMergeKeepsAGrantWithItsAddress(address: String, expected: String) throws {
+        let merge = #"{"type":"merge","customer_id":"g1","into":"7"}"#
+        let records = [Self.profile(Self.ann, "true", id: "g1"), Self.profile(address), merge]
+        #expect(try consents("native", records).last == expected)
+    }
+
+    /// The second spelling is a new customer, who begins with the grant in the contact ledger.
+    @Test(arguments: [(ann, "granted"), (work, "unknown")])
+    func theLedgerKeepsAGrantWithItsAddress(address: String, expected: String) throws {
+        let records = [
+            Self.profile(Self.ann, "false", id: Self.ann), Self.profile(Self.ann, "true", id: Self.ann),
+            Self.profile(address, id: "ANN@b.org"),
+        ]
+        #expect(try consents(of: "ANN@b.org", "native", records).last == expected)
+    }
+
+    @Test func aNewAddressWithdrawsTheActionThatIsOnItsWay() throws {
+        let settings = """
+            tags: [{ name: asked, when: "has(customer.region)" }]
+            contact: { requires_consent: true }
+            playbooks: [{ name: hello, trigger: { tag: asked }, holdout: 0%, expires: 20d }]
+            """
+        let trigger = Self.profile(Self.ann).replacing("email", with: "region")
+        let records = [Self.profile(Self.ann, "true"), trigger, Self.profile(Self.ann), Self.profile(Self.work)]
+        let changes = try consents("native", records, settings: settings, attributes: "email: contact, region: text")
+        #expect(changes == ["granted", "unknown", "consent"])
+    }
+
+    // MARK: Shopify
+
+    private static func order(_ email: String = ann, of customer: String = ann, state: String? = nil) -> String {
+        let consent = state.map { #","email_marketing_consent":{"state":"\#($0)"}"# } ?? ""
+        return #"{"id":NUMBER,"financial_status":"paid","total_price":"5","created_at":DAY,"email":"\#(email)","#
+            + #""buyer_accepts_marketing":true,"customer":{"id":7,"email":"\#(customer)"\#(consent)}}"#
+    }
+
+    private static func webhook(_ state: String, at time: String = "DAY") -> String {
+        #"{"customer_id":7,"email_address":"\#(ann)","#
+            + #""email_marketing_consent":{"state":"\#(state)","consent_updated_at":\#(time)}}"#
+    }
+
+    private static let subscriber =
+        #"{"id":7,"email":"\#(ann)","verified_email":true,"updated_at":DAY,"email_marketing_consent":{"state":"subscribed"}}"#
+
+    @Test(arguments: [
+        ([order(), webhook("pending"), order()], "unknown"), ([webhook("pending"), order()], "unknown"),
+        ([order(state: "pending"), order()], "unknown"), ([order(), webhook("not_subscribed")], "granted"),
+        ([order(), webhook("pending"), webhook("subscribed")], "granted"),
+        ([webhook("subscribed", at: "DAY2"), webhook("pending", at: "DAY1")], "granted"),
+        ([webhook("subscribed", at: "DAY1"), webhook("pending", at: "DAY1")], "granted"),
+        ([webhook("subscribed"), order(state: "pending")], "granted"),
+        ([webhook("pending"), subscriber], "granted"), ([webhook("pending"), order(state: "subscribed")], "granted"),
+        ([webhook("unsubscribed"), webhook("pending"), subscriber], "refused"),
+        // The box was ticked for the address of the checkout.
+        ([order(bea)], "unknown"), ([order("Ann@B.org")], "granted"), ([order(), order(bea)], "granted"),
+        ([order(), order(of: work)], "unknown"),
+    ])
+    func shopifysStatesAndItsBox(records: [String], expected: String) throws {
+        #expect(try consents("shopify", records).last == expected)
+    }
+
+    // MARK: Anonymous calls
+
+    private static func call(_ traits: String, user: Bool = false, type: String = #""type":"identify""#) -> String {
+        #"{\#(type),"messageId":"mNUMBER","timestamp":DAY,\#(user ? #""userId":"7","# : "")"anonymousId":"b","#
+            + #""context":{"traits":{\#(traits)}}}"#
+    }
+
+    private static let login = call(#""email":"\#(ann)""#, user: true)
+    private static let account = login.replacing(#""anonymousId":"b","#, with: "")
+    private static let agreedAccount = account.replacing(#""email""#, with: #""marketing":true,"email""#)
+    private static let link = call("", user: true)
+    private static let signUp = call(#""email":"\#(bea)","marketing":true"#)
+    private static let ownSignUp = call(#""email":"ANN@b.org","marketing":true"#)
+    private static let purchase = call(
+        #""email":"\#(bea)","marketing":true"#,
+        type: #""type":"track","event":"Order Completed","properties":{"order_id":"o","total":5}"#)
+
+    /// An account that has agreed would lose its grant if its address changed.
+    @Test(
+        arguments: [
+            ([login, signUp], "unknown"), ([link, signUp], "unknown"), ([login, purchase], "unknown"),
+            ([login, call(#""marketing":true"#)], "unknown"), ([account, signUp, link], "unknown"),
+            ([account, purchase, link], "unknown"),
+            ([account, call(#""email":"\#(bea)""#), call(#""marketing":true"#), link], "unknown"),
+            ([signUp, link, account.replacing("DAY", with: "DAY1")], "unknown"),
+            ([agreedAccount, link, signUp], "granted"), ([agreedAccount, signUp, link], "granted"),
+            ([agreedAccount, link, call(#""email":"\#(bea)","marketing":false"#)], "granted"),
+            ([agreedAccount, link, call(#""marketing":false"#)], "refused"),
+            ([login, ownSignUp], "granted"), ([ownSignUp, login], "granted"), ([ownSignUp, link], "granted"),
+        ], ["", "visitors: { keep: 30d }"])
+    func onlyTheOwnersAnonymousCallCounts(story: ([String], String), visitors: String) throws {
+        #expect(try consents("rudderstack", story.0, settings: "identity: {}\n\(visitors)").last == story.1)
+    }
+
+    @Test func aStrangersGrantIsIgnoredEvenIfAddressesAreNotCollected() throws {
+        #expect(try consents("segment", [Self.login, Self.signUp], attributes: "name: contact") == ["unknown"])
+    }
+
+    @Test(arguments: ["", "visitors: { keep: 30d }"]) func sensorsDataMarksItsAnonymousCallsToo(visitors: String) throws
+    {
+        func set(_ ids: String, _ properties: String, second: Int) -> String {
+            #"{"type":"profile_set","time":174082320\#(second)000,\#(ids),"anonymous_id":"b","properties":{\#(properties)}}"#
+        }
+        let records = [
+            set(#""distinct_id":"7","login_id":"7""#, #""email":"\#(Self.ann)""#, second: 1),
+            set(#""distinct_id":"b""#, #""email":"\#(Self.bea)","marketing":true"#, second: 2),
+        ]
+        #expect(try consents("sensors", records, settings: "identity: {}\n\(visitors)") == ["unknown"])
+    }
+
+    @Test(arguments: [true, false]) func aStrangersGrantLiftsNoRefusal(isBeforeLink: Bool) throws {
+        let (link, signUp) = (
+            Self.profile(nil, nil, #","also":["b"]"#), Self.profile(Self.bea, "true", id: "b", #","anonymous":true"#)
+        )
+        let records = [Self.profile(Self.ann, "false")] + (isBeforeLink ? [signUp, link] : [link, signUp])
+        #expect(try consents("native", records) == ["refused"])
+    }
+}
