@@ -57,7 +57,9 @@ extension BrokerTests {
             try fixture.awaitStatus("hook") { $0["withdrawn"] == 2 }
             #expect(try receivers.events("hook").allSatisfy { $0.customer != "late" })
 
-            let delivered = #""actions":[{"playbook":"call","phase":"0a1b2c3d","arm":"coupon","delivered":2}]"#
+            let delivered = """
+                "actions":[{"playbook":"call","phase":"0a1b2c3d","arm":"coupon","delivered":2,"skipped_again":0,"skipped_cap":0}]
+                """
             #expect(try fixture.page("/status").contains(delivered))
             let metrics = try fixture.page("/metrics")
             #expect(metrics.contains(#"rfmd_deliver_finished_total{destination="hook",state="withdrawn"} 2"#))

@@ -31,10 +31,10 @@ extension SenderSimulation {
     /// Queues the action for a trial. The event id is the trial number.
     func due(
         _ trial: Int, of customer: String? = nil, arm: String = "coupon", expiresIn: Int64 = 72 * hour,
-        route: String? = nil
+        route: String? = nil, playbook: String = "win_back"
     ) throws {
         try read(
-            trial, "due", trial: trial, customer ?? "c\(trial)", arm,
+            trial, "due", trial: trial, customer ?? "c\(trial)", playbook, arm,
             """
             "phase":"0a1b2c3d","with":{"code":"BACK10"},"favourite":"tea",\
             "expires_at":"\(CivilTime.text(now + expiresIn))","consents":{"post":false}
@@ -48,13 +48,15 @@ extension SenderSimulation {
             "orders":{"90d":2,"365d":7},"spend":{"90d":"180.00","365d":"612.50"}},\
             "cause":{"kind":"event","event_id":"order-77"},"rules_version":"6a41d07be3c9"
             """
-        try read(1_000 + trial, "withdrawn", trial: trial, "c\(trial)", "coupon", rest)
+        try read(1_000 + trial, "withdrawn", trial: trial, "c\(trial)", "win_back", "coupon", rest)
     }
 
-    private func read(_ id: Int, _ type: String, trial: Int, _ customer: String, _ arm: String, _ rest: String) throws {
+    private func read(
+        _ id: Int, _ type: String, trial: Int, _ customer: String, _ playbook: String, _ arm: String, _ rest: String
+    ) throws {
         let json = """
             {"id":"\(id)","type":"rfm.action.\(type).v1","time":"\(CivilTime.text(now))","data":{\
-            "customer_id":"\(customer)","playbook":"win_back","arm":"\(arm)","trial":"t\(trial)",\(rest)}}
+            "customer_id":"\(customer)","playbook":"\(playbook)","arm":"\(arm)","trial":"t\(trial)",\(rest)}}
             """
         let body = Array(json.utf8)
         let parsed = body.withUnsafeBytes { OutputEvent($0, Document()) }

@@ -146,7 +146,7 @@ import Worker
         #expect(try deliver("discard", "crm", "--all").outputText == "Discarded 0 messages for crm.\n")
         #expect(try deliver("discard", "crm", "--orphaned", "--dry-run").outputText.contains("Would discard 2"))
         #expect(try deliver("discard", "crm", "--orphaned").outputText == "Discarded 2 messages for crm.\n")
-        #expect(try reports(format: 3) == [false, false, false, false])
+        #expect(try reports(format: 4) == [false, false, false, false])
     }
 
     @Test func messagesMoveOnlyToADestinationThatCanTakeThem() throws {

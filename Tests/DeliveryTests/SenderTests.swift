@@ -24,6 +24,7 @@ final class SenderSimulation {
     var destination: Destination
     var lookup: ContactLookup?
     var refusals: KnownRefusals?
+    var inboxes: InboxGuard?
     var erasures: (() -> KnownErasures)?
     /// Given the current time, returns the time up to which the actions topic has been read.
     var actionsReadAt: (Int64) -> Int64? = { $0 }
@@ -42,7 +43,7 @@ final class SenderSimulation {
     func restart() throws {
         inFlight = []
         sender = try Sender(
-            destination, queue, Link(self), lookup: lookup, erasures: erasures, refusals: refusals,
+            destination, queue, Link(self), lookup: lookup, erasures: erasures, refusals: refusals, inboxes: inboxes,
             now: { [unowned self] in now },
             actionsReadAt: { [unowned self] in actionsReadAt(now) },
             report: { [unowned self] in

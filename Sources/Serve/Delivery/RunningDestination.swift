@@ -84,6 +84,7 @@ package final class RunningDestination: DestinationRunner {
     package init(
         _ destination: Destination, _ topics: DestinationTopics, _ queue: DeliveryQueue, _ ports: FeedPorts,
         erasures: (@Sendable () -> KnownErasures)? = nil, refusals: KnownRefusals? = nil,
+        inboxes: @escaping @Sendable () -> InboxGuard? = { nil },
         maySend: @escaping @Sendable () -> Bool = { true },
         report: @escaping @Sendable (DeliveryEvent) -> Void
     ) {
@@ -91,7 +92,7 @@ package final class RunningDestination: DestinationRunner {
         (self.erasures, self.refusals) = (erasures, refusals)
         feedThread.start("feed") { [self] in feedThread.repeatUntilStopped(pause: 1_000) { read(ports) } }
         senderThread.start("sender") { [self] in
-            senderThread.repeatUntilStopped(pause: 1_000) { if maySend() { send() } }
+            senderThread.repeatUntilStopped(pause: 1_000) { if maySend() { send(inboxes()) } }
         }
     }
 
@@ -143,14 +144,14 @@ package final class RunningDestination: DestinationRunner {
     }
 
     /// Sends until the destination stops or its queue fails.
-    private func send() {
+    private func send(_ inboxes: InboxGuard?) {
         let pool = WebPool(for: destination)
         let wake = pool.wake
         wakeSender.withLock { $0 = wake }
         do throws(DatabaseFailure) {
             let sender = try Sender(
                 destination, queue, pool, lookup: ContactLookup(for: destination), erasures: erasures,
-                refusals: refusals,
+                refusals: refusals, inboxes: inboxes,
                 now: clock.now, actionsReadAt: { [self] in actionsReadAt.withLock { $0 } }, report: report)
             while senderThread.shouldRun {
                 try sender.step()

@@ -176,7 +176,10 @@ final class TopicFeed {
         if topicsCheckedAt == nil && !keepsOtherOffsets { try queue.keepOffsets(of: wanted) }
         // Without an actions topic, no withdrawal can be unread.
         let hasActionsTopic = ranges.keys.contains { $0.topic == topics.actions }
-        if let readAt = hasActionsTopic ? actionsReadAt : clock.now() { try queue.forgetSentActions(readAt: readAt) }
+        if let readAt = hasActionsTopic ? actionsReadAt : clock.now() {
+            try queue.forgetSentActions(readAt: readAt)
+            try queue.forgetInboxes(readAt: readAt)
+        }
         (ends, topicsCheckedAt) = (ranges.mapValues(\.end), clock.elapsed())
         (inDoubtUntil, repeatsUntil) = (try queue.value(of: .inDoubtUntil), try queue.value(of: .repeatsUntil))
         backlog = [:]

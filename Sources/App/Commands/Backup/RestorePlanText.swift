@@ -3,6 +3,7 @@
 import Backup
 import Config
 import Daemon
+import Delivery
 import Model
 import Settings
 import TextIO
@@ -109,6 +110,12 @@ struct RestorePlanText {
 
     private var repeats: [String] {
         var repeats = files.survey.repeats
+        let usesInboxes = configuration.settings.destinations.contains { $0.contact != nil && !$0.kind.isChat }
+        if usesInboxes && !repeats.isEmpty {
+            repeats.append(
+                "Campaigns since the backup, to an inbox that several accounts share: another account's action may "
+                    + "be sent this time, under its own id.")
+        }
         if plan.unreadable.isEmpty { return repeats }
         repeats.append("Changes since the backup: subscribers may get them again under new ids.")
         if plan.lacksPlaybookEntries {

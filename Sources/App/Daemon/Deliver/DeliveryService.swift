@@ -198,6 +198,12 @@ package final class DeliveryService: Sendable {
                 slot.running = RunningDestination(
                     destination, topics, queue, ports, erasures: erasures,
                     refusals: readsLedger ? versions.start(isRequired: mayBePaused) : nil,
+                    inboxes: { [versions, folder] in
+                        InboxGuard(
+                            rules: { versions.inboxRules },
+                            queuePaths: { QueueFolder.names(in: folder).map { DeliveryQueue.path(of: $0, in: folder) } }
+                        )
+                    },
                     maySend: { [versions] in versions.isCurrent(destination) },
                     report: { [orphanWatch] event in
                         if case .unknownDestination(let name) = event { orphanWatch.expectActions(for: name, log) }

@@ -23,6 +23,11 @@ package struct DestinationStatus: Sendable {
 
     package var isFull: Bool { fill >= queueLimit }
 
+    /// The actions that were skipped because accounts share an inbox.
+    package var inboxSkips: (again: Int64, cap: Int64) {
+        actions.reduce((0, 0)) { ($0.0 + $1.skippedAgain, $0.1 + $1.skippedCap) }
+    }
+
     /// Describes the state if it needs attention. Throttling is not a problem, because it ends on its own.
     var problem: String? { ["ok", "throttled"].contains(state) ? nil : state + (reason.map { ": \($0)" } ?? "") }
 
@@ -32,7 +37,7 @@ package struct DestinationStatus: Sendable {
             let actions = status.actions.map {
                 """
                 {"playbook":\($0.playbook.quotedJSON),"phase":\($0.phase.quotedJSON),"arm":\($0.arm.quotedJSON),\
-                "delivered":\($0.count)}
+                "delivered":\($0.count),"skipped_again":\($0.skippedAgain),"skipped_cap":\($0.skippedCap)}
                 """
             }
             let ending = actions.isEmpty ? "" : ",\"actions\":[\(actions.joined(separator: ","))]"

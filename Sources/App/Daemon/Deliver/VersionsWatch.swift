@@ -4,6 +4,7 @@ import Codec
 import Config
 import Delivery
 import Feed
+import Rules
 import Settings
 import Synchronization
 import Telemetry
@@ -66,6 +67,13 @@ final class VersionsWatch: Sendable {
         let live = configuration.withLock { $0 }
         if live.editing == nil { return destination }
         return live.edited(by: published.withLock { $0 }).configuration.applyingRules(to: destination)
+    }
+
+    /// The rules for shared inboxes under the edits that have been read.
+    var inboxRules: InboxRules {
+        let live = configuration.withLock { $0 }
+        let version = live.edited(by: published.withLock { $0 }).compiled.version
+        return InboxRules(playbooks: version.playbooks, cap: version.contact.cap, identity: live.file.identity)
     }
 
     /// Whether the destination has the edited tags and labels, as far as Kafka can be read. A webhook needs neither.

@@ -10,6 +10,10 @@ package struct DeliveredActions: Sendable, Equatable {
     package var phase: String
     package var arm: String
     package var count: Int64
+    /// The actions that were not sent because another account with the same inbox had the playbook's action.
+    package var skippedAgain: Int64 = 0
+    /// The actions that were not sent because their inbox had reached the contact cap.
+    package var skippedCap: Int64 = 0
 }
 
 extension DeliveryQueue {
@@ -28,8 +32,10 @@ extension DeliveryQueue {
     private static let maxRemovedPerCall = 5_000
 
     package func deliveredActions() throws(DatabaseFailure) -> [DeliveredActions] {
-        try rows("SELECT playbook, phase, arm, count FROM delivered ORDER BY playbook, phase, arm") {
-            DeliveredActions(playbook: $0.text(0), phase: $0.text(1), arm: $0.text(2), count: $0.number(3))
+        try rows("SELECT playbook, phase, arm, count, skipped_again, skipped_cap FROM delivered ORDER BY 1, 2, 3") {
+            DeliveredActions(
+                playbook: $0.text(0), phase: $0.text(1), arm: $0.text(2), count: $0.number(3),
+                skippedAgain: $0.number(4), skippedCap: $0.number(5))
         }
     }
 
@@ -135,7 +141,7 @@ extension Database {
             .number(mayHaveArrived ? 1 : 0))
         // Start the count at zero, so that an arm whose requests all fail shows as undelivered.
         try run(
-            "INSERT OR IGNORE INTO delivered VALUES (?, ?, ?, 0)", .text(action.route.playbook), .text(due.phase),
+            "INSERT OR IGNORE INTO delivered VALUES (?, ?, ?, 0, 0, 0)", .text(action.route.playbook), .text(due.phase),
             .text(action.route.arm))
     }
 
@@ -147,11 +153,12 @@ extension Database {
         try removeMessages(numbers, &counts) { number, _ in outcome(number) }
     }
 
-    func countDelivered(_ claim: Claim) throws(DatabaseFailure) {
+    /// Adds an action to one of its arm's counts in `delivered`.
+    func count(_ claim: Claim, as column: String) throws(DatabaseFailure) {
         try run(
             """
-            INSERT INTO delivered SELECT playbook, phase, arm, 1 FROM actions WHERE number = ?
-            ON CONFLICT (playbook, phase, arm) DO UPDATE SET count = count + 1
+            INSERT INTO delivered (playbook, phase, arm, \(column)) SELECT playbook, phase, arm, 1 FROM actions WHERE number = ?
+            ON CONFLICT (playbook, phase, arm) DO UPDATE SET \(column) = coalesce(\(column), 0) + 1
             """, .number(claim.number))
     }
 

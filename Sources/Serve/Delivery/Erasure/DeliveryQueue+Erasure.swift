@@ -8,13 +8,15 @@ extension DeliveryQueue {
 
     /// Sweeps the queue, removing the messages that must not be sent because their customer was erased. Messages in
     /// `held` are left in place. Returns false if a later sweep may have more to remove. While a sender is running,
-    /// only that sender may call this.
+    /// only that sender may call this. `isRepeat` says that an earlier sweep with the same list was complete.
     @discardableResult
-    package func sweep(_ erasures: KnownErasures, now: Int64, except held: Set<Int64> = []) throws(DatabaseFailure)
-        -> Bool
+    package func sweep(_ erasures: KnownErasures, now: Int64, except held: Set<Int64> = [], isRepeat: Bool = false)
+        throws(DatabaseFailure) -> Bool
     {
         if erasures.list.isEmpty && erasures.readAt != nil { return true }
         try removeSentContacts(erasures)
+        // This table can be large, and gets no rows for a customer who is on the list.
+        if !isRepeat { try removeInboxes(erasures) }
         var (last, hasMore, isComplete) = (Int64(0), true, true)
         let document = Document()
         while hasMore {

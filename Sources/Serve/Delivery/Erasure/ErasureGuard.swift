@@ -31,8 +31,8 @@ struct ErasureGuard {
     }
 
     mutating func sweep(_ queue: DeliveryQueue, except held: Set<Int64>, now: () -> Int64) throws(DatabaseFailure) {
-        let start = now()
-        sweptRevision = try queue.sweep(known, now: start, except: held) ? known.revision : nil
+        let (start, isRepeat) = (now(), sweptRevision == known.revision)
+        sweptRevision = try queue.sweep(known, now: start, except: held, isRepeat: isRepeat) ? known.revision : nil
         (sweptAt, minSweepPause) = (now(), max(1_000, 20 * (now() - start)))
     }
 

@@ -1,6 +1,7 @@
 // Hands a queue's messages to the sender, and records their outcomes. A message is open while it is waiting or being
 // sent. The `state` literals in the SQL are the raw values of `MessageState`.
 import History
+import Intake
 import Model
 
 /// A stored message that the sender is working on. It stays in the queue until `settle` records its outcome.
@@ -16,6 +17,8 @@ struct Claim: Sendable {
     var isCustomerErased = false
     /// Whether an earlier request with the action has fixed the message's contact, or that it has none.
     var hasSentContact = false
+    /// The inbox that has been reserved for the action's present request.
+    var inbox: Inbox?
 
     /// Whether the message is an action, which is an automated campaign's request to contact a customer. An action can
     /// expire or be withdrawn. This is false for the withdrawal itself.
@@ -28,6 +31,8 @@ enum DeliveryOutcome: Sendable {
     case done
     /// The message turned out not to apply to this receiver.
     case skipped
+    /// The action is not sent, because of what another account with the same inbox has received.
+    case skippedForInbox(PlaybookReason)
     /// The message stays open, and is retried at or after `due`.
     case later(due: Int64, attempts: Int64, reason: String)
     case refused(String)
@@ -185,11 +190,14 @@ extension DeliveryQueue {
                 switch outcome {
                 case .done:
                     try database.run("DELETE FROM messages WHERE number = ?", .number(claim.number))
-                    if claim.isAction { try database.countDelivered(claim) }
+                    if claim.isAction { try database.count(claim, as: "count") }
                     counts.done += 1
                     continue
-                case .skipped:
+                case .skipped, .skippedForInbox:
                     try database.run("DELETE FROM messages WHERE number = ?", .number(claim.number))
+                    if case .skippedForInbox(let rule) = outcome {
+                        try database.count(claim, as: "skipped_\(rule.rawValue)")
+                    }
                     counts.skipped += 1
                     continue
                 case .later(let time, let count, let text): (due, attempts, reason) = (time, count, text)

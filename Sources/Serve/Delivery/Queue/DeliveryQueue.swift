@@ -86,7 +86,7 @@ package final class DeliveryQueue: StatementRunner, Sendable {
         try database.execute(
             "PRAGMA journal_size_limit = 67108864; PRAGMA wal_autocheckpoint = 2048; PRAGMA secure_delete = FAST")
         if overwritesDeleted { try database.execute("PRAGMA secure_delete = ON") }
-        let steps = [schema, actionSchema, sentActionSchema + ownerSchema]
+        let steps = [schema, actionSchema, sentActionSchema + ownerSchema, inboxSchema]
         for (version, step) in zip(Int64(1)..., steps) {
             try database.prepareSchema(step, version: version, newest: Int64(steps.count), purpose: "queued messages")
         }

@@ -25,8 +25,8 @@ package enum MessageState: Int64, Sendable {
 package struct QueueCounts: Sendable, Equatable {
     /// The records read from Kafka, and the profiles that `rfmd deliver sync` added.
     package var read: Int64 = 0
-    /// The records that were not meant to be sent, for example because the destination's filter left them out or
-    /// because they are not rfmd events.
+    /// The records that were not meant to be sent, for example because the destination's filter left them out,
+    /// they are not rfmd events, or their inbox has already had the campaign.
     package var skipped: Int64 = 0
     package var waiting: Int64 = 0
     package var sending: Int64 = 0

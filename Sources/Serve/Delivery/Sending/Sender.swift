@@ -15,16 +15,6 @@ import Intake
 /// Only one thread may use a sender. After an error, the sender must be replaced, and the new one resumes from the
 /// queue.
 final class Sender {
-    /// A request that is in flight.
-    private struct Flight {
-        var claims: [Claim]
-        var isProbe: Bool
-        /// The highest tag that had been accepted when the request started.
-        var acceptedTag: Int
-        /// The contact details in the request, which the receiver may quote in its response.
-        var contacts: [Secret]
-    }
-
     /// A request that is about to start. `contacts` are those that it contains.
     private typealias Prepared = (
         request: WebPool.Request, claims: [Claim], isRepeatable: Bool, contacts: [Secret], withdrawable: [Message]
@@ -47,6 +37,7 @@ final class Sender {
     private let refusals: KnownRefusals?
     /// Keeps messages about erased customers from being sent. It is nil if erasure is not configured.
     private var erasure: ErasureGuard?
+    private var inboxes: InboxGuard?
     /// Whether the bytes of deleted messages still have to be removed from the queue's file. No new request is prepared
     /// until that is done.
     private var isScrubDue = false
@@ -83,12 +74,12 @@ final class Sender {
 
     init(
         _ destination: Destination, _ queue: DeliveryQueue, _ transport: any Transport, lookup: ContactLookup? = nil,
-        erasures: (() -> KnownErasures)? = nil, refusals: KnownRefusals? = nil, now: @escaping () -> Int64,
-        actionsReadAt: @escaping () -> Int64?, report: @escaping (DeliveryEvent) -> Void
+        erasures: (() -> KnownErasures)? = nil, refusals: KnownRefusals? = nil, inboxes: InboxGuard? = nil,
+        now: @escaping () -> Int64, actionsReadAt: @escaping () -> Int64?, report: @escaping (DeliveryEvent) -> Void
     ) throws(DatabaseFailure) {
         (self.destination, self.queue, self.transport) = (destination, queue, transport)
         (self.now, self.report, self.actionsReadAt, self.refusals) = (now, report, actionsReadAt, refusals)
-        erasure = erasures.map { ErasureGuard($0) }
+        (erasure, self.inboxes) = (erasures.map { ErasureGuard($0) }, inboxes)
         resolver = lookup.map { ContactResolver($0, for: destination, report: report) }
         let kind = destination.kind.implementation
         (eventKind, chatKind) = (kind as? any EventKind.Type, kind as? any ChatKind.Type)
@@ -135,6 +126,7 @@ final class Sender {
 
     private func checkQueue() throws(DatabaseFailure) {
         checkedAt = now()
+        inboxes?.refresh()
         try removeStaleActions()
         if flights.isEmpty { try queue.shrink() }
         // End the pause if the queue is empty, because there is nothing to probe with and nothing is being held up.
@@ -239,6 +231,7 @@ final class Sender {
         guard try queue.beginRequest(with: waiting, withdrawable: withdrawable, now: now()) else {
             // The request's other messages are taken from the queue again.
             for claim in waiting { held[claim.number] = nil }
+            try queue.releaseInboxes(of: waiting)
             try removeStaleActions()
             return true
         }
@@ -282,14 +275,14 @@ final class Sender {
         {
             buffer = try sendable(Array(buffer))[...]
         }
-        let unsuspected = buffer.prefix(batchLimit).prefix { !rejections.suspects($0.claim, now: now()) }
-        let offered = Array(buffer.prefix(max(1, unsuspected.count)))
+        let offered = try takeBatchFromBuffer()
         if offered.isEmpty { return nil }
         let (request, included) = kind.request(for: offered.map(\.message), to: destination, now: now())
-        buffer = buffer.dropFirst(offered.count)
         if included.count < offered.count {
             let taken = Set(included)
-            buffer = (offered.indices.filter { !taken.contains($0) }.map { offered[$0] } + buffer)[...]
+            let rest = offered.indices.filter { !taken.contains($0) }.map { offered[$0] }
+            try queue.releaseInboxes(of: rest.map(\.claim))
+            buffer = (rest + buffer)[...]
         }
         let sent = included.map { offered[$0] }
         // Setting a profile's properties twice does no harm.
@@ -300,6 +293,19 @@ final class Sender {
         if first.isCustomerErased { contacts.append(Secret(String(decoding: first.customer, as: UTF8.self))) }
         let withdrawable = destination.kind == .webhook ? sent.filter(\.claim.isAction).map(\.message) : []
         return (request, sent.map(\.claim), isRepeatable, contacts, withdrawable)
+    }
+
+    /// Skips or postpones the actions whose inbox has had enough. The result is empty only if the buffer is.
+    private func takeBatchFromBuffer() throws(DatabaseFailure) -> [DeliveryQueue.Claimed] {
+        while !buffer.isEmpty {
+            let unsuspected = buffer.prefix(batchLimit).prefix { !rejections.suspects($0.claim, now: now()) }
+            let batch = Array(buffer.prefix(max(1, unsuspected.count)))
+            buffer = buffer.dropFirst(batch.count)
+            guard let result = try inboxes?.reserve(for: batch, in: queue, now: now()) else { return batch }
+            outcomes += result.outcomes
+            if !result.ready.isEmpty { return result.ready }
+        }
+        return []
     }
 
     /// Whether more messages may be taken from the queue now. A contact lookup blocks the thread, so unrepeatable
@@ -393,6 +399,7 @@ final class Sender {
                 try queue.forgetRequest(with: flight.claims)
             case .response, .unanswered: break
             }
+            try queue.releaseInboxes(of: flight.turnedDown(by: verdict))
             try handle(verdict, flight)
             // Store the outcomes at once, because a crash would leave these messages in doubt although their outcome is
             // known.
@@ -427,15 +434,7 @@ final class Sender {
     private func handle(_ verdict: Verdict, _ flight: Flight) throws(DatabaseFailure) {
         let (claims, isChat) = (flight.claims, chatKind != nil)
         let lastDigest: DeliveryQueue.Fact = claims[0].isAction ? .lastActionDigestAt : .lastDigestAt
-        // A failed digest counts as enough failures to pause the destination, no matter how few customers it covers. An
-        // in-doubt digest is not retried, so it counts as a single failure.
-        let isInDoubt = if case .unknown = verdict { claims[0].state == .sending } else { false }
-        let customerHashes =
-            isChat && !isInDoubt
-            ? (0..<Int64(Pace.failuresBeforePause)).map(\.self)
-            : isChat
-                ? [claims[0].number]
-                : claims.prefix(Pace.failuresBeforePause).map(\.customerHash)
+        let customerHashes = flight.customerHashes(after: verdict, isChat: isChat)
         pace.record(verdict, customerHashes: customerHashes, wasProbe: flight.isProbe, now: now())
         report(.response(verdict))
         retryReason = nil
