@@ -3,6 +3,7 @@ import Analysis
 import Foundation
 import HTTPServer
 import History
+import Intake
 import Testing
 
 @testable import Cockpit
@@ -13,10 +14,11 @@ struct CampaignShop {
 
     init(
         _ shop: TestShop, path: String = Database.inMemory, _ settings: CampaignSettings = CampaignSettings(),
-        senderStatus: String? = nil, now: Int64? = nil
+        senderStatus: String? = nil, now: Int64? = nil, identity: IdentityPolicy? = nil
     ) throws {
         recorder = try CampaignRecorder(path, settings) { Issue.record("\($0)") }
         var options = shop.cockpit.options
+        options.identity = identity
         if let now { options.now = { now } }
         if let senderStatus { options.senderStatus = { .success(senderStatus) } }
         cockpit = Cockpit(shop.cockpit.shards, options, campaignRecorder: recorder)

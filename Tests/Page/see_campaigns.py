@@ -91,6 +91,7 @@ def own_campaigns_without_a_result(place: Place) -> None:
     def keep_undecided(answer: Answer) -> None:
         answer["campaigns"] = [each for each in answer["campaigns"] if each["verdict"] == "too_early"]
         answer["campaigns"][-1]["unmeasurable"] = 12
+        answer["campaigns"][-1]["held_out_sharing_inbox"] = 49
         answer["campaigns"][-1]["next_result_at"] = "2020-01-01T00:00:00.000Z"
         old = {"name": "old", "kind": "external", "entered": 410, "measured": 0, "unmeasurable": 410}
         answer["campaigns"].append(answer["campaigns"][-1] | old)
@@ -106,6 +107,7 @@ def own_campaigns_without_a_result(place: Place) -> None:
         visit.open("campaigns", ".reach:has-text('busy')")
         expect_text(visit, "h1", "It is too early to say what pays")
         expect_text(visit, card("call"), "12 customers cannot be measured", "being measured now")
+        expect_text(visit, card("call"), "Held-out accounts that share a recipient's inbox: 49.")
         expect_text(visit, card("old"), "can never be measured here", "rfmd campaigns measure")
         visit.quiet(isRefused=True)
 

@@ -18,6 +18,7 @@ import Testing
     @Test func damagedFileNamesARestoreThatWorks() throws { try run("damage") }
     @Test func importsCountEachSaleOnceBesideWebhooks() throws { try run("imports") }
     @Test func addConnectsARunningShopWithoutRefusingAWebhook() throws { try run("adding") }
+    @Test func oneInboxGetsACampaignOnce() throws { try run("inboxes") }
 
     /// The schedules only wait, so the other scenarios run meanwhile.
     @Test func serveSetsUpAndSupervisesAShop() throws { try run("schedules", "first_start", "supervision", "silence") }

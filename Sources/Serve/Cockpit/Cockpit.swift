@@ -3,6 +3,7 @@
 import Codec
 import HTTPServer
 import History
+import Intake
 import Model
 import Rules
 import Synchronization
@@ -29,6 +30,8 @@ package final class Cockpit: Sendable {
         package var source = DataSource.daemon
         /// Whether the topics are in the embedded log. The page then does not list the shards.
         package var isEmbedded = false
+        /// It names the addresses that are nobody's inbox.
+        package var identity: IdentityPolicy?
         package var commands: ServerCommands?
         /// Nil unless `cockpit.editing` is on.
         package var editor: (any RuleEditor)?

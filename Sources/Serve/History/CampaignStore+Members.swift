@@ -171,6 +171,22 @@ extension CampaignStore {
         return counts
     }
 
+    /// Returns the name and the phase of each campaign that has a member in this arm.
+    package func campaigns(withArm arm: String) throws(DatabaseFailure) -> [[String]] {
+        try rows(
+            "SELECT name, phase FROM campaigns WHERE EXISTS (SELECT 1 FROM members WHERE campaign = id AND arm = ?)",
+            .text(arm)
+        ) { [$0.text(0), $0.text(1)] }
+    }
+
+    /// Returns the name and the phase of each campaign that the customer has entered, and their arm.
+    package func memberships(of customer: [UInt8]) throws(DatabaseFailure) -> [(campaign: [String], arm: String)] {
+        try rows(
+            "SELECT name, phase, arm FROM campaigns CROSS JOIN members WHERE campaign = id AND customer = ?",
+            .bytes(customer)
+        ) { ([$0.text(0), $0.text(1)], $0.text(2)) }
+    }
+
     /// Returns how many times a playbook skipped a customer during `span`, keyed by reason.
     package func skips(of playbook: String, in span: Range<Int64>) throws(DatabaseFailure) -> [String: Int] {
         var counts: [String: Int] = [:]

@@ -150,6 +150,11 @@ package struct CampaignText {
                 "\(count.counted("customer")) cannot be measured, because their orders from that time are no longer kept."
             )
         }
+        if let count = campaign["held_out_sharing_inbox"].flatMap({ Int($0) }), count > 0 {
+            facts.append(
+                "\(count.counted("held-out account shares", "held-out accounts share")) an inbox with a recipient, so the effect may look smaller than it is."
+            )
+        }
         let skipped = campaign.elements("skipped").map {
             ShellText.escaped("\($0.asText) (\($0.memberName))")
         }

@@ -16,6 +16,7 @@ extension Cockpit.Options {
             } catch { return .failure(.init(text: error.text)) }
         }
         fitHorizon = configuration.fitHorizon
+        identity = configuration.identity
         isEmbedded = configuration.settings.data != nil
         shopName = settings.report.shop
         publicURL = configuration.settings.deliver.cockpitURL?.value

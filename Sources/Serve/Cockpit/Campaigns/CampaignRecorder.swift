@@ -21,6 +21,15 @@ package final class CampaignRecorder: Sendable {
         var expectsEvents = false
         /// Nil while the store is catching up with the trials topic.
         var caughtUpAt: Int64? = .min
+        var inboxCounts: InboxCounts?
+    }
+
+    /// The result of `SharedInboxes.countsInHoldouts`, and the revision of the store that it has read.
+    private struct InboxCounts {
+        var counts: [[String]: Int]
+        var revision: Int64
+        var countedAt: Int64
+        var duration: Int64
     }
 
     private struct Cache {
@@ -122,6 +131,28 @@ package final class CampaignRecorder: Sendable {
             return true
         }
         if shouldCorrect { try measurer.correctRecent(now: options.now()) }
+        try countSharedInboxes(shards, options)
+    }
+
+    /// Counting reads every customer, so it takes at most 5% of the time. While no campaign changes, only addresses can
+    /// change the counts, and it is repeated much less often.
+    private func countSharedInboxes(_ shards: FollowedShards, _ options: Cockpit.Options) throws(DatabaseFailure) {
+        let (revision, startedAt) = (try store.revision(), TrustedClock.monotonic())
+        if !options.fitsOnDemand, let last = state.withLock({ $0.inboxCounts }) {
+            let pause = last.revision == revision ? max(30_000, 500 * last.duration) : 20 * last.duration
+            if startedAt - last.countedAt < pause { return }
+        }
+        let counts = try SharedInboxes(store: store, shards: AllShards(shards), identity: options.identity)
+            .countsInHoldouts()
+        let duration = TrustedClock.monotonic() - startedAt
+        state.withLock {
+            $0.inboxCounts = InboxCounts(counts: counts, revision: revision, countedAt: startedAt, duration: duration)
+        }
+    }
+
+    /// Returns how many held-out accounts share a recipient's inbox, or nil if they have not been counted.
+    func heldOutSharingInbox(_ name: String, phase: String?) -> Int? {
+        state.withLock { $0.inboxCounts?.counts[[name, phase ?? ""]] }
     }
 
     /// Combines campaign members whose ids have been merged, so that each person counts once. Periodic updates spend at

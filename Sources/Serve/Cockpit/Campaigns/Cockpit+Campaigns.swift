@@ -71,6 +71,10 @@ extension Cockpit {
                     json.object {
                         json.members(result.out.array.dropFirst().dropLast())
                         json.number("unmeasurable", Int64(summary.unmeasurable))
+                        if let count = campaignRecorder?.heldOutSharingInbox(storedName, phase: summary.campaign.phase)
+                        {
+                            json.number("held_out_sharing_inbox", Int64(count))
+                        }
                         if let matching { json.number("matching", Int64(matching[storedName] ?? 0)) }
                         if let end = sentAt.flatMap(endOfQuiet) { json.timestamp("postponed_until", end) }
                         writeSelection(of: summary, version.playbooks, to: json)
@@ -202,7 +206,7 @@ extension Cockpit {
         guard let count else { throw Problem(404, "there is no one-off campaign named '\(name)'") }
         try shards.query { _ in }.requireCurrentConsents()
         let recipients = try RecipientStream(
-            name, recorder.store, shards, try displayFit(), format, columns, sentAs: sent)
+            name, recorder.store, shards, try displayFit(), format, columns, options.identity, sentAs: sent)
         reportExport(request, principal, rows: count)
         return HTTPResponse(
             200, stream(recipients.nextPart), type: format.contentType, headers: Cockpit.headers(format, "recipients"))

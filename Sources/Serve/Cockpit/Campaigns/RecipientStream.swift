@@ -1,8 +1,9 @@
 // Streams the recipients of a one-off campaign as CSV. It skips anyone who has opted out since the campaign was
-// created, and lists each person only once, even if their ids are merged in the meantime.
+// created. It lists each person only once, even if their ids are merged in the meantime, and each inbox only once.
 import Engine
 import HTTPServer
 import History
+import Intake
 import Model
 import Rules
 import Worker
@@ -17,20 +18,22 @@ final class RecipientStream: @unchecked Sendable {
     private let shards: FollowedShards
     private let display: DisplayFit
     private let format: RowFormat
+    private let identity: IdentityPolicy?
     /// The recipients' ids, one per block. They are all read up front, because a merge reorders them in the store.
     private let ids = Spool()
     private var nextIndex = 0
+    /// The ids and the digests of the inboxes that the file already has.
     private let sent: Database
     private var hasSentHeader = false
 
-    private typealias Row = (id: [UInt8], formerIDs: [[UInt8]], text: [UInt8])
+    private typealias Row = (id: [UInt8], formerIDs: [[UInt8]], inbox: Inbox?, text: [UInt8])
 
     init(
         _ name: String, _ store: CampaignStore, _ shards: FollowedShards, _ display: DisplayFit, _ format: RowFormat,
-        _ columns: Columns = .all, sentAs campaign: SentCampaign? = nil
+        _ columns: Columns, _ identity: IdentityPolicy?, sentAs campaign: SentCampaign? = nil
     ) throws(Problem) {
         (self.shards, self.display, self.format, self.columns) = (shards, display, format, columns)
-        self.campaign = campaign
+        (self.identity, self.campaign) = (identity, campaign)
         do throws(DatabaseFailure) {
             sent = try Database(temporary: "sent (id PRIMARY KEY) WITHOUT ROWID")
             try store.forEachCustomer(of: name, arm: PlaybookSource.Arm.defaultName) { [ids] in ids.append($0) }
@@ -45,8 +48,12 @@ final class RecipientStream: @unchecked Sendable {
             let (parts, metadata) = shards.map { [self] in rows(of: chunk, $0) }
             try metadata.requireCurrentConsents()
             var bytes = hasSentHeader ? [] : parts.last?.header ?? []
-            for row in parts.flatMap(\.rows) where try !(row.formerIDs + [row.id]).contains(where: wasSent) {
-                try sent.run("INSERT INTO sent VALUES (?)", .bytes(row.id))
+            // The shards answer in any order, but every download must name the same account of a shared inbox.
+            for row in parts.flatMap(\.rows).sorted(by: { $0.id.lexicographicallyPrecedes($1.id) }) {
+                var keys = [Database.Value.bytes(row.id)]
+                if let inbox = row.inbox { keys.append(.number(inbox.digest)) }
+                if try (keys + row.formerIDs.map { .bytes($0) }).contains(where: wasSent) { continue }
+                for key in keys { try sent.run("INSERT INTO sent VALUES (?)", key) }
                 bytes += row.text
             }
             (nextIndex, hasSentHeader) = (nextIndex + chunk.count, true)
@@ -54,20 +61,21 @@ final class RecipientStream: @unchecked Sendable {
         }
     }
 
-    private func wasSent(_ id: [UInt8]) throws(DatabaseFailure) -> Bool {
-        try sent.number("SELECT 1 FROM sent WHERE id = ?", .bytes(id)) != nil
+    private func wasSent(_ key: Database.Value) throws(DatabaseFailure) -> Bool {
+        try sent.number("SELECT 1 FROM sent WHERE id = ?", key) != nil
     }
 
     private func rows(of ids: [[UInt8]], _ shard: ShardView) -> (header: [UInt8], rows: [Row]) {
         let (reader, consent) = (ScoredReader(shard, display), CustomerReader(shard.engine))
         let writer = RowWriter(format, reader, showsContacts: true)
-        let out = ByteBuffer(capacity: 1_024)
+        let (out, inboxes) = (ByteBuffer(capacity: 1_024), InboxReader(shard.engine.rules.schema, identity))
         let ordinals = ids.compactMap(reader.decisions.ordinal(ofAnyID:)).filter(consent.mayContact)
         let allowed = campaign.map { ordinals.filter(consent.consentCheck(named: $0.consent)) } ?? ordinals
         let rows = allowed.map { ordinal -> Row in
             out.removeAll()
             if columns == .mail { writer.appendForMail(ordinal, to: out) } else { writer.append(ordinal, to: out) }
-            return (reader.decisions.id(of: ordinal), reader.decisions.formerIDs(of: ordinal), out.array)
+            let inbox = inboxes.inbox(of: consent.portrait(of: ordinal))
+            return (reader.decisions.id(of: ordinal), reader.decisions.formerIDs(of: ordinal), inbox, out.array)
         }
         return (columns == .mail ? writer.mailHeader : writer.header(), rows)
     }

@@ -29,5 +29,5 @@ export function audience({ kind, selection }) {
     first && t('cohorts.first') + t('colon') + daysName(first),
     'q' in selection && t('audience.search'),
   ].filter(Boolean);
-  return line(parts.length ? parts.map((part, i) => [i ? ' · ' : '', part]) : t('audience.all'));
+  return line(parts.length ? parts.map((part, i) => [i ? ' · ' : '', part]) : t('segment.none'));
 }

@@ -74,10 +74,11 @@ function entryDates({ first_entry_at: first, last_entry_at: last }) {
 }
 
 /** @type {(campaign: Campaign) => HTMLElement} How far the measuring is. */
-function progress({ entered, measured, unmeasurable, next_result_at: next, window_days: n }) {
+function progress({ entered, measured, unmeasurable, held_out_sharing_inbox: shared, next_result_at: next, window_days: n }) {
   const words = paragraph(
     t('campaign.measured', { a: measured, b: entered, days: t('n.days', { n }) }),
     unmeasurable && t('campaign.unmeasurable', { n: unmeasurable }),
+    shared && t('campaign.shared', { n: shared }),
     next && (Date.parse(next) <= Date.now() ? t('campaign.measuring') : t('campaign.next', { day: day(next) })),
   );
   return h('p', { class: 'small footnote' }, words);

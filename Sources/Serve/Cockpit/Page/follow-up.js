@@ -202,7 +202,7 @@ function tabs(x, q) {
   const reasons = Object.entries(x.reasons)
     .filter(([key, sum]) => sum.customers || key === q.reason)
     .map(([key, sum]) => tab(key, tabName(key), sum));
-  return h('nav', { class: 'tab-list', 'aria-label': t('reasons') }, tab(null, t('tab.all'), x.all), reasons);
+  return h('nav', { class: 'tab-list', 'aria-label': t('reasons') }, tab(null, t('all'), x.all), reasons);
 }
 
 function nobody({ reason }) {

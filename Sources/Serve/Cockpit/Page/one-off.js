@@ -111,7 +111,7 @@ async function confirmAndSend(parameters) {
     title = t('oneoff.confirm', { name, n }),
     text = t('oneoff.confirm.text', { a: n + held + left, b: n + held, c: held, to: ownName(to) }),
     // The focus starts on the text, so that a repeated Enter does nothing.
-    fields = [h('p', { tabindex: -1, autofocus: true }, where ? inWords(where) : t('audience.all')), quiet];
+    fields = [h('p', { tabindex: -1, autofocus: true }, where ? inWords(where) : t('segment.none')), quiet];
   if (!n && !held) throw new InvalidField('', t('oneoff.nobody'));
   let isSent = false;
   const dialog = openDialog({ title, text, action: t(quiet ? 'oneoff.send.later' : 'oneoff.send.now'), fields }, async () => {

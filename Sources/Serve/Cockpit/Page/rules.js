@@ -188,7 +188,7 @@ const isForNonBuyers = ({ expression, yearly_spend: spend }) =>
   spend === 0 && (!expression || /(^|&&)\s*orders_total\s*(==\s*0|<=\s*0|<\s*1)\s*($|&&)/.test(expression));
 
 // Warns if a rung holds so few or so many of the ladder's customers that it separates nobody.
-export function imbalance(entry, customers, rungs) {
+function imbalance(entry, customers, rungs) {
   const share = customers / total(rungs, 'customers');
   if (rungs.length < 2 || !((share < 0.02 && !isForNonBuyers(entry)) || share >= 0.9)) return null;
   return caution(t(share < 0.02 ? 'rules.few' : 'rules.most', { x: pct(Math.floor(share * 1000) / 1000 || share, 1) }));
