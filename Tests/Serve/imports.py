@@ -170,5 +170,6 @@ def test_an_address_that_is_declared_later(shop: Shop) -> None:
     expect_words(send(shop, ORDERS), "has not loaded this configuration, so it drops email")
     shop.rfmd("reload")
     assert "has not loaded" not in send(shop, ORDERS)
-    shop.wait_for("the address", lambda: "cy@example.org" in request(shop.data / "cockpit.socket", "/v1/customers/8")[1])
+    socket = shop.data / "cockpit.socket"
+    shop.wait_for("the address", lambda: "cy@example.org" in request(socket, "/v1/customers/8")[1])
     check(shop, SHOP_TOTALS)

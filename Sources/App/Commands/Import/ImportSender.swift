@@ -63,6 +63,7 @@ struct ImportSender {
                     + "known. Start rfmd, and send again when `rfmd status` shows no lag")
         }
         if configuration.settings.routesCustomers {
+            report(try awaitEarlierImport(importer, topic, live))
             importer.use(
                 configuration.identity == nil ? AliasTable() : try live.aliases(),
                 configuration.erasure == nil ? ErasedList() : try live.erased())
@@ -133,6 +134,21 @@ struct ImportSender {
                     "\(client.failure(error).text)\nRun the same command again: events that were already sent are not counted twice."
             )
         }
+    }
+
+    /// Waits for the intake to make the links of an earlier import, which a payment provider's customers must join.
+    /// Returns a warning if it has not made them.
+    private func awaitEarlierImport(_ importer: Importer, _ topic: String, _ live: LiveTopics) throws(TextFailure)
+        -> String
+    {
+        guard configuration.identity != nil, client.isEmbedded || importer.hasOtherNames else { return "" }
+        let isRunning = (try? client.groupHasMembers()) == true
+        let requests = live.counts.partitions(of: topic)
+        let lag = try client.ask(client.ofIntake.reader().lag(in: requests, timeout: isRunning ? 60_000 : 1_000))
+        if lag.isEmpty { return "" }
+        return
+            "Warning: rfmd has not yet read all of '\(topic)'. If that holds another source's export, a buyer may stay two "
+            + "customers: send these files again when `rfmd status` shows no lag\n"
     }
 
     /// Matches the files with the sales that the intake knows under other names, and returns a summary for the user.
