@@ -98,7 +98,7 @@ struct SaleReporter {
             let others = Set([report.ownID] + report.numbers).sorted().flatMap {
                 known.sales.sales(named: $0, by: [.shop])
             }
-            .flatMap(\.reports).filter { $0.role == .shop }
+            .flatMap(\.reports).filter { $0.role == .shop && (known.isOnlyShop || $0.shop == known.shop) }
             let same =
                 earlier(report, order, among: others)?.id ?? (others.isEmpty ? formerID(order, report) : nil)
             if let same, same != report.id { changes.append((report.id, same)) }
