@@ -95,7 +95,7 @@ class SilenceOracle(PlaybookOracle):
 
 
 class SilenceWorkload:
-    """A shop that sells in the daytime for five weeks. On some days its orders are lost, or arrive without an amount."""
+    """A shop that sells by day for five weeks. On some days its orders are lost, or arrive without an amount."""
 
     def __init__(self, seed):
         random, start = Random(seed), instant("2024-03-04T00:00:00Z")
