@@ -67,6 +67,12 @@ private func refund(_ second: Int64, _ amount: Int64, id: String = "dispute", is
         }
     }
 
+    /// A merge keeps this refund, so the result of a daemon can depend on how long a merge takes.
+    @Test func aLateTotalCountsIfTheNewerUpdateStatesNone() throws {
+        let engine = try Merging.engine([update(2, returned: nil), update(1, returned: 60)])
+        withKnownIssue("an older update is a duplicate as a whole") { #expect(engine.totals() == [1, 40]) }
+    }
+
     /// The first record goes to an id that is then merged into the one that has the second.
     @Test func aMergeLeavesTheSameAmount() throws {
         let pairs = LastingRefundTests.stories.filter { $0.events.count == 2 }
