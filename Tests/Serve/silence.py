@@ -59,7 +59,7 @@ def test_a_quiet_shop_is_a_problem_until_it_is_accepted(shop: Shop) -> None:
     shop.kill()
     shop.launch()
     shop.await_ready()
-    shop.await_log("code=source_stopped")
+    shop.wait_for("the problem in the status", lambda: problems(shop))
     expect_words(shop.rfmd("status"), complaint, "wait for the missing orders", "rfmd resume --silence-is-real")
     shop.wait_for("the alert", lambda: chat.bodies)
     alert = json.loads(next(iter(chat.bodies)))["data"]
@@ -83,10 +83,12 @@ def test_operations_shows_the_latest_order_and_what_was_refused(shop: Shop) -> N
     shop.wait_for("the problem on Overview", lambda: source_alerts(shop) == [("orders_unreadable", "shop.events")])
     expect(source()["refused"], [{"reason": "forged", "count": 1}, {"reason": "missing_field", "count": 3}])
     expect_words(shop.rfmd("status"), "should hold orders", "refused 1 forged, 3 missing_field")
+    shop.await_log("code=source_stopped")
 
     began = instant(time.time())
     shop.sell(1)
     shop.wait_for("the end of the problem", lambda: not problems(shop))
+    shop.await_log("code=source_resumed")
     assert began <= source()["last_order"][:19] + "Z" <= instant(time.time()), source()
 
 

@@ -56,7 +56,9 @@ extension SourcesReport {
 
     /// Logs the problems that have begun or ended since `previous`.
     func log(after previous: SourcesReport?, to logger: Logger) {
-        for flow in flows {
+        // A shop that has only been imported has nothing that could have stopped.
+        let hasLiveSource = flows.contains { $0.topic != Flow.wholeShop && $0.latest != nil }
+        for flow in flows where hasLiveSource || flow.topic != Flow.wholeShop {
             let before = previous?.flows.first { $0.topic == flow.topic && $0.kind == flow.kind }
             guard flow.problem != before?.problem else { continue }
             let (fields, id) = ([("topic", flow.topic), ("kind", flow.kind.rawValue)], "\(flow.kind) of \(flow.topic)")

@@ -15,9 +15,11 @@ extension Flow.Status {
     }
 
     package var remedy: String {
-        problem == .unreadable
-            ? "'rfmd dlq list' shows why; mend the source, and import the orders that it does not send again"
-            : "check that the shop still sends its webhooks, and import the orders that it does not send again; "
-                + "if the shop was closed, run 'rfmd resume --silence-is-real'"
+        let missed = "import the orders that it does not send again"
+        if problem == .unreadable { return "'rfmd dlq list' shows why; mend the source, and \(missed)" }
+        let check = topic == Flow.wholeShop ? "connect the shop with 'rfmd add source' or check" : "check"
+        let repair = kind == .orders ? ", and \(missed)" : ""
+        return
+            "\(check) that it still sends its webhooks\(repair); if the shop is closed, run 'rfmd resume --silence-is-real'"
     }
 }
