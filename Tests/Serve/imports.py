@@ -163,6 +163,18 @@ def test_repair_by_number_after_the_webhooks_have_expired(shop: Shop) -> None:
     check(shop, SHOP_TOTALS | {"7": (2, 3_800), "8": (1, 2_900)})
 
 
+def test_repair_of_an_order_that_the_tracker_has_named_by_its_number(shop: Shop) -> None:
+    shop.start(inputs=[*SOURCES, {"topic": "segment", "format": "segment", "overlap": "all"}])
+    append(shop, "segment", {
+        "type": "track", "event": "Order Completed", "messageId": "m1", "userId": "7", "timestamp": f"{at(0):%FT%TZ}",
+        "properties": {"order_id": "2502", "total": 40, "currency": "EUR"}})
+    await_intake(shop)
+    append(shop, "stripe", anns_charge(0, 0))
+    check(shop, {"7": (1, 4_000)})
+    assert "counted twice" not in send(shop, ORDERS)
+    check(shop, SHOP_TOTALS)
+
+
 def test_an_address_that_is_declared_later(shop: Shop) -> None:
     shop.start()
     expect_words(send(shop, ORDERS), "does not declare them: email")

@@ -85,6 +85,8 @@ package final class SaleLedger {
         if known != nil { sale.reports[position].apply(record, isPurchase: isPurchase) }
         let report = sale.reports[position]
         for other in matches(of: report, in: sale, isOnlyShop: isOnlyShop, isSameBuyer) where sale.canJoin(other) {
+            // A tracker's purchase can have the order's id. What has counted under that id is then no second sale.
+            if known == nil && hasCounted && other.orderID == record.id { before.removeAll { $0.key == key } }
             before.append(other)
             sale.reports = (other.reports + sale.reports).sorted { $0.role < $1.role }
         }
