@@ -33,6 +33,7 @@ class Share(typing.NamedTuple):
 # The suites in these get a lane each. The first needs a broker, and the second also runs on the embedded log.
 BROKER, TRANSPORT = "BrokerTests.BrokerTests", "BrokerTests.TransportTests"
 KAFKA_SHOP, SERVED_SHOP = Share("ReferenceShop", ""), Share("ServedShop", "--serve")
+WOO_SHOP = Share("WooCommerceShop", "--woocommerce")
 IS_LONG = os.environ.get("RFMD_TEST_LONG") == "1"
 # The long forms put more load on the machine.
 BROKER_LANES = 3 if IS_LONG else 6
@@ -195,7 +196,7 @@ def is_listening(port: int) -> bool:
 
 def run_all(bundle: str, folder: pathlib.Path, queue: list[Share]) -> list[Lane]:
     def run(share: Share) -> Lane:
-        return (ShopLane if share in (SERVED_SHOP, KAFKA_SHOP) else Lane)(bundle, folder, share).finish()
+        return (ShopLane if share in (SERVED_SHOP, KAFKA_SHOP, WOO_SHOP) else Lane)(bundle, folder, share).finish()
 
     with contextlib.ExitStack() as stack:
         def start(lanes: int, chosen: list[Share]) -> typing.Iterator[Lane]:
@@ -205,7 +206,7 @@ def run_all(bundle: str, folder: pathlib.Path, queue: list[Share]) -> list[Lane]
 
         try:
             calculating = start(CALCULATING_LANES, [share for share in queue if share.gives_way])
-            waiting = [share for share in queue if not share.gives_way and share.name not in ALONE]
+            waiting = [WOO_SHOP] + [share for share in queue if not share.gives_way and share.name not in ALONE]
             if not os.environ.get("KAFKA_HOME"):
                 return [*start(BROKER_LANES, [SERVED_SHOP, *waiting]), *calculating]
             # The shops have brokers and processes of their own, which would starve the suites that need a broker.

@@ -76,8 +76,8 @@ class Reader:
             return []
         if self.known.get(topic, [None])[0] != ranges:
             lines = subprocess.run(
-                ["./rfmd", "topic", "read", topic, "--envelope", "--config", "shop.yaml"], cwd=self.site.folder,
-                capture_output=True, timeout=TIMEOUT)
+                ["./rfmd", "topic", "read", topic, "--envelope", "--config", self.site.config],
+                cwd=self.site.folder, capture_output=True, timeout=TIMEOUT)
             if lines.returncode:
                 raise LookupError(lines.stderr.decode())
             self.known[topic] = ranges, [Record(topic, json.loads(line)) for line in lines.stdout.splitlines()]

@@ -39,6 +39,7 @@ FILES = {
 class Installation(abc.ABC):
     # The Reader of broker.py or of embedded_log.py.
     topics: typing.Any
+    config = "shop.yaml"
 
     def __init__(self, folder: pathlib.Path, binary: pathlib.Path, report: Report, is_served: bool) -> None:
         self.folder, self.report, self.is_served = folder, report, is_served
@@ -150,7 +151,7 @@ class Installation(abc.ABC):
 
     @property
     def settings(self) -> dict:
-        file = self.folder / "shop.yaml"
+        file = self.folder / self.config
         return yaml.safe_load(file.read_text()) if file.exists() else {}
 
     @property
@@ -184,7 +185,7 @@ class Installation(abc.ABC):
         self.write(settings)
 
     def write(self, settings: dict) -> None:
-        (self.folder / "shop.yaml").write_text(yaml.safe_dump(settings, sort_keys=False))
+        (self.folder / self.config).write_text(yaml.safe_dump(settings, sort_keys=False))
 
     # Processes
 

@@ -59,6 +59,8 @@ class Person:
 
 
 class Ledger:
+    knows_tiers = True
+
     def __init__(self) -> None:
         self.people: list[Person] = []
         self.erased: list[Person] = []

@@ -25,6 +25,8 @@ def compare_purchases(rows: dict[str, dict], ledger: Ledger) -> Iterator[str]:
         found = None
         if row and row["orders_total"]:
             found = (row["orders_total"], round(float(row["spend_total"]) * 100), row["tier"])
+        if found and wanted and not ledger.knows_tiers:
+            found, wanted = found[:2], wanted[:2]
         if found != wanted:
             yield f"{person} has the orders, pence and tier {found}, not {wanted}"
 

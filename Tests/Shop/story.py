@@ -23,6 +23,7 @@ import scenes
 import shopify
 import state_checks
 import trade
+import woo_story
 from audit import Audit
 from installation import KAFKA_HOME, Installation
 from kafka_installation import KafkaInstallation
@@ -32,6 +33,7 @@ from served_installation import ServedInstallation
 from shop import Shop
 from storm import kill_each, storm
 from webhooks import Webhooks
+from woo_installation import WooInstallation
 
 
 def export(site: Installation, shop: Shop) -> None:
@@ -152,15 +154,17 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--long", action="store_true", help="ten times the customers, with more kills, and freezes")
     parser.add_argument("--serve", action="store_true", help="use `rfmd serve`, and KAFKA_HOME only for a move there")
+    parser.add_argument("--woocommerce", action="store_true", help="run the second form, which has three sources")
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--patience", type=float, default=180, help="the seconds for which an audit awaits agreement")
     options = parser.parse_args()
     binary = pathlib.Path(os.environ["RFMD_BINARY"]).resolve()
     folder = pathlib.Path(tempfile.mkdtemp(prefix="rfmd-shop-"))
     report = Report(folder)
-    site = (ServedInstallation if options.serve or not KAFKA_HOME else KafkaInstallation)(folder, binary, report)
+    installation = ServedInstallation if options.serve or not KAFKA_HOME else KafkaInstallation
+    site = (WooInstallation if options.woocommerce else installation)(folder, binary, report)
     try:
-        tell(site, options)
+        (woo_story.tell if options.woocommerce else tell)(site, options)
     except Exception:
         report.add("story", [traceback.format_exc()])
     finally:

@@ -1,0 +1,91 @@
+"""The WooCommerce shop's machine. It runs the commands of docs/tasks/go-live.md, and has a clock that the story sets.
+
+An outage takes hours, and rfmd distrusts a clock that jumps while it runs. So rfmd is stopped while time passes, and
+clock.c shows it the story's time. Its configuration keeps the wall clock, as a real shop's does."""
+
+import json
+import pathlib
+import shlex
+import signal
+import struct
+import time
+
+from installation import ERP_SECRET
+from page import ROOT, sections
+from processes import request
+from report import Report
+from served_installation import ServedInstallation
+from woo_ledger import at
+
+STRIPE_SECRET = "whsec_hush-stripe-endpoint"
+
+
+class WooInstallation(ServedInstallation):
+    config = "rfmd.yaml"
+
+    def __init__(self, folder: pathlib.Path, binary: pathlib.Path, report: Report) -> None:
+        super().__init__(folder, binary, report)
+        steps = sections((ROOT / "docs/tasks/go-live.md").read_text(), "##").values()
+        # The page's commands that the story has not run yet.
+        self.commands = [
+            line for blocks in steps for language, text in blocks if language == "sh" for line in text.splitlines()]
+        self.run(f"clang -shared -fPIC -Wall -Werror -o clock.so {shlex.quote(str(ROOT))}/Tests/Shop/clock.c")
+        (folder / "clock").touch()
+        self.set_clock("06:00")
+        self.environment |= {"LD_PRELOAD": str(folder / "clock.so"), "SHOP_CLOCK": str(folder / "clock")}
+
+    def set_clock(self, time_of_day: str) -> None:
+        self.time_of_day, self.offset = time_of_day, at(time_of_day) - int(time.time())
+        with open(self.folder / "clock", "r+b") as file:
+            file.write(struct.pack("q", self.offset))
+
+    def now(self) -> int:
+        return int(time.time()) + self.offset
+
+    def start(self, name: str, command: str) -> None:
+        """The database needs no clock, and may run as a user who cannot read the story's."""
+        super().start(name, f"env -u LD_PRELOAD {command}" if name == "database" else command)
+
+    def next_command(self, beginning: str) -> str:
+        if not self.commands[0].startswith(beginning):
+            raise LookupError(f"the page's next command is '{self.commands[0]}', and not '{beginning}'")
+        return self.commands.pop(0)
+
+    def enter(self, beginning: str, options: str = "") -> str:
+        """Runs the page's next command. The options supply what a reader would type or add."""
+        return self.run(f"{self.next_command(beginning)} {options}")
+
+    def set_up(self) -> None:
+        """A new shop takes the default ports, so it first starts in a network of its own, and is then given others."""
+        self.open()
+        for name, secret in {"stripe.secret": STRIPE_SECRET, "crm.secret": ERP_SECRET, "bi.url": self.database}.items():
+            (self.folder / name).write_text(f"{secret}\n")
+        command, file = self.next_command("rfmd serve"), self.folder / self.config
+        self.start("serve", f"unshare --map-root-user --net sh -c {shlex.quote(f'ip link set lo up; exec {command}')}")
+        self.wait("the configuration", lambda: "Wrote" in (self.folder / "serve.out").read_text())
+        self.stop("daemon")
+        text = file.read_text().replace("127.0.0.1:9469", self.address("daemon"))
+        file.write_text(
+            text.replace("127.0.0.1:9470", self.address("cockpit"))
+            + f'deliver: {{ listen: "{self.address("sender")}" }}\n'
+            + f'receive: {{ listen: "{self.address("webhooks")}", monitor: "{self.address("receiver")}" }}\n')
+        self.start("serve", command)
+        self.wait("the daemon", lambda: request(self.ports["daemon"], "/readyz")[0] == 200)
+
+    def pass_time(self, time_of_day: str, step: str, how: signal.Signals = signal.SIGTERM) -> None:
+        self.report.begin(f"{time_of_day} {step}")
+        self.services["serve"].stop(how)
+        self.set_clock(time_of_day)
+        self.services["serve"].start()
+        self.settle()
+
+    def await_actions(self, time_of_day: str, later: str, step: str) -> None:
+        """The sender holds actions for a minute if the daemon has caught up on them (docs/delivery.md)."""
+        self.pass_time(time_of_day, step)
+        self.pass_time(later, "The sender's wait is over")
+
+    def edit(self, *changes: dict) -> None:
+        draft = {"revision": json.loads(self.cockpit("/v1/edits"))["revision"], "confirm": True, "changes": changes}
+        status, text = request(self.path("cockpit", "socket"), "/v1/edits", json.dumps(draft).encode())
+        if status != 200:
+            raise LookupError(f"the edit got {status}: {text}")

@@ -1,0 +1,302 @@
+"""The second form of the reference shop has WooCommerce, Stripe and Segment, and loses WooCommerce for some hours.
+
+story.py runs it with --woocommerce. docs/development/testing.md describes it."""
+
+import argparse
+import collections
+import copy
+import json
+import random
+import signal
+from collections.abc import Callable, Iterator
+
+import delivery_checks
+import history
+import profile_checks
+import state_checks
+import woo_vendors as vendors
+from audit import Audit
+from ledger import DAY, HOUR
+from woo_installation import WooInstallation
+from woo_ledger import HOLDOUT, PLAYBOOK, SILENT_DAYS, Buyer, Sale, WooLedger, at
+from woo_shop import ShuffledWebhooks, WooShop
+
+SOURCE = "webhooks.woocommerce"
+# The two groups of customers become silent for too long at these times: before the outage, and in the middle of it.
+EARLY, LATE = at("06:30"), at("12:30")
+
+
+def win_backs(site: WooInstallation, ledger: WooLedger) -> Iterator[str]:
+    """A request that is repeated under its id counts once."""
+    events = [json.loads(each["body"]) for each in delivery_checks.taken(site, "crm", "events")]
+    actions = {event["id"]: event["data"] for event in events if event["type"] == "rfm.action.due.v1"}
+    found = collections.Counter((each["playbook"], each["contacts"]["email"].lower()) for each in actions.values())
+    people = {person.email: person for person in ledger.people + ledger.erased}
+    for mail in found.keys() | ledger.mails:
+        if found[mail] != (wanted := int(mail in ledger.mails)):
+            yield f"{people.get(mail[1], mail[1])} got {found[mail]} win-backs, not {wanted}"
+
+
+def problem(alert: str | None) -> Callable[[WooInstallation, WooLedger], Iterator[str]]:
+    """Returns a check that WooCommerce has this problem, or none, and that no other source has one."""
+
+    def problems(site: WooInstallation, _: WooLedger) -> Iterator[str]:
+        found = json.loads(site.run("rfmd status --json --config rfmd.yaml").splitlines()[0])["problems"]
+        if [SOURCE in each for each in found] != ([True] if alert else []):
+            yield f"at {site.time_of_day}, the status has the problems {found}"
+        alerts = [each for each in json.loads(site.cockpit("/v1/overview"))["alerts"] if "input" in each]
+        found = [(each["id"], each["input"]) for each in alerts]
+        if found != ([(alert, SOURCE)] if alert else []):
+            yield f"at {site.time_of_day}, Overview has {found}, not {alert}"
+
+    return problems
+
+
+TOTALS = [state_checks.purchases, state_checks.strangers, state_checks.consents, profile_checks.table]
+
+
+class Story:
+    def __init__(self, site: WooInstallation, options: argparse.Namespace) -> None:
+        self.site, self.chance = site, random.Random(options.seed)
+        self.shop = WooShop(ShuffledWebhooks(site, self.chance), self.chance)
+        self.ledger, self.audit = self.shop.ledger, Audit(site, self.shop.ledger, options.patience)
+        # The sales that are disputed, and their buyers.
+        self.disputed: list[tuple[Buyer, Sale]] = []
+        self.add_history(1_500 if options.long else 120)
+
+    def add_history(self, size: int) -> None:
+        shop, chance = self.shop, self.chance
+        self.regulars = [shop.person("history", chance.choice(["account", "account", "guest"])) for _ in range(size)]
+        for person, orders in zip(self.regulars, history.load(size, chance), strict=True):
+            for age, total in orders:
+                # At this hour, nobody's silence reaches a whole number of days during the story.
+                sale = shop.add_past_sale(person, at("20:00") - age * DAY + chance.randrange(HOUR), total=total + 5_00)
+                sale.refunded = chance.choice([0] * 20 + [sale.total, sale.total // 3])
+        # Last Tuesday morning, the shop sold every ten minutes. These buyers are far from a win-back whatever happens.
+        self.recent = [shop.person("bought last week", "guest" if n % 3 == 0 else "account") for n in range(30)]
+        for index, person in enumerate(self.recent):
+            shop.add_past_sale(person, at("07:00") - 7 * DAY + index * 600)
+        self.subscribers = [shop.person("subscribes", "subscriber") for _ in range(3)] + self.recent[:3]
+        for person in self.subscribers:
+            shop.add_past_sale(person, at("03:00") - 28 * DAY, "subscription")
+        self.early_order = shop.add_past_sale(self.recent[4], at("20:00") - 370 * DAY, "card")
+        self.early, self.late = self.add_lapsing(EARLY), self.add_lapsing(LATE)
+        shop.number_past_sales()
+
+    def add_lapsing(self, lapse: int) -> dict[str, Buyer]:
+        """Returns people whose silence becomes too long at this time, by what they will do before their win-back."""
+        roles = [
+            "stays away", "guest stays away", "subscriber stays away", "is held out", "is on the list of opt-outs",
+            "unsubscribes", "guest unsubscribes", "lends the browser", "is erased", "at home", "at the office",
+            "guest registers", "pays by card", "guest pays by card", "pays by transfer", "guest pays by transfer",
+            "renews"]
+        cast = {}
+        for role in roles:
+            kind = role.split()[0] if role.startswith(("guest", "subscriber")) else "account"
+            cast[role] = self.shop.person(role, kind, held_out=role == "is held out")
+            for days in 95, 0:
+                self.shop.add_past_sale(cast[role], lapse - (SILENT_DAYS + days) * DAY)
+        cast["at the office"].email = cast["at home"].email
+        self.ledger.refused_addresses.add(cast["is on the list of opt-outs"].email)
+        return cast
+
+    # Trade
+
+    def begin_trade(self) -> None:
+        """No deed may lie in the future when its webhook arrives."""
+        self.shop.time = max(self.shop.time, self.site.now() - 900)
+
+    def deliver(self) -> None:
+        self.shop.webhooks.deliver()
+        self.site.settle()
+
+    def sell(self, count: int) -> None:
+        shop = self.shop
+        for person in self.chance.sample(self.regulars, count) + [shop.person("new"), shop.person("new", "guest")]:
+            self.chance.choice([shop.pay_by_card, shop.pay_by_card, shop.pay_by_transfer])(person)
+        shop.pay_by_card(self.chance.choice(self.recent), is_declined=True)
+        shop.pay_by_transfer(self.chance.choice(self.recent), is_paid=False)
+        shop.renew(self.chance.choice(self.subscribers))
+
+    def return_in_time(self, cast: dict[str, Buyer]) -> None:
+        for role in "pays by card", "guest pays by card":
+            self.shop.pay_by_card(cast[role])
+        for role in "pays by transfer", "guest pays by transfer":
+            self.shop.pay_by_transfer(cast[role])
+        self.shop.renew(cast["renews"])
+
+    def export(self) -> None:
+        """The files still have the erased people, who must not come back."""
+        vendors.export(self.ledger.people + self.ledger.erased, self.site.folder)
+
+    # The day
+
+    def go_live(self) -> None:
+        site = self.site
+        site.report.begin("06:00 Go live")
+        site.set_up()
+        site.enter("rfmd add source woocommerce")
+        site.enter("rfmd add source stripe", "--secret-file stripe.secret")
+        site.enter("rfmd add source segment", "--secret-file segment.secret")
+        # These sales are in the webhooks and in the exports.
+        self.begin_trade()
+        self.sell(6)
+        self.deliver()
+        self.export()
+        vendors.write(site.folder / "unsubscribed.csv", [
+            {"Email Address": address, "Unsubscribed at": vendors.stamp(at("10:00") - 30 * DAY, form="%F %T")}
+            for address in sorted(self.ledger.refused_addresses)])
+        site.enter("rfmd import orders.csv", "unified_payments.csv --customers unsubscribed.csv")
+        site.enter("rfmd add destination postgres", "--url-file bi.url")
+        site.enter("rfmd add destination klaviyo", f"--secret-file klaviyo.key --url http://{site.address('klaviyo')}")
+        site.enter("rfmd deliver sync klaviyo")
+        # A webhook shows the whole action, so it stands in for Klaviyo's flow.
+        site.set_webhook("crm")
+        site.run(f"rfmd add destination webhook --name crm --url http://{site.address('crm')}/hook/hush-token "
+                 "--secret-file crm.secret --set contact=email")
+        site.enter("rfmd cockpit link")
+        site.settle()
+        # The template's warning comes from the fitted model, which no ledger can predict.
+        site.edit(
+            {"kind": "warning", "name": "silent", "definition": {"when": f"since_order > {SILENT_DAYS}d"}},
+            {"kind": "playbook", "name": PLAYBOOK, "definition": {
+                "trigger": {"warning": "silent"}, "again": "60d", "holdout": f"{HOLDOUT:.0%}", "to": "crm"}})
+        site.enter("rfmd status")
+        site.report.add("page", [f"the story leaves out '{command}'" for command in site.commands])
+        self.audit.only(*TOTALS)
+
+    def trade_early(self) -> None:
+        shop, recent = self.shop, self.recent
+        self.site.report.begin("06:00 Trade")
+        self.begin_trade()
+        self.sell(20)
+        self.return_in_time(self.early)
+        # The shop marks last week's orders as shipped. That gives its webhooks a rhythm.
+        for person in recent:
+            shop.report_order(person, person.orders[0])
+        for cast in self.early, self.late:
+            shop.unsubscribe(cast["unsubscribes"])
+            shop.unsubscribe(cast["guest unsubscribes"])
+            shop.lend_browser(cast["lends the browser"])
+            shop.register(cast["guest registers"])
+        shop.renew(shop.person("new", "subscriber"))
+        shop.renew(recent[5])
+        shop.pay_by_card(newcomer := shop.person("new", "guest"))
+        shop.register(newcomer)
+        shop.pay_by_card(newcomer)
+        # Two accounts with one address stay two customers.
+        (twin := shop.person("shares an inbox")).email = recent[7].email
+        shop.pay_by_card(twin)
+        shop.pay_by_card(recent[7])
+
+        # Both sources report these refunds, one of which is of an imported order.
+        shop.refund(recent[8], sale := shop.pay_by_card(recent[8]), sale.total)
+        shop.refund(recent[9], shop.pay_by_card(recent[9]), 3_00)
+        shop.refund(recent[4], self.early_order, 4_00)
+        # A charge and two refunds in one second.
+        sale = shop.renew(recent[1])
+        shop.refund(recent[1], sale, 2_00, in_stripe=True)
+        shop.refund(recent[1], sale, 3_00, in_stripe=True)
+        self.disputed = [(person, shop.pay_by_card(person)) for person in recent[10:13]]
+        shop.pay_by_card(self.late["is erased"], is_declined=True)
+        shop.pay_by_card(recent[13])
+        self.deliver()
+
+        for person, sale in self.disputed:
+            shop.close_dispute(person, sale, "lost")
+        for person in self.early["is erased"], self.late["is erased"], recent.pop(13):
+            self.site.run(f"rfmd erase {person.id} --yes --config rfmd.yaml")
+            self.ledger.people.remove(person)
+            self.ledger.erased.append(person)
+        self.deliver()
+        self.audit.only(*TOTALS, win_backs, problem(None))
+
+    def trade_later(self) -> None:
+        self.site.await_actions("07:50", "08:00", "The first win-backs are due")
+        self.ledger.note_win_backs(at("06:00"), EARLY)
+        self.audit.only(win_backs)
+        self.begin_trade()
+        self.sell(10)
+        self.shop.close_dispute(*self.disputed[0], "won")
+        self.deliver()
+        self.audit.only(*TOTALS, problem(None))
+
+    def lose_woocommerce(self) -> None:
+        shop, site = self.shop, self.site
+        shop.woocommerce = "silent"
+        site.pass_time("10:00", "WooCommerce has been silent for two hours")
+        self.begin_trade()
+        self.return_in_time(self.late)
+        shop.close_dispute(*self.disputed[1], "won")
+        shop.renew(self.subscribers[0])
+        self.deliver()
+        # Stripe's charges stand in for the orders, so only the bank transfers are missing.
+        known, unreported = copy.copy(self.ledger), [self.late["pays by transfer"], self.late["guest pays by transfer"]]
+        known.people = [person for person in known.people if person not in unreported]
+        Audit(site, known, self.audit.patience).only(state_checks.purchases)
+        self.sell(8)
+        shop.refund(self.recent[14], shop.pay_by_card(self.recent[14]), 5_00)
+        shop.refund(self.recent[15], shop.pay_by_card(self.recent[15]), 6_00, in_stripe=True)
+        self.deliver()
+
+        site.pass_time("12:00", "rfmd has noticed")
+        self.audit.only(problem("orders_stopped"))
+        self.begin_trade()
+        self.sell(4)
+        self.deliver()
+
+        site.pass_time("14:00", "After a kill, the win-backs wait, and WooCommerce sends errors", signal.SIGKILL)
+        self.audit.only(problem("orders_stopped"))
+        shop.woocommerce = "forbidden"
+        self.begin_trade()
+        self.sell(4)
+        self.deliver()
+        self.audit.only(problem("orders_unreadable"))
+
+    def restore(self) -> None:
+        site = self.site
+        site.report.begin("14:00 Back up and restore")
+        site.run("rfmd backup --config rfmd.yaml")
+        site.services["serve"].stop()
+        site.run("rfmd restore --yes --config rfmd.yaml")
+        site.services["serve"].start()
+        site.settle()
+        self.audit.only(problem("orders_unreadable"))
+
+    def repair(self) -> None:
+        """Follows "What to do" in docs/sources.md."""
+        shop, site = self.shop, self.site
+        site.pass_time("14:30", "Import the missed orders")
+        self.export()
+        site.run(f"rfmd import orders.csv --send --exported {vendors.stamp(site.now())}Z --config rfmd.yaml")
+        site.settle()
+        self.audit.only(*TOTALS, problem("orders_unreadable"), win_backs)
+
+        site.pass_time("15:30", "WooCommerce is back")
+        shop.woocommerce = "working"
+        self.begin_trade()
+        self.sell(6)
+        # The shop ships orders that only the import has brought, and the one whose dispute it has lost.
+        for person in self.late["pays by card"], self.late["guest pays by transfer"]:
+            shop.report_order(person, person.orders[-1])
+        shop.report_order(*self.disputed[2])
+        self.deliver()
+        self.audit.only(*TOTALS, problem(None), win_backs)
+
+        site.pass_time("15:50", "The wait ends")
+        self.audit.only(win_backs)
+        site.await_actions("17:00", "17:10", "The last win-backs are due")
+        self.ledger.note_win_backs(EARLY, LATE)
+        # The second look at the win-backs finds any that came after the owed ones.
+        self.audit.only(win_backs, *TOTALS, problem(None), delivery_checks.requests, win_backs)
+
+
+def tell(site: WooInstallation, options: argparse.Namespace) -> None:
+    story = Story(site, options)
+    story.go_live()
+    story.trade_early()
+    story.trade_later()
+    story.lose_woocommerce()
+    story.restore()
+    story.repair()
+    site.report.begin(f"The end: {len(story.ledger.buyers())} buyers, {len(story.ledger.mails)} win-backs")
