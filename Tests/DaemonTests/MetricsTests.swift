@@ -46,7 +46,9 @@ import Testing
         (sources.isLocal, sources.lag) = (true, 3)
         (sources.oldestPendingTimestamp, sources.readUntil) = (1_796_083_190_000, 1_796_083_190_000)
         (sources.aliases, sources.openMerges, sources.oldestOpenMerge) = (4, 1, 1_796_083_130_000)
-        if isServed { sources.flows = [.init(topic: "shop", kind: .orders, latest: 1_000, problem: .quiet)] }
+        if isServed {
+            sources.flows = [.init(topic: "shop", kind: .orders, latest: 1_000, problem: .quiet, gap: 0...1_000)]
+        }
         var intake = WorkerStatus()
         intake.intake = sources
         let fit = Fit(

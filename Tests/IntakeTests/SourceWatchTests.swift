@@ -11,7 +11,8 @@ private func time(_ text: String) -> Int64 { CivilTime.parse(text + ":00Z")! }
 
 /// A watch of the sources `shop` and `tracker` that holds actions.
 private func makeWatch(records: [String: String] = [:]) -> SourceWatch {
-    let watch = SourceWatch(topics: ["shop", "tracker"], records: records, now: time("2030-01-01T00:00"))
+    let watch = SourceWatch(
+        topics: ["shop", "tracker"], secondary: ["tracker"], records: records, now: time("2030-01-01T00:00"))
     watch.holdsActions = true
     return watch
 }
@@ -52,6 +53,9 @@ extension SourceWatch {
         watch.deliver([time("2026-02-03T10:01")])
         #expect(watch.problems(at: time("2026-02-03T10:02")) == [])
         #expect(watch.takeAnnouncements() == ["ordersComplete 2026-02-03T10:10"])
+        var records: [String: String] = [:]
+        watch.save(to: &records)
+        #expect(makeWatch(records: records).status[0].gap == time("2026-01-30T16:50")...time("2026-02-03T10:01"))
     }
 
     @Test func anotherSourceDoesNotHideTheSilence() {
@@ -65,6 +69,7 @@ extension SourceWatch {
         let (watch, now) = (makeWatch(), time("2026-01-31T12:00"))
         for time in officeHours(weeks: 4).reversed() { watch.note(.order, at: time, from: nil, arrivedAt: now) }
         #expect(watch.problems(at: time("2026-02-02T11:00")) == [])
+        watch.deliver([time("2026-02-02T11:30")], from: "tracker")
         #expect(watch.problems(at: time("2026-02-02T12:00")) == ["orders of *"])
         watch.deliver([time("2026-02-02T12:01")])
         #expect(watch.problems(at: time("2026-02-02T12:02")) == [])
@@ -87,6 +92,16 @@ extension SourceWatch {
         #expect(watch.problems(at: time("2026-01-28T02:00")) == [])
         #expect(watch.takeAnnouncements() == [])
         #expect(watch.problems(at: time("2026-01-28T02:05")) == ["orders of shop"])
+    }
+
+    @Test func monthlyBillingAndTestOrdersRaiseNothing() {
+        let watch = makeWatch()
+        watch.deliver((0..<3).map { time("2026-01-01T00:00") + $0 * hour })
+        for month in 1...5 {
+            watch.deliver((0..<24).map { time("2026-0\(month)-01T06:00") + $0 * 10 * minute }, from: "tracker")
+        }
+        #expect(watch.problems(at: time("2026-06-01T06:00")) == [])
+        #expect(watch.takeAnnouncements() == [])
     }
 
     @Test func missingClicksAreAProblemButHoldNothing() {

@@ -34,13 +34,17 @@ def overdue_slot(slots, before):
     """Returns the first slot, up to `before`, at whose start the silence after `slots` is too long."""
     last = max(slots)
     known = sorted(slot for slot in slots if slot > last - 8 * WEEK)
-    weeks = [{(slot - last) % WEEK for slot in known if (last - slot) // WEEK == number} for number in range(8)]
+    if len(known) < 18 or last - known[0] < 4 * WEEK // 7:
+        return None
+    weeks = [{(slot - last) % WEEK for slot in known if (last - slot) // WEEK == number}
+             for number in range((last - known[0]) // WEEK + 1)]
     usual = [week for week in weeks if 8 * len(week) > len(weeks[0])]
     usual = [week for week in usual if 3 * len(week) > median_high(map(len, usual))]
-    if len(usual) > 1 and not weeks[7]:
+    if len(usual) > 1 and len(weeks) < 8:
         usual.pop()
-    is_punctual = len(usual) > 1 and len(known) >= 18
-    longest = max(b - a for a, b in pairwise(known)) if is_punctual else None
+    if 2 * weeks.count(set()) >= len(weeks):
+        usual = []
+    longest = max(b - a for a, b in pairwise(known)) if last - known[0] >= 2 * WEEK else None
     missed = [0] * len(usual)
     for length in range(1, before - last):
         missed = [number + (length % WEEK in week) for number, week in zip(missed, usual, strict=True)]

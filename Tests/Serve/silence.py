@@ -51,7 +51,7 @@ def test_a_quiet_shop_is_a_problem_until_it_is_accepted(shop: Shop) -> None:
         destinations=[shop.destination("chat", chat, events=["alerts"])])
     expect(problems(shop), [])
     shop.rfmd(f"import {shop.folder}/orders.csv --send")
-    complaint = f"no source has delivered an order since {instant(now - 6 * HOUR)[:16]}"
+    complaint = f"the shop has delivered no order since {instant(now - 6 * HOUR)[:16]}"
     shop.wait_for("the problem in the status", lambda: complaint in "".join(problems(shop)))
     shop.wait_for("the problem on Overview", lambda: source_alerts(shop) == [("orders_stopped", None)])
 
@@ -77,6 +77,7 @@ def test_operations_shows_the_latest_order_and_what_was_refused(shop: Shop) -> N
     shop.start()
     shop.wait_for("the source", source)
     expect(source(), {"topic": "shop.events", "last_order": None, "last_click": None, "refused": []})
+    shop.sell(1)
     expect(request(shop.ports["receiver"], "/orders", b"{}", {"Authorization": "Bearer wrong"})[0], 401)
     for number in range(3):
         expect(shop.post(purchase("ann", START + number) | {"amount": None}), 200)
@@ -89,6 +90,7 @@ def test_operations_shows_the_latest_order_and_what_was_refused(shop: Shop) -> N
     shop.sell(1)
     shop.wait_for("the end of the problem", lambda: not problems(shop))
     shop.await_log("code=source_resumed")
+    expect_words(shop.rfmd("status"), "'shop.events' delivered no order between", "import a new export")
     assert began <= source()["last_order"][:19] + "Z" <= instant(time.time()), source()
 
 

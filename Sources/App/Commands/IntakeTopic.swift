@@ -15,7 +15,7 @@ struct IntakeTopic {
     func sourceWatch(_ configuration: Configuration) throws(TransportFailure) -> SourceWatch {
         let hasTopic = try client.topics()[name] != nil
         let records = hasTopic ? try IntakeStateSearch.watchRecords(in: name, client.reader()) : [:]
-        return SourceWatch(topics: configuration.inputSources.map(\.topic), records: records, now: TrustedClock().now())
+        return configuration.sourceWatch(records: records)
     }
 
     func write(_ records: [IntakeStateRecord]) throws(TransportFailure) {

@@ -68,7 +68,7 @@ final class ReplayCommand {
         replayer.onRejection = { [unowned self] in reportRejection($0, $1) }
         replayer.isCancelled = { [output] in output.failure != nil }
         guard configuration.settings.contact.waitsForOrders != nil else { return }
-        replayer.watch = SourceWatch(topics: configuration.inputSources.map(\.topic), now: 0)
+        replayer.watch = configuration.sourceWatch()
         replayer.watch?.holdsActions = true
         replayer.onMissingOrders = { [unowned self] time, flows in
             let reasons = flows.filter { $0.kind == .orders }.compactMap(\.complaint).joined(separator: "; ")

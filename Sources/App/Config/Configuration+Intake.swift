@@ -85,6 +85,20 @@ extension Configuration {
         settings.outputs.topics["events"]?.value ?? "rfm.events"
     }
 
+    /// The topics of the payment providers and trackers, if another input is a shop's.
+    package var secondaryTopics: Set<String> {
+        guard settings.inputs.contains(where: { $0.intake != nil && $0.saleRole == .shop && !$0.isGeneral }) else {
+            return []
+        }
+        return Set(settings.inputs.filter { $0.saleRole != .shop }.map(\.topic.value))
+    }
+
+    /// Returns a watch of the sources that continues from the intake's `records`.
+    package func sourceWatch(records: [String: String] = [:]) -> SourceWatch {
+        SourceWatch(
+            topics: inputSources.map(\.topic), secondary: secondaryTopics, records: records, now: TrustedClock().now())
+    }
+
     /// The topics that shards read directly, without the intake.
     package var directInputs: [String] { settings.inputs.filter { $0.intake == nil }.map(\.topic.value) }
 

@@ -186,8 +186,8 @@ struct DaemonStatus {
     private func sourceRows(_ sources: SourcesReport) -> [[String]] {
         let held =
             sources.areActionsHeld ? [["actions", "those that silence triggered wait for the missing orders"]] : []
-        let topics = sources.flows.filter { $0.kind == .orders && $0.topic != Flow.wholeShop }.map(\.topic)
-        return held
+        let topics = sources.flows.filter(\.isSourceOrders).map(\.topic)
+        return held + sources.gapAdvice.map { ["outage", $0] }
             + topics.map { topic in
                 let deliveries = sources.flows.filter { $0.topic == topic }.compactMap { flow in
                     flow.latest.map {

@@ -23,10 +23,13 @@ extension SourcesReport {
             let (topic, name) = topicAndName(label)
             guard let kind = Flow.Kind(rawValue: name) else { return nil }
             let isUnreadable = kind == .orders && daemon["source_unreadable", topic] == 1
-            let latest = daemon["source_last_delivery_timestamp_seconds", label].flatMap { Int64(exactly: $0 * 1_000) }
+            func time(_ name: String) -> Int64? {
+                daemon["source_\(name)_timestamp_seconds", label].flatMap { Int64(exactly: $0 * 1_000) }
+            }
             return Flow.Status(
-                topic: topic, kind: kind, latest: latest,
-                problem: isUnreadable ? .unreadable : isQuiet == 1 ? .quiet : nil)
+                topic: topic, kind: kind, latest: time("last_delivery"),
+                problem: isUnreadable ? .unreadable : isQuiet == 1 ? .quiet : nil,
+                gap: time("gap_start").flatMap { start in time("gap_end").map { start...max(start, $0) } })
         }
         self.init(flows: flows, areActionsHeld: areActionsHeld == 1)
         for (label, value) in (receiver?.all("receive_refused_total") ?? []) + daemon.all("events_rejected_total") {
@@ -39,19 +42,38 @@ extension SourcesReport {
         func labels(_ flow: Flow.Status) -> [(String, String)] {
             [("topic", flow.topic), ("kind", flow.kind.rawValue)]
         }
-        metrics.add(
-            "rfmd_source_last_delivery_timestamp_seconds", .gauge, "When a source last delivered an order or a click.",
-            flows.compactMap { flow in flow.latest.map { (labels(flow), Double($0 / 1_000)) } })
+        func addTimes(_ name: String, _ help: String, _ time: (Flow.Status) -> Int64?) {
+            metrics.add(
+                name, .gauge, help, flows.compactMap { flow in time(flow).map { (labels(flow), Double($0 / 1_000)) } })
+        }
+        addTimes("rfmd_source_last_delivery_timestamp_seconds", "When a source last delivered an order or a click.") {
+            $0.latest
+        }
+        addTimes("rfmd_source_gap_start_timestamp_seconds", "When a source's latest outage that has ended began.") {
+            $0.gap?.lowerBound
+        }
+        addTimes("rfmd_source_gap_end_timestamp_seconds", "When that outage ended.") { $0.gap?.upperBound }
         metrics.add(
             "rfmd_source_quiet", .gauge, "1 if a source has been silent for longer than its rhythm allows.",
             flows.map { (labels($0), $0.problem == .quiet ? 1 : 0) })
         metrics.add(
             "rfmd_source_unreadable", .gauge, "1 if a source's latest records should hold orders, but were rejected.",
-            flows.filter { $0.kind == .orders && $0.topic != Flow.wholeShop }
+            flows.filter(\.isSourceOrders)
                 .map { ([("topic", $0.topic)], $0.problem == .unreadable ? 1 : 0) })
         metrics.add(
             "rfmd_sources_hold_actions", .gauge, "1 if actions wait because orders may be missing.",
             areActionsHeld ? 1 : 0)
+    }
+
+    /// What to do about the outages that have ended within the last week.
+    package var gapAdvice: [String] {
+        let since = TrustedClock.systemClocks().real - 7 * CivilTime.millisecondsPerDay
+        let recent = flows.filter { $0.gap?.upperBound ?? .min > since }
+        // The whole shop usually shares the gap of one of its sources.
+        return recent.filter { flow in
+            flow.topic != Flow.wholeShop
+                || !recent.contains { $0.isSourceOrders && $0.gap?.upperBound == flow.gap?.upperBound }
+        }.compactMap(\.gapAdvice)
     }
 
     /// Logs the problems that have begun or ended since `previous`.
@@ -60,16 +82,14 @@ extension SourcesReport {
         let hasLiveSource = flows.contains { $0.topic != Flow.wholeShop && $0.latest != nil }
         for flow in flows where hasLiveSource || flow.topic != Flow.wholeShop {
             let before = previous?.flows.first { $0.topic == flow.topic && $0.kind == flow.kind }
-            guard flow.problem != before?.problem else { continue }
-            let (fields, id) = ([("topic", flow.topic), ("kind", flow.kind.rawValue)], "\(flow.kind) of \(flow.topic)")
-            if let reason = flow.complaint {
-                logger.log(
-                    .warning, .sourceStopped, "a source has stopped delivering",
-                    fields + [("reason", reason), ("remedy", flow.remedy)], id: "stopped \(id)")
-            } else if let before, before.latest != flow.latest {
-                let gap = before.latest.map { [("silent_since", CivilTime.text($0))] } ?? []
-                logger.log(.notice, .sourceResumed, "a source delivers again", fields + gap, id: "resumed \(id)")
-            }
+            guard flow.problem != before?.problem, let reason = flow.complaint else { continue }
+            logger.log(
+                .warning, .sourceStopped, "a source has stopped delivering",
+                [("topic", flow.topic), ("kind", flow.kind.rawValue), ("reason", reason), ("remedy", flow.remedy)],
+                id: "stopped \(flow.kind) of \(flow.topic)")
+        }
+        for advice in gapAdvice where previous?.gapAdvice.contains(advice) != true {
+            logger.log(.notice, .sourceResumed, "a source delivers again", [("reason", advice)], id: advice)
         }
     }
 }

@@ -238,7 +238,7 @@ package final class RecordMapper {
     /// Maps the current item. Returns the reason if it was skipped, or nil if it produced an event.
     private func readEvent(_ index: Int, of count: Int) throws(Rejection) -> SkipReason? {
         guard let rule = matchingRule else { return .noMatchingRule }
-        matchedKind = rule.rejection == nil ? rule.kind : .order
+        if !view.record.isLimitedToClicks { matchedKind = rule.rejection == nil ? rule.kind : .order }
         if rule.kind == .skip && rule.rejection == nil { return .skipRule }
         if rule.kind != .click && view.record.isLimitedToClicks { return .notAClick }
         if matches(anyOf: mapping.testConditions) { return .test }

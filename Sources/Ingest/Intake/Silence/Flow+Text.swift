@@ -9,9 +9,18 @@ extension Flow.Status {
         case nil: return nil
         case .unreadable: return "the latest records of '\(topic)' should hold orders, but none of them could be read"
         case .quiet where topic == Flow.wholeShop:
-            return "no source has delivered an order\(since), which is unusually long for this shop"
+            return "the shop has delivered no order\(since), which is unusually long for it"
         case .quiet: return "'\(topic)' has delivered no \(kind.noun)\(since), which is unusually long for this source"
         }
+    }
+
+    /// Nil unless orders may be missing from a problem that has ended.
+    package var gapAdvice: String? {
+        guard kind == .orders, let gap else { return nil }
+        let ends = [gap.lowerBound, gap.upperBound].map { CivilTime.text($0 - $0 % 1_000) }
+        let source = topic == Flow.wholeShop ? "the shop" : "'\(topic)'"
+        return
+            "\(source) delivered no order between \(ends[0]) and \(ends[1]): if the shop was open, import a new export"
     }
 
     package var remedy: String {

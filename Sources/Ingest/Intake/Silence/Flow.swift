@@ -21,13 +21,18 @@ package final class Flow {
         /// The time of the latest delivery, in ms.
         package var latest: Int64?
         package var problem: Problem?
+        /// The latest problem that a delivery has ended, from the delivery before it, in ms.
+        package var gap: ClosedRange<Int64>?
 
-        package init(topic: String, kind: Kind, latest: Int64?, problem: Problem?) {
-            (self.topic, self.kind, self.latest, self.problem) = (topic, kind, latest, problem)
+        package init(topic: String, kind: Kind, latest: Int64?, problem: Problem?, gap: ClosedRange<Int64>? = nil) {
+            (self.topic, self.kind, self.latest, self.problem, self.gap) = (topic, kind, latest, problem, gap)
         }
+
+        /// True for the orders of one source, and so for exactly one flow of each.
+        package var isSourceOrders: Bool { kind == .orders && topic != Flow.wholeShop }
     }
 
-    /// Stands for the topic in the flow of all the shop's orders, including the imported ones.
+    /// Stands for the topic in the flow of the shop's own orders, including the imported ones.
     package static let wholeShop = "*"
     /// A source is unreadable once this many orders in a row have been rejected.
     private static let rejectedOrdersLimit = 3
@@ -36,41 +41,47 @@ package final class Flow {
     let kind: Kind
     private(set) var rhythm = Rhythm()
     private var isQuiet = false
-    /// The rhythm's `overdueSlot`, once it has been needed.
+    /// The rhythm's `overdueSlot`, once it has been needed. It is the largest number if there is none.
     private var overdueSlot: Int64?
+    /// The orders that were rejected since the latest live one.
     private var rejectedOrders = 0
-    /// The latest slot before a silence that an operator has declared real.
-    private var acceptedAfter: Int64?
+    private(set) var gap: ClosedRange<Int64>?
+    /// What an operator has declared real: the silence after a slot, and the orders that had been rejected by then.
+    private var accepted: (slot: Int64, rejectedOrders: Int)?
     var isUnsaved = false
 
     init(_ kind: Kind, of topic: String) { (self.kind, self.topic) = (kind, topic) }
 
-    /// The problem, even if an operator has accepted it.
-    var condition: Problem? { rejectedOrders >= Flow.rejectedOrdersLimit ? .unreadable : isQuiet ? .quiet : nil }
-
-    var problem: Problem? { acceptedAfter == rhythm.latestSlot ?? 0 ? nil : condition }
+    var problem: Problem? {
+        let accepted = accepted?.slot == (rhythm.latestSlot ?? 0) ? accepted : nil
+        if rejectedOrders - (accepted?.rejectedOrders ?? 0) >= Flow.rejectedOrdersLimit { return .unreadable }
+        return isQuiet && accepted == nil ? .quiet : nil
+    }
 
     /// Adds a delivery, and returns true if the flow has to be judged again.
     @inline(__always)
-    func add(_ time: Int64) -> Bool {
-        let hasChanged = rhythm.add(time) || rejectedOrders > 0
-        if hasChanged { (rejectedOrders, overdueSlot, isUnsaved) = (0, nil, true) }
-        return hasChanged
-    }
-
-    /// Counts a rejected order, and returns true if the flow has to be judged again.
-    func addRejected() -> Bool {
-        guard rejectedOrders < Flow.rejectedOrdersLimit else { return false }
-        (rejectedOrders, isUnsaved) = (rejectedOrders + 1, true)
+    func add(_ time: Int64, isLive: Bool) -> Bool {
+        let hasRecovered = isLive && (isQuiet || rejectedOrders > 0)
+        if hasRecovered { endProblem(at: time) }
+        guard rhythm.add(time) || hasRecovered else { return false }
+        (overdueSlot, isUnsaved) = (nil, true)
         return true
     }
 
-    /// Decides whether the flow is quiet in `slot`. Returns the slot in which it became so, or in which it may next.
+    private func endProblem(at time: Int64) {
+        if problem != nil, let latest = rhythm.latest, latest < time { gap = latest...time }
+        rejectedOrders = 0
+    }
+
+    func addRejected() { (rejectedOrders, isUnsaved) = (rejectedOrders + 1, true) }
+
+    /// Decides whether the flow is quiet in `slot`. Returns the first slot in which it is, as far as that is known.
     func judge(in slot: Int64) -> Int64 {
         guard let earliest = rhythm.earliestOverdueSlot else { return .max }
-        if slot >= earliest && overdueSlot == nil { overdueSlot = rhythm.overdueSlot }
-        isQuiet = overdueSlot ?? earliest <= slot
-        return overdueSlot ?? earliest
+        if slot >= earliest && overdueSlot == nil { overdueSlot = rhythm.overdueSlot ?? .max }
+        let firstQuietSlot = overdueSlot ?? earliest
+        isQuiet = firstQuietSlot <= slot
+        return firstQuietSlot
     }
 
     // MARK: Encoding (docs/development/formats/intake.md)
@@ -78,18 +89,23 @@ package final class Flow {
     private var name: String { "\(kind.rawValue)/\(topic)" }
 
     var record: SourceWatch.Record {
-        (name, "\(rhythm.latest ?? -1) \(rejectedOrders) \(rhythm.encodedSlots)")
+        let gapWords = gap.map { " \($0.lowerBound) \($0.upperBound)" } ?? ""
+        return (name, "\(rhythm.latest ?? -1) \(rejectedOrders) \(rhythm.encodedSlots)\(gapWords)")
     }
 
     /// The record that declares the present silence real.
-    var acceptance: SourceWatch.Record { ("accepted/\(name)", String(rhythm.latestSlot ?? 0)) }
+    var acceptance: SourceWatch.Record { ("accepted/\(name)", "\(rhythm.latestSlot ?? 0) \(rejectedOrders)") }
 
     /// Loads the flow's records. A rhythm that reaches beyond `limit` was learnt under a wrong clock, and is dropped.
     func load(_ records: [String: String], limit: Int64) {
-        acceptedAfter = records[acceptance.key].flatMap { Int64($0) }
+        func count(_ word: Substring) -> Int { Int(UInt32(word) ?? 0) }
+        if let words = records[acceptance.key]?.split(separator: " "), words.count == 2, let slot = Int64(words[0]) {
+            accepted = (slot, count(words[1]))
+        }
         let words = records[name]?.split(separator: " ") ?? []
-        guard words.count == 3, let latest = Int64(words[0]), latest <= limit else { return }
-        rhythm = Rhythm(latest: latest, encodedSlots: words[2]) ?? Rhythm()
-        rejectedOrders = Int(words[1]) ?? 0
+        guard words.count >= 3, let latest = Int64(words[0]), latest <= limit else { return }
+        (rhythm, rejectedOrders) = (Rhythm(latest: latest, encodedSlots: words[2]) ?? Rhythm(), count(words[1]))
+        let ends = words.dropFirst(3).compactMap { Int64($0) }
+        if ends.count == 2 && 0 <= ends[0] && ends[0] < ends[1] && ends[1] <= limit { gap = ends[0]...ends[1] }
     }
 }

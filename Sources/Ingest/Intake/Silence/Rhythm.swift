@@ -14,6 +14,8 @@ package struct Rhythm: Equatable, Sendable {
     private static let missedSlots = 18
     /// It is also too long once it lasts this many times as long as any earlier one.
     private static let gapFactor: Int64 = 3
+    /// A source has no rhythm until its arrivals span four days, so that a test or a single billing run makes none.
+    private static let minSpan = 4 * slotsPerWeek / 7
 
     /// The time of the latest arrival, in ms.
     package private(set) var latest: Int64?
@@ -49,36 +51,39 @@ package struct Rhythm: Equatable, Sendable {
     /// A bound on `overdueSlot` that is cheap to compute.
     var earliestOverdueSlot: Int64? { latestSlot.map { $0 + Int64(Rhythm.missedSlots) + 1 } }
 
-    /// The slot at whose start the silence since the latest arrival becomes too long. Nil before the first arrival.
+    /// The slot at whose start the silence since the latest arrival becomes too long. Nil until there is a rhythm.
     package var overdueSlot: Int64? {
         guard let last = latestSlot, let earliest = earliestOverdueSlot else { return nil }
-        let weeks = typicalWeeks(before: last)
-        // Each week, repeated, predicts when the last of the missed slots would have passed. More than half must agree.
-        let predictions = weeks.map { offsets in
-            let (repeats, index) = (Rhythm.missedSlots - 1).quotientAndRemainder(dividingBy: offsets.count)
-            return Int64(repeats) * Rhythm.slotsPerWeek + offsets[index]
-        }
-        let byHours = last + predictions.sorted()[weeks.count / 2] + 1
-        // A source that delivers once a night sets few slots, but is punctual.
         let slots = (last - Rhythm.capacity + 1...last).filter { self[$0] }
-        guard weeks.count > 1, slots.count >= Rhythm.missedSlots,
-            let longest = zip(slots.dropFirst(), slots).map(-).max()
-        else { return byHours }
-        return min(byHours, max(earliest, last + Rhythm.gapFactor * longest + 1))
+        let span = last - slots[0]
+        guard slots.count >= Rhythm.missedSlots, span >= Rhythm.minSpan else { return nil }
+        // A source that delivers once a night or once a month sets few slots, but is punctual.
+        let longestGap = zip(slots.dropFirst(), slots).map(-).max() ?? 0
+        let byGaps = span < 2 * Rhythm.slotsPerWeek ? nil : max(earliest, last + Rhythm.gapFactor * longestGap + 1)
+        // Each week, repeated, predicts when the last of the missed slots would have passed. More than half must agree.
+        let predictions = typicalWeeks(before: last).map { offsets in
+            let (repeats, index) = (Rhythm.missedSlots - 1).quotientAndRemainder(dividingBy: offsets.count)
+            return last + Int64(repeats) * Rhythm.slotsPerWeek + offsets[index] + 1
+        }
+        let byHours = predictions.isEmpty ? nil : predictions.sorted()[predictions.count / 2]
+        return [byGaps, byHours].compactMap(\.self).min()
     }
 
     /// Returns the set slots of each week that can be compared with, counted from the time of the week of `last`.
+    /// There are none if the source does not deliver in most weeks.
     private func typicalWeeks(before last: Int64) -> [[Int64]] {
-        let all = (1...Rhythm.weeks).map { week in
+        var all = (1...Rhythm.weeks).map { week in
             (1...Rhythm.slotsPerWeek).filter { self[last - week * Rhythm.slotsPerWeek + $0] }
         }
+        while all[all.count - 1].isEmpty { all.removeLast() }
+        if 2 * all.count(where: \.isEmpty) >= all.count { return [] }
         // In a week with far fewer arrivals than the latest one, the source was not connected.
         var weeks = all.filter { $0.count * 8 > all[0].count }
         // One with far fewer than most had holidays or an outage.
         let median = weeks.map(\.count).sorted()[weeks.count / 2]
         weeks.removeAll { $0.count * 3 <= median }
         // The source's first week is incomplete.
-        if weeks.count > 1 && all[all.count - 1].isEmpty { weeks.removeLast() }
+        if weeks.count > 1 && all.count < Rhythm.weeks { weeks.removeLast() }
         return weeks
     }
 

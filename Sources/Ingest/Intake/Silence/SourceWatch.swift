@@ -10,6 +10,8 @@ package final class SourceWatch {
     package struct Source {
         fileprivate let orders: Flow
         fileprivate let clicks: Flow
+        /// True for a payment provider or a tracker beside a shop. Its orders must not hide that the shop's have stopped.
+        fileprivate let isSecondary: Bool
     }
 
     /// Whether the shards are told that orders may be missing (`contact.wait_for_orders`).
@@ -33,8 +35,14 @@ package final class SourceWatch {
     private static let ownKey = "clock"
 
     /// `records` are those that earlier watches have returned from `takeRecords`. `now` is the wall time in ms.
-    package init(topics: [String], records: [String: String] = [:], now: Int64) {
-        let sources = topics.map { ($0, Source(orders: Flow(.orders, of: $0), clicks: Flow(.clicks, of: $0))) }
+    package init(topics: [String], secondary: Set<String> = [], records: [String: String] = [:], now: Int64) {
+        let sources = topics.map {
+            (
+                $0,
+                Source(
+                    orders: Flow(.orders, of: $0), clicks: Flow(.clicks, of: $0), isSecondary: secondary.contains($0))
+            )
+        }
         self.sources = Dictionary(uniqueKeysWithValues: sources)
         flows = sources.flatMap { [$1.orders, $1.clicks] } + [wholeShop]
         let limit = now + SourceWatch.maxDelay
@@ -75,13 +83,14 @@ package final class SourceWatch {
             }
         case .skipped(.leftToShop):
             if let arrivedAt { note(.order, at: arrivedAt, from: source, arrivedAt: arrivedAt) }
-        case .rejected(let rejection):
-            // A record that cannot even be parsed was meant to be an order, unless the source also sends clicks.
-            let isOrder =
-                mapper.matchedKind.map { $0 == .purchase || $0 == .order } ?? (source?.clicks.rhythm.latest == nil)
-            guard isOrder || rejection.reason == .noOrder else { return }
+        case .rejected:
+            guard let source else { return }
+            // A record that cannot even be parsed was meant to be an order if the source sends orders and no clicks.
+            let sendsOnlyOrders = source.orders.rhythm.latest != nil && source.clicks.rhythm.latest == nil
+            guard mapper.matchedKind.map({ $0 == .purchase || $0 == .order }) ?? sendsOnlyOrders else { return }
             if let arrivedAt { advance(to: arrivedAt) }
-            if source?.orders.addRejected() == true { judge() }
+            source.orders.addRejected()
+            judge()
         case .skipped, .waiting: break
         }
     }
@@ -93,10 +102,10 @@ package final class SourceWatch {
         if source != nil { advance(to: arrivedAt) }
         let isHistory = source == nil || arrivedAt - occurredAt > SourceWatch.maxDelay
         let time = isHistory ? min(occurredAt, arrivedAt) : arrivedAt
-        var hasChanged = kind == .click && source?.clicks.add(time) == true
+        var hasChanged = kind == .click && source?.clicks.add(time, isLive: !isHistory) == true
         if kind == .purchase || kind == .order {
-            hasChanged = wholeShop.add(time)
-            if source?.orders.add(time) == true { hasChanged = true }
+            hasChanged = source?.isSecondary != true && wholeShop.add(time, isLive: !isHistory)
+            if source?.orders.add(time, isLive: !isHistory) == true { hasChanged = true }
         }
         guard hasChanged else { return }
         // History comes in bulk and in any order, so it is judged once it has been read.
@@ -123,19 +132,29 @@ package final class SourceWatch {
 
     /// The silence of the whole shop is no problem of its own while that of a source explains it.
     private func problem(of flow: Flow) -> Flow.Problem? {
-        flow === wholeShop && sources.values.contains { $0.orders.condition != nil } ? nil : flow.problem
+        flow === wholeShop && sources.values.contains { !$0.isSecondary && $0.orders.problem != nil }
+            ? nil : flow.problem
     }
 
     // MARK: Results
 
     package var status: [Flow.Status] {
-        flows.map { Flow.Status(topic: $0.topic, kind: $0.kind, latest: $0.rhythm.latest, problem: problem(of: $0)) }
+        flows.map {
+            Flow.Status(topic: $0.topic, kind: $0.kind, latest: $0.rhythm.latest, problem: problem(of: $0), gap: $0.gap)
+        }
     }
 
     package var areActionsHeld: Bool { isHolding == true }
 
-    /// The records with which an operator declares all present silences real.
-    package var acceptances: [Record] { flows.filter { $0.problem != nil }.map(\.acceptance) }
+    /// The records with which an operator declares all present silences real. If the shop's latest order came from one
+    /// of these sources, its silence is the same one, even if it is not yet too long.
+    package var acceptances: [Record] {
+        let troubled = flows.filter { $0.problem != nil }
+        let includesShop = troubled.contains {
+            $0.kind == .orders && $0.rhythm.latestSlot == wholeShop.rhythm.latestSlot
+        }
+        return (troubled + (includesShop && wholeShop.problem == nil ? [wholeShop] : [])).map(\.acceptance)
+    }
 
     /// Returns the records that have changed since the last call.
     package func takeRecords() -> [Record] {

@@ -94,8 +94,9 @@ final class IntakeAssignment {
             throw error
         }
         let watch = SourceWatch(
-            topics: options.sources.map(\.topic).filter { $0 != options.topics.requests }, records: state.watchRecords,
-            now: ports.clock.now())
+            topics: options.sources.map(\.topic).filter { $0 != options.topics.requests },
+            secondary: options.secondaryTopics,
+            records: state.watchRecords, now: ports.clock.now())
         mapper = IntakeMapper(options, state.owners, ports.schemas?(), partitioner, identity: identity, watch: watch)
         previousCounts = control.statusStore.status.intake ?? IntakeStatus()
         committedCounts = previousCounts

@@ -28,6 +28,8 @@ package struct IntakeOptions: Sendable {
     package var rules: Version?
     /// Whether the shards are told while orders may be missing.
     package var waitsForOrders = false
+    /// The payment providers and trackers that stand beside a shop.
+    package var secondaryTopics: Set<String> = []
     /// The time limit for committing a transaction, in ms.
     package var commitMilliseconds = Limits.commitMilliseconds
 

@@ -44,7 +44,7 @@ package struct SourcesReport: Sendable {
     func write(to json: JSONWriter, now: Int64) {
         json.bool("actions_waiting", areActionsHeld)
         json.array("alerts") { for alert in alerts(now: now) { alert.write(to: json) } }
-        json.objects("inputs", flows.filter { $0.kind == .orders && $0.topic != Flow.wholeShop }) { orders in
+        json.objects("inputs", flows.filter(\.isSourceOrders)) { orders in
             json.string("topic", orders.topic)
             json.timestamp("last_order", orders.latest)
             json.timestamp("last_click", flows.first { $0.topic == orders.topic && $0.kind == .clicks }?.latest)

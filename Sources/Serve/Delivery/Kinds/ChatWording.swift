@@ -36,7 +36,7 @@ struct ChatWording {
         // A region is a value from the customers' records, so it is escaped like an id.
         let region = event.stringField("region")?.chatID ?? ""
         let input =
-            event.stringField("input").map { pick($0.chatLabel, "“\($0.chatLabel)”") } ?? pick("any source", "任何来源")
+            event.stringField("input").map { pick($0.chatLabel, "“\($0.chatLabel)”") } ?? pick("the shop", "商店")
         if event.kind == .alertResolved {
             let subject =
                 switch name {
