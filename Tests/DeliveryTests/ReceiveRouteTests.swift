@@ -126,7 +126,7 @@ import Testing
         let body = #"{"writeKey":"\#(Self.secret)"}"#
         #expect(post(try route(.stripe), body: body, isSigned: false) == ["unsigned"])
         #expect(try !route(.stripe).takesBatches(at: "/a/v1/batch"))
-        let paths = ["/a/v1/batch", "/a/v1/import", "/v1/batch", "/ab/v1/batch"]
+        let paths = ["/a/v1/batch", "/a/v1/import/", "/v1/batch", "/ab/v1/batch"]
         #expect(try paths.map(route(.segment).takesBatches) == [true, true, false, false])
     }
 

@@ -4,7 +4,7 @@ import Codec
 
 struct TrackerRequest {
     /// The libraries append one of these to the address that they are given.
-    static let paths = ["/v1/batch", "/v1/import"]
+    static let paths = ["/v1/batch", "/v1/import", "/v1/import/"]
     /// The most calls in one batch. The key may be public, and a call needs only three bytes.
     static let maxCalls = 10_000
 
