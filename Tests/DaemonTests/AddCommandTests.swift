@@ -100,6 +100,15 @@ import Testing
         #expect(try add("source", "segment", "--name", "fr", status: 64).contains("belongs to another source"))
     }
 
+    @Test func aRouteThatIsFoundByItsTopicKeepsItsOwnSecretFile() throws {
+        try add("source", "woocommerce")
+        try add("source", "woocommerce", "--name", "fr")
+        let (first, new) = (try text("rfmd-woocommerce.secret"), "the-new-secret-of-the-second-shop")
+        _ = try folder.write(new, to: "new")
+        try add("source", "woocommerce", "--topic", "webhooks.fr", "--secret-file", folder.url("new").path)
+        #expect(try text("rfmd-woocommerce.secret") == first && text("rfmd-fr.secret").hasPrefix(new))
+    }
+
     @Test func aLinkedFileKeepsItsLinkModeAndOwner() throws {
         let real = folder.url("real.yaml").path
         try FileManager.default.moveItem(atPath: path, toPath: real)

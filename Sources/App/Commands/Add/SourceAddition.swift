@@ -84,8 +84,13 @@ struct SourceAddition {
             return instructionsWithoutRoute(configuration)
         }
         var setup = WebhookSetup(format: format, kind: route.kind)
+        // A route that was found by its topic may have another name, and this name's secret may be another route's.
+        let routes = change.settings.receive.routes
+        let routeName =
+            route.index < routes.count
+            ? routes[route.index].path.value.split(separator: "/").joined(separator: "-") : name
         var key = ConfigurationChange.SecretKey(
-            path: routePath + ["secrets"], fileName: "\(name).secret", title: setup.secretTitle)
+            path: routePath + ["secrets"], fileName: "\(routeName).secret", title: setup.secretTitle)
         if !setup.isSecretIssued { key.generate = { route.kind.newSecret() } }
         change.refer(to: key, isGiven: invocation.value(key.option) != nil)
         let configuration = try complete(&change)
