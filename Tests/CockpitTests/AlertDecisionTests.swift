@@ -3,6 +3,7 @@
 // until it is resolved.
 import Foundation
 import History
+import Intake
 import TestSupport
 import Testing
 
@@ -67,6 +68,24 @@ import Testing
         #expect(events.map { $0.string("id") } == ["left_best-1-resolved", "left_best-2-raised"])
         #expect(events.map { $0.object("data").string("rung") } == ["high_value", "vip"])
         #expect(events.map { $0.object("data").number("value") } == [0, 50])
+    }
+
+    @Test func aSourceThatStaysQuietDoesNotHideAnother() throws {
+        func readings(quiet topics: String...) -> [Alerts.Reading] {
+            let flows = topics.map { Flow.Status(topic: $0, kind: .orders, latest: 0, problem: .quiet) }
+            return SourcesReport(flows: flows, areActionsHeld: true).readings(now: 0)
+        }
+        func changes(_ decision: AlertDecision) throws -> [[String?]] {
+            try events(decision).map { [$0.string("id"), $0.object("data").string("input")] }
+        }
+        let first = decide([], readings(quiet: "crm"), at: 10)
+        let second = decide(first.open, readings(quiet: "shop", "crm"), at: 20)
+        #expect(try changes(first) == [["orders_stopped-10-raised", "crm"]])
+        #expect(try changes(second) == [["orders_stopped-20-raised", "shop"]])
+        #expect(
+            try changes(decide(second.open, readings(quiet: "crm"), at: 30)) == [
+                ["orders_stopped-20-resolved", "shop"]
+            ])
     }
 
     @Test func theStoreKeepsOpenAlertsAndUnconfirmedEventsInOrder() throws {

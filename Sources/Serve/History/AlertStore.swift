@@ -4,6 +4,7 @@
 
 /// An alert that has been raised and not resolved.
 package struct OpenAlert: Equatable, Sendable {
+    /// The alert's id. For an alert about a source, a slash and the source's topic follow.
     package var name: String
     /// When it was raised, in ms.
     package var raisedAt: Int64

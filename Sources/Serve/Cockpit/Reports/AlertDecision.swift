@@ -20,6 +20,10 @@ package struct AlertDecision {
         open = before
         for reading in readings.readings {
             let alert = reading.alert
+            if alert.isAboutSource {
+                decideSources(reading, source: source, now: now)
+                continue
+            }
             let current = OpenAlert(name: alert.id, raisedAt: now, ladder: alert.ladder, rung: alert.rung)
             if let index = open.firstIndex(where: { $0.name == alert.id }) {
                 // An open episode keeps the rung (segment) or region that it was raised for, even if another one is now
@@ -35,8 +39,7 @@ package struct AlertDecision {
                 let values =
                     own?.alert
                     ?? Alerts.Alert(
-                        id: alert.id, severity: alert.severity, value: 0, ladder: episode.ladder, rung: episode.rung,
-                        isAboutSource: alert.isAboutSource)
+                        id: alert.id, severity: alert.severity, value: 0, ladder: episode.ladder, rung: episode.rung)
                 records.append(Self.record(.alertResolved, open.remove(at: index), values, source: source, now: now))
             }
             guard reading.isUnusual else { continue }
@@ -45,31 +48,51 @@ package struct AlertDecision {
         }
     }
 
+    /// Each source has episodes of its own, so that one that stays broken does not hide the next outage.
+    private mutating func decideSources(_ reading: Alerts.Reading, source: String, now: Int64) {
+        let (prefix, stopped) = (reading.alert.id + "/", reading.groups.map(\.alert))
+        for episode in open
+        where episode.name.hasPrefix(prefix) && !stopped.contains(where: { $0.rung == episode.rung }) {
+            var values = reading.alert
+            (values.rung, values.value, values.lastDelivery) = (episode.rung, 0, nil)
+            records.append(Self.record(.alertResolved, episode, values, source: source, now: now))
+            open.removeAll { $0 == episode }
+        }
+        for (index, alert) in stopped.enumerated() {
+            // An episode's id is made of its time, so no two may begin in the same millisecond.
+            let episode = OpenAlert(
+                name: prefix + (alert.rung ?? ""), raisedAt: now - Int64(index), ladder: nil, rung: alert.rung)
+            if open.contains(where: { $0.name == episode.name }) { continue }
+            open.append(episode)
+            records.append(Self.record(.alertRaised, episode, alert, source: source, now: now))
+        }
+    }
+
     private static func record(
         _ type: EventType, _ open: OpenAlert, _ alert: Alerts.Alert, source: String, now: Int64
     ) -> AlertRecord {
-        let (json, episode) = (JSONWriter(), "\(open.name)-\(open.raisedAt)")
+        let (json, episode) = (JSONWriter(), "\(alert.id)-\(open.raisedAt)")
         json.object {
             json.string("specversion", "1.0")
             json.string("id", "\(episode)-\(type == .alertRaised ? "raised" : "resolved")")
             json.string("source", source)
             json.string("type", type.rawValue)
-            json.string("subject", open.name)
+            json.string("subject", alert.id)
             json.timestamp("time", now)
             json.string("datacontenttype", "application/json")
-            json.string("partitionkey", open.name)
+            json.string("partitionkey", alert.id)
             json.object("data") {
-                json.string("alert", open.name)
+                json.string("alert", alert.id)
                 json.string("episode", episode)
                 json.timestamp("raised_at", open.raisedAt)
                 alert.writeMeasurement(to: json)
-                let hasNoRung = open.name == RegionOrders.alertID || alert.isAboutSource
+                let hasNoRung = alert.id == RegionOrders.alertID || alert.isAboutSource
                 json.string("ladder", hasNoRung ? nil : open.ladder)
                 json.string("rung", hasNoRung ? nil : open.rung)
                 alert.writeDetails(to: json)
             }
         }
-        return AlertRecord(key: open.name, value: json.out.array)
+        return AlertRecord(key: alert.id, value: json.out.array)
     }
 }
 
