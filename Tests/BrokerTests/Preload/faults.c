@@ -23,7 +23,7 @@
 //   failAllocation  Makes the allocation fail. Only at "malloc".
 //   shiftClock      Adds MILLISECONDS to the wall clock from then on. Only at "clock".
 //   rejectBatch     Makes the broker report an unknown partition, as it does just before it becomes the leader, and
-//                   delays its responses by MILLISECONDS. Only at "batch to TOPIC".
+//                   delays that response by MILLISECONDS. Only at "batch to TOPIC".
 #define _GNU_SOURCE
 #include <arpa/inet.h>
 #include <dlfcn.h>
@@ -244,6 +244,17 @@ static long long elapsed(void) {
   return now.tv_sec * 1000LL + now.tv_nsec / 1000000;
 }
 
+// The correlation id of the rejected request. It follows the length, the key and the version in a request, and the
+// length in a response.
+static char rejected_id[4];
+
+// Earlier responses must pass, or the limit on requests in flight could keep the client from sending the next batch.
+static int is_rejection_next(int descriptor) {
+  char header[8];
+  return recv(descriptor, header, sizeof header, MSG_PEEK | MSG_DONTWAIT) == sizeof header &&
+         memcmp(header + 4, rejected_id, sizeof rejected_id) == 0;
+}
+
 // In a Produce request, the topic name is followed by the partition count and the first partition index. This changes
 // that index to one that does not exist.
 static void reject_batch(const struct iovec *head) {
@@ -253,6 +264,7 @@ static void reject_batch(const struct iovec *head) {
   char *name = memmem(head->iov_base, head->iov_len, topic, strlen(topic) + 1);
   if (!name || !is_due(when, topic)) return;
   name[strlen(topic) + sizeof(uint32_t)] = 1;
+  memcpy(rejected_id, (const char *)head->iov_base + 8, sizeof rejected_id);
   delayed_until = elapsed() + milliseconds;
 }
 
@@ -285,7 +297,7 @@ ssize_t sendmsg(int descriptor, const struct msghdr *message, int flags) {
 ssize_t recvmsg(int descriptor, struct msghdr *message, int flags) {
   static ssize_t (*next)(int, struct msghdr *, int);
   if (!next) next = next_function("recvmsg");
-  if (delayed_until && elapsed() < delayed_until) {
+  if (delayed_until && elapsed() < delayed_until && is_rejection_next(descriptor)) {
     errno = EAGAIN;
     return -1;
   }
