@@ -204,14 +204,13 @@ import Worker
     }
 
     /// The import is a native event here, and `register` stores what `rfmd import --send` would.
-    @Test(arguments: [false, true]) func anOrderKeepsTheNumberUnderWhichItWasImported(hasReport: Bool) throws {
+    @Test func anOrderKeepsTheNumberUnderWhichItWasImported() throws {
         let imported = S.Record(
             topic: "history",
             json:
                 #"{"type":"order","event_id":"e","order_id":"2502","customer_id":"7","amount":"42.95","status":"counts","occurred_at":"\#(S.time(0))","updated_at":"\#(S.time(30))"}"#
         )
         func register(_ replayer: Replayer) {
-            guard hasReport else { return }
             var report = SaleReport(role: .shop, shop: "", id: "2502", occurredAt: Int64(S.start) * 1_000)
             (report.numbers, report.currency, report.amount, report.isImported) = (["2502"], "EUR", 4_295, true)
             replayer.owners.sales?.add(report) { _ in false }
@@ -219,7 +218,8 @@ import Worker
                 Array("7".utf8).withUnsafeBytes { replayer.owners.remember(owner: $0, of: order, source: "") }
             }
         }
-        let shop = S(inputs: ["{ topic: shop, format: woocommerce }", "{ topic: history }"])
+        // Like the topic that an import writes to, this input adds no report of its own.
+        let shop = S(inputs: ["{ topic: shop, format: woocommerce }", "{ topic: history, overlap: none }"])
         let updates = [S.order(status: "completed", updated: 100), S.order(refunded: "10.00", updated: 900)]
         try expect(updates, ["7 1 3295"], peak: 1, shop, first: [imported], prepare: register)
         let sameID = S.order(2_502, number: "1800", total: "5.00", charge: "")
