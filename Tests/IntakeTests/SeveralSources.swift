@@ -26,6 +26,7 @@ struct SeveralSources {
     }
 
     static let start = 1_750_000_000
+    static let day = 86_400
     var settings = "identity: {}"
     var inputs = [
         "{ topic: shop, format: woocommerce }", "{ topic: stripe, format: stripe }", "{ topic: web, format: segment }",
@@ -36,13 +37,13 @@ struct SeveralSources {
     static func order(
         _ id: Int = 600_195, number: String = "2502", customer: Int = 7, email: String = "ann@example.org",
         total: String = "42.95", status: String = "processing", charge: String = "ch_1", refunded: String? = nil,
-        updated: Int = 20, topic: String = "shop"
+        placed: Int = 0, updated: Int = 20, topic: String = "shop"
     ) -> Record {
         let refunds = refunded.map { #"{"total":"-\#($0)"}"# } ?? ""
         return Record(
             topic: topic,
             json:
-                #"{"id":\#(id),"number":"\#(number)","order_key":"wc_order_\#(topic)\#(id)","status":"\#(status)","customer_id":\#(customer),"billing":{"email":"\#(email)"},"total":"\#(total)","currency":"EUR","transaction_id":"\#(charge)","refunds":[\#(refunds)],"date_created_gmt":"\#(time(0).dropLast())","date_modified_gmt":"\#(time(updated).dropLast())"}"#
+                #"{"id":\#(id),"number":"\#(number)","order_key":"wc_order_\#(topic)\#(id)","status":"\#(status)","customer_id":\#(customer),"billing":{"email":"\#(email)"},"total":"\#(total)","currency":"EUR","transaction_id":"\#(charge)","refunds":[\#(refunds)],"date_created_gmt":"\#(time(placed).dropLast())","date_modified_gmt":"\#(time(updated).dropLast())"}"#
         )
     }
 

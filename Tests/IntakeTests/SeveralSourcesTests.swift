@@ -226,6 +226,12 @@ import Worker
         try expect([sameID], ["7 2 3795"], shop, first: [imported, updates[1]], prepare: register)
     }
 
+    @Test(arguments: ["", "identity: {}"]) func aNewOrderReplacesNoOlderOneWhoseIDIsItsNumber(settings: String) throws {
+        let older = S.order(1_005, number: "1005", total: "50.00", charge: "", updated: 61 * S.day)
+        let newer = S.order(3_000, number: "1005", total: "20.00", charge: "", placed: 60 * S.day, updated: 62 * S.day)
+        try expect([older, newer], ["7 2 7000"], S(settings: settings, inputs: [S().inputs[0]]))
+    }
+
     @Test func aSaleSurvivesItsStoredForm() throws {
         var report = SaleReport(role: .payments, shop: "a/b", id: "de-ch_1", occurredAt: 5)
         (report.ownID, report.numbers, report.references, report.returned) = ("ch_1", ["1", "小满"], ["pi_1"], 3)

@@ -27,14 +27,7 @@ extension RecordMapper {
         // The import has added the date to a number that is another order's id.
         let dated = numbers.flatMap(reports).filter { $0.isImported && $0.numbers.contains(where: numbers.contains) }
         func wasImported(as name: String) -> Bool {
-            guard let known = report(name) else {
-                // Earlier releases registered only the owner of an imported order, with the time of the export.
-                return policy.shops.contains { shop in
-                    let exportedAt = Array(name.utf8).withUnsafeBytes { owners.updateTime(of: $0, source: shop.name) }
-                    return isBuyer(storedOwner(of: name, in: shop.name)) && exportedAt ?? .max >= time
-                }
-            }
-            guard known.isImported, known.isNear(time) else { return false }
+            guard let known = report(name), known.isImported, known.isNear(time) else { return false }
             let amount = (try? fields.amounts(rule))?.amount.flatMap { units($0, in: known.currency) }
             return isBuyer(storedOwner(of: known))
                 || known.numbers.contains(where: numbers.contains) && amount == known.amount
