@@ -19,7 +19,7 @@ import Testing
         + "Customer Email,order_id (metadata)\n"
     private static let payments =
         header + """
-            ch_000000001,2026-10-20 10:00:30,40.00,5.00,eur,,2026-10-21 09:00:01,Paid,cus_Ann,ann@work.de,2502
+            ch_000000001,2026-10-20 10:00:30,40.00,5.00,eur,,2026-10-21 09:00:01,Paid,cus_Ann,,2502
             ch_000000002,2026-10-21 10:00:30,20.00,8.00,eur,,2026-10-25 09:00:00,Paid,,bo@x.de,
             ch_000000003,2026-10-23 06:00:00,9.00,0.00,eur,Subscription update,,Paid,cus_Ann,,
             ch_000000004,2026-10-23 07:00:00,9.00,0.00,eur,Subscription update,,Paid,cus_Cy,cy@x.de,

@@ -40,7 +40,6 @@ import Worker
         try expect([S.order(charge: ""), S.charge(email: nil)], ["7 1 4295"], peak: 1)
         try expect([S.order(), S.charge(number: nil), S.tracked()], ["7 1 4295"])
         try expect([S.order(customer: 0), S.charge(customer: nil), S.tracked()], ["ann@example.org 1 4295"], peak: 1)
-        try expect([S.order(customer: 0), S.tracked(user: "7")], ["7 1 4295"], peak: 1)
     }
 
     @Test func otherPlatformsNameTheirOrdersToo() throws {

@@ -26,7 +26,7 @@ Order Number,Order Status,Order Date,Customer User ID,Email (Billing),Order Refu
 """
 PAYMENTS = f"""\
 id,Created date (UTC),Amount,Amount Refunded,Currency,Status,Customer ID,Customer Email,order_id (metadata)
-ch_000000001,{DAY:%F} 10:00:30,40.00,5.00,eur,Paid,cus_Ann,ann@work.example,2502
+ch_000000001,{DAY:%F} 10:00:30,40.00,5.00,eur,Paid,cus_Ann,,2502
 ch_000000002,{DAY:%F} 11:00:30,20.00,8.00,eur,Paid,,bo@example.org,2503
 ch_000000003,{DAY:%F} 13:00:00,9.00,0.00,eur,Paid,cus_Ann,,
 ch_000000004,{DAY:%F} 14:00:00,9.00,0.00,eur,Paid,cus_Cy,cy@example.org,
@@ -53,7 +53,7 @@ def anns_charge(refunded: int, hours: float) -> dict:
     charge = {
         "id": "ch_000000001", "amount": 4_000, "amount_captured": 4_000, "amount_refunded": refunded, "captured": True,
         "currency": "eur", "status": "succeeded", "customer": "cus_Ann", "created": int(at(0).timestamp()) + 30,
-        "billing_details": {"email": "ann@work.example"}, "metadata": {"order_id": "2502"},
+        "metadata": {"order_id": "2502"},
     }
     kind = "charge.refunded" if refunded else "charge.succeeded"
     created = int(at(hours).timestamp()) + 30
