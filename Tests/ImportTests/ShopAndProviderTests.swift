@@ -114,6 +114,16 @@ import Testing
         #expect(amounts == [3500, 2000] + expected)
     }
 
+    @Test(arguments: [true, false]) func whoeverPaysForAnothersOrderStaysThemselves(links: Bool) throws {
+        let rows = """
+            ch_000000001,2026-10-20 10:00:30,40.00,5.00,eur,,,Paid,cus_Di,di@x.de,2502
+            ch_000000002,2026-10-22 10:00:30,30.00,0.00,eur,,,Paid,,bo@x.de,2504
+            ch_000000003,2026-10-23 08:00:00,9.00,0.00,eur,,,Paid,cus_Di,di@x.de,
+            """
+        let found = orders(try read(Self.shop.replacing("ch_000000002", with: ""), Self.header + rows, links: links))
+        #expect(found == ["2400 7 3500", "2502 bo@x.de 2000", "2510 8 3000", "ch_000000003 cus_Di 900"])
+    }
+
     @Test func aSubscriptionAmongManyOrdersKeepsItsRow() throws {
         let rows = (10..<40).map {
             "ch_000000\($0),2026-10-22 10:\($0):00,9.00,0,eur,,,Paid,cus_A,,\($0 == 10 ? "" : "\($0)")\n"

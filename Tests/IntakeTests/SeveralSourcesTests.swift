@@ -177,6 +177,27 @@ import Worker
         try expect([S.charge(), S.charge(refunded: 1_000, at: 905)], ["7 1 3295"], plain, first: [S.order()])
     }
 
+    @Test func whoeverPaysForAnothersOrderStaysThemselves() throws {
+        let bo = "bo@example.org"
+        let (unpaid, paid) = (S.order(status: "pending", charge: "", updated: 0), S.order())
+        let asGuest = S.order(1, number: "1", customer: 0, email: bo, total: "5.00", charge: "")
+        let byAddress = S.charge(customer: nil, email: bo)
+        try expect([unpaid, paid, byAddress], ["7 1 4295", "\(bo) 1 500"], peak: 2, first: [asGuest])
+        let renewal = S.charge("ch_0", number: nil, customer: "cus_bo", email: bo, cents: 900)
+        let byID = S.charge(customer: "cus_bo", email: bo)
+        try expect([unpaid, paid, byID], ["7 1 4295", "cus_bo 1 900"], peak: 2, first: [renewal])
+        // Bo has not bought anything when he pays.
+        try expect([asGuest], ["7 1 4295", "\(bo) 1 500"], first: [paid, byAddress])
+        try expect([asGuest], ["7 1 4295", "\(bo) 1 500"], first: [byAddress, paid])
+    }
+
+    @Test func aTrackersAccountTakesNoGuestsOrder() throws {
+        let own = S.order(1, number: "1", customer: 8, email: "cy@example.org", total: "5.00", charge: "")
+        try expect(
+            [S.order(customer: 0), S.charge(customer: nil), S.tracked(user: "8")],
+            ["8 1 500", "ann@example.org 1 4295"], peak: 2, first: [own])
+    }
+
     @Test func anOrderThatMovesJoinsNoAccounts() throws {
         let moved = S.order(customer: 8, email: "bo@example.org", updated: 900)
         try expect(

@@ -113,7 +113,9 @@ extension Importer {
             }
         }
         for sale in reporter.absorbed {
-            guard let lead = sale.state?.lead, let owner = known.holder(of: sale)?.owner else { continue }
+            guard let lead = sale.state?.lead, let owner = known.holder(of: sale, links.identity)?.owner else {
+                continue
+            }
             var entry = Order(id: sale.orderID, table: 0, row: 0)
             (entry.customer, entry.currency) = (ledger.customer(owner), ledger.currency(lead.currency))
             entry.isAlreadyKnown = true
@@ -131,16 +133,9 @@ extension Importer {
     private func join(_ sale: Sale, _ reporter: SaleReporter, _ known: KnownSales) -> FinalOrders.Join {
         let members = sale.reports.compactMap(reporter.entry)
         var join = FinalOrders.Join(members: members.map(\.ledgerIndex))
-        if sale.reports[0].role == .shop, let buyer = reporter.buyer(of: sale.reports[0]) {
-            for report in sale.reports where report.role == .payments {
-                guard let payer = reporter.buyer(of: report), report.hasWeakBuyer || payer.utf8.contains(0x40) else {
-                    continue
-                }
-                links.add(payer: payer, to: buyer, at: report.occurredAt)
-            }
-        }
+        linkPayers(of: sale, reporter)
         guard let state = sale.state else { return join }
-        let holder = known.holder(of: sale)
+        let holder = known.holder(of: sale, links.identity)
         // If the files have only the payment, it is sent only for a refund that the shop has not reported.
         let addsRefund =
             state.status == .counts && holder != nil && state.returned > state.lead.returned ?? 0
@@ -156,7 +151,7 @@ extension Importer {
         join.keepsRefundDates = !sale.reports.contains { reporter.entry(of: $0) == nil && $0.returned ?? 0 > 0 }
         if sale.orderID != ownID(order.ledgerIndex) { ledger.names.saleIDs[order.ledgerIndex] = sale.orderID }
         paymentsByOrder[order.ledgerIndex] = members.last?.ledgerIndex
-        // The order must reach the customer who has it. A link then unites them with the buyer in the files.
+        // The order must reach the customer who has it, even if no link unites them with the buyer in the files.
         if let holder, holder.id != ownID(order.ledgerIndex) {
             ledger.orders[index].customer = ledger.customer(holder.owner)
             ledger.orders[index].isAlreadyKnown = true
@@ -177,6 +172,23 @@ extension Importer {
             if CustomerLinks.isPayer(payer) || payer == address {
                 links.add(payer: payer, to: ledger.customers[Int(buyer)], at: order.time)
             }
+        }
+    }
+
+    /// Links whoever paid for a sale to its buyer, unless their addresses differ.
+    private func linkPayers(of sale: Sale, _ reporter: SaleReporter) {
+        let buyers = sale.buyers(nil) { report in reporter.buyer(of: report).map { Array($0.utf8) } }
+        guard let buyer = buyers.first, buyer.report.role == .shop else { return }
+        for payer in buyers where payer.report.role == .payments && payer.isWeak {
+            var ids = [payer.id]
+            if let address = reporter.entry(of: payer.report).flatMap({ ledger.names.payerAddresses[$0.ledgerIndex] }) {
+                ids.append(Array(links.prefixes.customer(address).utf8))
+            }
+            // Without `identity`, the links do not hold the addresses of the shop's accounts.
+            guard links.aliases.mayBeOnePerson(ids, [buyer.id], isBuyerKnown: links.identity != nil) else { continue }
+            links.add(
+                payer: String(decoding: payer.id, as: UTF8.self), to: String(decoding: buyer.id, as: UTF8.self),
+                at: payer.report.occurredAt)
         }
     }
 

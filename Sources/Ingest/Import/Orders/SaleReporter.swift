@@ -25,11 +25,12 @@ package struct KnownSales {
     }
 
     /// Returns the customer for whom rfmd has counted a sale, and the id of the report that named them.
-    func holder(of sale: Sale) -> (id: String, owner: String)? {
-        sale.reports.lazy.compactMap { report in
-            let owner = owner(of: report.id, in: report.shop) ?? (isOnlyShop ? registration(of: report.id)?.owner : nil)
-            return owner.map { (report.id, $0) }
-        }.first
+    func holder(of sale: Sale, _ identity: IdentityPolicy?) -> (id: String, owner: String)? {
+        let buyers = sale.buyers(identity) { report in
+            let name = owner(of: report.id, in: report.shop) ?? (isOnlyShop ? registration(of: report.id)?.owner : nil)
+            return name.map { Array($0.utf8) }
+        }
+        return buyers.first.map { ($0.report.id, String(decoding: $0.id, as: UTF8.self)) }
     }
 
     func registration(of order: String) -> (shop: String, owner: String)? {

@@ -169,30 +169,39 @@ extension RecordMapper {
             pendingEvents.append(pending)
             return nil
         }
+        // Even if the sale is not theirs, the record links its own customer's ids.
+        var ownLinks = pending
+        (ownLinks.event.isLinkOnly, ownLinks.event.formerOwner, ownLinks.portraitRule) = (true, nil, nil)
         guard let state = sale.state else {
             if router == nil { return .leftToShop }
-            // The record still links its customer's ids.
-            var link = pending
-            (link.event.isLinkOnly, link.event.formerOwner, link.portraitRule) = (true, nil, nil)
-            pendingEvents.append(link)
+            pendingEvents.append(ownLinks)
             return nil
         }
-        let buyers = self.buyers(of: sale) { other in
+        let buyers = sale.buyers(mapping.identity) { other in
             guard other.isContinued(by: report) else { return storedOwner(of: other) }
             return rule.kind == .order ? customer : storedOwner(of: other) ?? customer
         }
         guard let buyer = buyers.first, !buyer.id.withUnsafeBytes(\.isPlaceholderCustomer) else { return .erased }
+        let aliases = router?.aliases ?? AliasTable()
+        func ids(_ id: [UInt8]) -> [[UInt8]] { id == customer ? [id] + fields.customerIDs(rule.also, rule) : [id] }
+        let linked = buyers.dropFirst().filter {
+            $0.isLinkable(to: buyer, isOnlyShop: policy.isOnlyShop)
+                && aliases.mayBeOnePerson(ids($0.id), ids(buyer.id), isBuyerKnown: state.lead.isPaidOrder)
+        }
+        let isFromBuyer = customer == buyer.id || linked.contains { $0.id == customer }
         var combined = rewriting(pending, as: sale, state, for: buyer.id)
         // Other sources do not know the order's products, or know the customer less well.
-        if !state.lead.isContinued(by: report) { combined.portraitRule = nil }
-        combined.event.isPayer = buyer.role == .payments && buyer.isWeak
+        if !state.lead.isContinued(by: report) || !isFromBuyer { combined.portraitRule = nil }
+        combined.event.isPayer = buyer.report.role == .payments && buyer.isWeak
         if state.status != .pending {
-            let linked = buyers.dropFirst().filter { $0.isLinkable(to: buyer, isOnlyShop: policy.isOnlyShop) }.map(\.id)
-            combined.event.also = (linked + pending.event.also).filter { $0 != buyer.id }
-            combined.event.guests = []
+            let also = linked.map(\.id) + (isFromBuyer ? pending.event.also : [])
+            (combined.event.also, combined.event.guests) = (also.filter { $0 != buyer.id }, [])
+        } else if !isFromBuyer {
+            (combined.event.also, combined.event.guests) = ([], [])
         }
         let removals = before.compactMap { withdraw($0, replacedBy: sale, &combined) }
         pendingEvents += [combined] + removals
+        if router != nil && !isFromBuyer && !pending.event.also.isEmpty { pendingEvents.append(ownLinks) }
         return nil
     }
 
@@ -246,7 +255,7 @@ extension RecordMapper {
     /// Returns the event that removes an earlier form of the sale, if it had another id or another buyer.
     private func withdraw(_ old: Sale, replacedBy sale: Sale, _ combined: inout PendingEvent) -> PendingEvent? {
         guard let state = old.state, state.status == .counts,
-            let holder = buyers(of: old, owner: storedOwner).first?.id,
+            let holder = old.buyers(mapping.identity, owner: storedOwner).first?.id,
             !holder.withUnsafeBytes(\.isPlaceholderCustomer),
             old.orderID != sale.orderID || !fields.bytes(combined.customer).elementsEqual(holder)
         else { return nil }
@@ -267,37 +276,6 @@ extension RecordMapper {
     }
 
     // MARK: Buyers
-
-    private struct Buyer {
-        var id: [UInt8]
-        var role: SaleRole
-        /// True for a cookie, an address or a payment provider's id.
-        var isWeak: Bool
-
-        /// Two ids of the same form may be two of the shop's accounts, which are never joined.
-        func isLinkable(to buyer: Buyer, isOnlyShop: Bool) -> Bool {
-            func isNumber(_ id: [UInt8]) -> Bool { id.allSatisfy { $0 &- 0x30 < 10 } }
-            if id.withUnsafeBytes(\.isPlaceholderCustomer) { return false }
-            return isWeak || isOnlyShop && !buyer.isWeak && isNumber(buyer.id) && !isNumber(id)
-        }
-    }
-
-    /// Returns the id that each source has for the buyer. The sale counts for the first, which is the best source's,
-    /// unless only a tracker knows the buyer's account.
-    private func buyers(of sale: Sale, owner: (SaleReport) -> [UInt8]?) -> [Buyer] {
-        var buyers = sale.reports.compactMap { report in
-            owner(report).map {
-                Buyer(id: $0, role: report.role, isWeak: report.hasWeakBuyer || $0.plainAddress != nil)
-            }
-        }
-        if let identity = mapping.identity, let first = buyers.first, first.isWeak,
-            !first.id.withUnsafeBytes(\.isPlaceholderCustomer),
-            let index = buyers.firstIndex(where: { $0.role == .tracker && !$0.isWeak && !identity.isStaff($0.id) })
-        {
-            buyers.insert(buyers.remove(at: index), at: 0)
-        }
-        return buyers
-    }
 
     /// Returns a test for whether an id belongs to the customer that the current item names.
     private func buyerTest(_ rule: MappingRule, also customer: [UInt8]? = nil) -> ([UInt8]?) -> Bool {

@@ -63,6 +63,8 @@ package struct SaleReport: Equatable, Sendable {
         return min(max((returned ?? 0) + sum(after: updatedAt), sum(after: .min)), Limits.orderMinorUnits)
     }
 
+    var isPaidOrder: Bool { role == .shop && status == .counts }
+
     // MARK: Updates
 
     /// Returns true if `other` is a later record of this report. An import may not know the name of the shop.
