@@ -149,6 +149,18 @@ import Worker
         try expect([older, S.order(), S.charge()], ["7 1 4295", "8 1 4295"], peak: 2)
     }
 
+    @Test func aFurtherChargeWithTheOrdersNumberIsASaleOfItsOwn() throws {
+        let extra = S.charge("ch_2", cents: 900, created: 20 * S.day)
+        try expect([S.order(), S.charge(), extra], ["7 2 5195"])
+        var renewal = S.charge("ch_2", number: "wc_order_shop600195", created: 30 * S.day)
+        renewal.json.replace("order_id", with: "order_key")
+        try expect([S.order(), S.charge(), renewal], ["7 2 8590"])
+        // The order names no charge, but has been paid in full.
+        try expect([extra], ["7 2 5195"], first: [S.order(charge: ""), S.charge()])
+        // The buyer was charged twice, and rfmd has not seen the charge that the order names.
+        try expect([S.order(), S.charge("ch_2", refunded: 4_295, at: 900)], ["7 1 4295"])
+    }
+
     @Test func aTrackersNumberReplacesNoOrderWithThatID() throws {
         let older = [S.order(2_502, number: "1800", total: "5.00", charge: ""), S.tracked(order: "1800", total: "5")]
         try expect([S.order(), S.tracked(), S.charge()], ["7 2 4795"], peak: 2, first: older)

@@ -59,13 +59,26 @@ package struct Sale: Equatable, Sendable {
         return report.role == .shop && !isPaidSince ? 0 : 2
     }
 
-    /// Returns false if the two cannot be one sale, because each has an order of the same kind of source.
+    /// Returns false if the two cannot be one sale, for example because each has an order of a shop.
     func canJoin(_ other: Sale) -> Bool {
         func excludes(_ a: SaleReport, _ b: SaleReport) -> Bool {
             a.role == b.role && (a.role == .shop || a.role == .tracker && a.shop == b.shop && a.status == b.status)
         }
         return reports.count + other.reports.count <= Self.maxReports
             && !reports.contains { own in other.reports.contains { excludes(own, $0) } }
+            && !isPaid(before: other) && !other.isPaid(before: self)
+    }
+
+    private var payments: [SaleReport] { reports.filter { $0.role == .payments && $0.status == .counts } }
+
+    /// Returns true if this sale's payments had covered the order more than a day before those of `other`. A
+    /// subscription's renewals may repeat the number of its first order.
+    private func isPaid(before other: Sale) -> Bool {
+        guard let order = (reports + other.reports).first(where: \.isPaidOrder),
+            let last = payments.map(\.occurredAt).max(), let next = other.payments.map(\.occurredAt).min(),
+            next - last > CivilTime.millisecondsPerDay
+        else { return false }
+        return payments.filter { $0.currency == order.currency }.map(\.amount).reduce(0, +) >= order.amount
     }
 }
 

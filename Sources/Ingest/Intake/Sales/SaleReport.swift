@@ -143,6 +143,8 @@ package struct SaleReport: Equatable, Sendable {
     /// Returns how firmly the records prove that `better`, which has a better role, is the same sale. The result is 0
     /// if they do not. A number alone proves nothing, because other systems count from 1001 too.
     func proof(of better: SaleReport, isOnlyShop: Bool, isSameBuyer: Bool) -> Int {
+        if role == .payments && better.references.contains(ownID) { return 9 }
+        if contradicts(better) { return 0 }
         if allReferences.contains(where: better.allReferences.contains) { return 9 }
         let hasNumber = allNumbers.contains(where: better.numbers.contains)
         let gap = abs(occurredAt - better.occurredAt)
@@ -163,8 +165,6 @@ package struct SaleReport: Equatable, Sendable {
             let isPlausible = hasWeakBuyer || amount <= 2 * better.amount && better.amount <= 2 * amount
             let isSameDay = gap <= CivilTime.millisecondsPerDay
             isProven = (isSameAmount || isSameBuyer) && (isClear || isSameDay) || isSameShop && isSameDay && isPlausible
-        } else if contradicts(better) {
-            isProven = isClear && isSameShop && isSameBuyer
         } else {
             isProven = isSameBuyer && (isClear || isSameAmount) || isClear && isSameShop && isSameAmount
         }
@@ -182,11 +182,12 @@ package struct SaleReport: Equatable, Sendable {
         amount > 0 && currency == other.currency && [other.amount, other.earlierAmount].contains(amount)
     }
 
-    /// Returns true if both have references of one kind, such as `ch_…`. The caller has found that they share none.
+    /// Returns true if both have references of one kind, such as `ch_…`, and share none of that kind.
     private func contradicts(_ other: SaleReport) -> Bool {
-        func kinds(_ report: SaleReport) -> [Substring] {
-            report.allReferences.compactMap { name in name.lastIndex(of: "_").map { name[...$0] } }
+        func kinds(_ names: [String]) -> Set<Substring> {
+            Set(names.compactMap { name in name.lastIndex(of: "_").map { name[...$0] } })
         }
-        return kinds(self).contains(where: kinds(other).contains)
+        let shared = kinds(allReferences.filter(other.allReferences.contains))
+        return !kinds(allReferences).intersection(kinds(other.allReferences)).isSubset(of: shared)
     }
 }
