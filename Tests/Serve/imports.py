@@ -175,6 +175,58 @@ def test_repair_of_an_order_that_the_tracker_has_named_by_its_number(shop: Shop)
     check(shop, SHOP_TOTALS)
 
 
+def recount(shop: Shop) -> None:
+    shop.stop()
+    shop.rfmd("recount --keep-orders")
+    shop.start()
+
+
+def lost_dispute(cents: int) -> dict:
+    dispute = {"id": "dp_1", "charge": "ch_000000001", "status": "lost", "amount": cents, "currency": "eur"}
+    return {"type": "charge.dispute.closed", "created": int(at(48).timestamp()), "data": {"object": dispute}}
+
+
+def test_a_recount_keeps_imported_orders_that_other_sources_have_refunded(shop: Shop) -> None:
+    shop.start(inputs=[*SOURCES, {"topic": "segment", "format": "segment"}])
+    send(shop, ORDERS, PAYMENTS)
+    check(shop, TOTALS)
+    append(shop, "stripe", lost_dispute(2_000))
+    append(shop, "segment", {
+        "type": "track", "event": "Order Refunded", "messageId": "m1", "userId": "8", "timestamp": f"{at(48):%FT%TZ}",
+        "properties": {"order_id": "2504", "total": 10, "currency": "EUR"}})
+    # A recount trusts the mapped events only from the time when every input has a record.
+    append(shop, "stripe", lost_dispute(2_000))
+    # The dispute takes 20 from the 35 that were left.
+    wanted = TOTALS | {"7": (2, 2_400), "8": (2, 2_900)}
+    check(shop, wanted)
+    recount(shop)
+    check(shop, wanted)
+
+
+def test_a_recount_keeps_an_order_that_an_import_has_repaired(shop: Shop) -> None:
+    shop.start(inputs=SOURCES)
+    append(shop, "stripe", anns_charge(0, 0))
+    send(shop, ORDERS)
+    check(shop, SHOP_TOTALS)
+    recount(shop)
+    check(shop, SHOP_TOTALS)
+
+
+def test_a_recount_keeps_a_dispute_that_has_expired(shop: Shop) -> None:
+    shop.start(inputs=SOURCES, erasure={"within": "30d"})
+    append(shop, "stripe", anns_charge(0, 0))
+    append(shop, "woo", anns_order([], 1))
+    append(shop, "stripe", lost_dispute(1_000))
+    check(shop, {"7": (1, 3_000)})
+    shop.stop()
+    expire(shop, "woo", "stripe", "rfm.events")
+    shop.start()
+    append(shop, "woo", anns_order([], 72))
+    check(shop, {"7": (1, 3_000)})
+    recount(shop)
+    check(shop, {"7": (1, 3_000)})
+
+
 def test_an_address_that_is_declared_later(shop: Shop) -> None:
     shop.start()
     expect_words(send(shop, ORDERS), "does not declare them: email")

@@ -22,6 +22,9 @@ final class KeptOrders {
     /// The customers who keep orders, and the ids that stay linked.
     private var ids: Set<[UInt8]> = []
     private var keys: Set<UInt64> = []
+    /// The sales that stay as they are, and the keys of all order ids in them.
+    private var partialSales: [UInt64: [UInt64]] = [:]
+    private var partialOrders: Set<UInt64> = []
     private var count = 0
 
     init(_ configuration: Configuration, _ manifest: BackupManifest, _ live: LiveTopics, _ erased: ErasedList)
@@ -55,7 +58,8 @@ final class KeptOrders {
                     "some orders cannot be kept: \(problems.joined(separator: "; ")). Use --accept-loss to continue anyway"
             )
         }
-        try findHeldOrders(completeSince: completeSince)
+        let reread = try findHeldOrders(completeSince: completeSince)
+        try findPartialSales(in: source, reread: reread, completeSince: completeSince)
     }
 
     /// Reports the result, after the last `keep`.
@@ -71,7 +75,8 @@ final class KeptOrders {
     }
 
     /// The old mapping's results count too, because the new one may skip an order that should never have counted.
-    private func findHeldOrders(completeSince: Int64?) throws(TextFailure) {
+    /// Returns the sales as the inputs alone report them.
+    private func findHeldOrders(completeSince: Int64?) throws(TextFailure) -> SaleLedger? {
         var isReread = true
         let collector = EventCollector(
             backdatesImportedOrders: false,
@@ -88,7 +93,7 @@ final class KeptOrders {
         replayer.collector = collector
         try replayer.run(until: nil)
         isReread = false
-        guard let old = manifest.shards.first?.version else { return }
+        guard let old = manifest.shards.first?.version else { return replayer.owners.sales }
         let applier = RecordApplier(engine: replayer.engine, version: old)
         for (index, mapping) in old.mappings.enumerated() {
             let isMapped = mapping.topic == live.outputs.events
@@ -103,6 +108,27 @@ final class KeptOrders {
                 _ = applier.applyStandalone(record.value, context, isKeyed: false, collector: collector)
             }
         }
+        return replayer.owners.sales
+    }
+
+    /// Finds the joined sales of which the inputs hold only a part, such as the refund of an imported order.
+    /// Each keeps its order, its reports and their owners, so the records that are read again change nothing.
+    private func findPartialSales(in source: String, reread: SaleLedger?, completeSince: Int64?) throws(TextFailure) {
+        func isLost(_ report: SaleReport) -> Bool {
+            // If the inputs are complete, a report can be missing only because the mapping has been corrected.
+            report.isImported || report.occurredAt < (completeSince ?? .max) && reread?.holds(report) != true
+        }
+        try BackupReader(path: source).forEachRecord(of: [.intake]) { record in
+            guard case .sale(let key, let value)? = record.intakeState else { return }
+            partialSales[key] = nil
+            guard let value, let sale = Sale(key: key, encoded: value), sale.reports.count > 1,
+                sale.reports.contains(where: isLost)
+            else { return }
+            let orders = [sale.orderID] + sale.reports.map(\.id)
+            partialSales[key] = orders.map { Array($0.utf8).withUnsafeBytes(HeldOrders.key) }
+        }
+        partialOrders = Set(partialSales.values.joined())
+        held.release(partialOrders)
     }
 
     func keep(of old: Engine, in engine: Engine) {
@@ -120,11 +146,14 @@ final class KeptOrders {
 
     func kept(_ record: CopiedRecord) -> CopiedRecord? {
         switch record.intakeState {
-        case .alias(_, nil), .addresses(_, nil), .sale(_, nil), .watch: return record
-        case .sale:
-            let order = record.intakeState?.saleOrderID ?? []
-            return keys.contains(order.withUnsafeBytes(HeldOrders.key)) ? record : nil
-        case .owner(_, let order, _, _) where keys.contains(order.withUnsafeBytes(HeldOrders.key)): return record
+        case .alias(_, nil), .addresses(_, nil), .watch: return record
+        case .sale(let key, _):
+            // A record without an order deletes its sale.
+            guard let order = record.intakeState?.saleOrderID else { return record }
+            return partialSales[key] != nil || keys.contains(order.withUnsafeBytes(HeldOrders.key)) ? record : nil
+        case .owner(_, let order, _, _):
+            let key = order.withUnsafeBytes(HeldOrders.key)
+            return keys.contains(key) || partialOrders.contains(key) ? record : nil
         case .addresses(_, let entry?) where ids.contains(entry.id): return record
         case .alias(let digest, var alias?) where ids.contains(alias.id):
             alias.openMerge = nil

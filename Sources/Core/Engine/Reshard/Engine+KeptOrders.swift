@@ -34,6 +34,16 @@ package struct HeldOrders {
         datedKeys.insert(key &+ UInt64(truncatingIfNeeded: event.occurredAt / CivilTime.millisecondsPerDay))
     }
 
+    /// Forgets the orders with these keys, so that the old state keeps them. Call it after the last `add`.
+    package mutating func release(_ keys: Set<UInt64>) {
+        if keys.isEmpty { return }
+        for order in byCustomer.values.joined() where keys.contains(order.key) {
+            unmatched[order.key] = nil
+            datedKeys.remove(order.key &+ UInt64(truncatingIfNeeded: order.time / CivilTime.millisecondsPerDay))
+        }
+        byCustomer = byCustomer.mapValues { orders in orders.filter { !keys.contains($0.key) } }
+    }
+
     fileprivate mutating func remove(from body: inout MovedCustomer.Body, of id: [UInt8]) {
         let (held, orders) = (byCustomer[id] ?? [], body.entries.filter { $0.kind == .order })
         let heldKeys = Set(held.map(\.key))

@@ -61,6 +61,12 @@ package final class SaleLedger {
         sales(named: report.id, by: [report.role]).first { $0.reports.contains { $0.isContinued(by: report) } }
     }
 
+    /// Returns true if the ledger has this report, with the same status and all its refunds.
+    package func holds(_ report: SaleReport) -> Bool {
+        let own = sale(of: report)?.reports.first { $0.isContinued(by: report) }
+        return own.map { $0.status == report.status && $0.refunded >= report.refunded } == true
+    }
+
     // MARK: Adding reports
 
     /// Adds what a record says, and joins the sales that it shows to be one. `before` holds those sales as they were.
