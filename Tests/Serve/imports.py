@@ -163,6 +163,28 @@ def test_repair_by_number_after_the_webhooks_have_expired(shop: Shop) -> None:
     check(shop, SHOP_TOTALS | {"7": (2, 3_800), "8": (1, 2_900)})
 
 
+# The shop's ids are just ahead of its numbers, so the first order's id is the second one's number.
+CLOSE_ORDERS = f"""\
+{ORDERS.splitlines()[0]}
+1003,Completed,{DAY:%F} 10:00,7,ann@example.org,0,40.00
+1005,Completed,{DAY:%F} 12:00,7,ann@example.org,0,20.00
+"""
+
+
+def test_a_webhook_finds_its_number_among_close_ids(shop: Shop) -> None:
+    shop.start(inputs=SOURCES[:2])
+    send(shop, CLOSE_ORDERS)
+    append(shop, "woo", anns_order(["1.00"], 48, id=1005, number="1003"))
+    check(shop, {"7": (2, 5_900)})
+
+
+def test_a_repair_finds_its_number_among_close_ids(shop: Shop) -> None:
+    shop.start(inputs=SOURCES[:2])
+    append(shop, "woo", anns_order([], 1, id=1005, number="1003"))
+    send(shop, CLOSE_ORDERS)
+    check(shop, {"7": (2, 6_000)})
+
+
 def test_repair_of_an_order_that_the_tracker_has_named_by_its_number(shop: Shop) -> None:
     shop.start(inputs=[*SOURCES, {"topic": "segment", "format": "segment", "overlap": "all"}])
     append(shop, "segment", {

@@ -1,5 +1,6 @@
 // The ledger of an import, which collects the orders and returns from all tables as their rows are read. Memory use
 // grows with the number of orders, not with the size of the files.
+import Intake
 import Model
 
 /// An order, accumulated from the rows read so far. Amounts are in minor units of its currency.
@@ -62,7 +63,7 @@ struct Order {
     static let quarterHour: Int64 = 900_000
 
     /// Returns what is appended to a reused order number.
-    static func dateSuffix(_ time: Int64) -> String { "/\(CivilTime.text(time).prefix(10))" }
+    static func dateSuffix(_ time: Int64) -> String { SaleReport.dateSuffix(time) }
 
     /// Returns the date of a timestamp in the order's UTC offset, such as 2025-09-14.
     func day(of timestamp: Int64) -> Substring {

@@ -1,5 +1,6 @@
 // Keeps the other names of the imported orders, by which another table or a live source may know the same sale.
 import Codec
+import Intake
 
 /// All keys are ledger indexes.
 final class OrderNames {
@@ -19,23 +20,18 @@ final class OrderNames {
         func name(_ column: Int?) -> String? {
             guard let column, !row[column].isEmpty, !row[column].isPlaceholderID, !row[column].isSpreadsheetError
             else { return nil }
-            return OrderNames.plain(IDSpelling.number(row.text(column)))
+            return SaleReport.plain(IDSpelling.number(row.text(column)))
         }
         if let number = name(columns.shownNumber) ?? columns.paidOrders.compactMap(name).first {
             numbers[index] = number
         } else if let text = name(columns.paymentDescription), let mark = text.ranges(of: Self.descriptionMark).last,
             mark.upperBound < text.endIndex, !text[mark.upperBound...].contains(" ")
         {
-            numbers[index] = OrderNames.plain(String(text[mark.upperBound...]))
+            numbers[index] = SaleReport.plain(String(text[mark.upperBound...]))
         }
         // A short value, or a word such as `bank transfer`, is not unique to one sale.
         if let id = name(columns.paymentID), id.utf8.count >= OrderLedger.longIDBytes, id.contains(where: \.isNumber) {
             paymentIDs[index] = id
         }
-    }
-
-    /// Returns a number without the `#` that only some sources put before it.
-    static func plain(_ number: String) -> String {
-        number.hasPrefix("#") && number.utf8.count > 1 ? String(number.dropFirst()) : number
     }
 }

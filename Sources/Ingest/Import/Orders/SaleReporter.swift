@@ -72,7 +72,7 @@ struct SaleReporter {
         var report = SaleReport(
             role: isPayment ? .payments : .shop, shop: isPayment ? known.provider : known.shop,
             id: importer.ownID(index), occurredAt: order.time)
-        report.ownID = OrderNames.plain(importer.links.prefixes.withoutPrefix(order: report.id))
+        report.ownID = SaleReport.plain(importer.links.prefixes.withoutPrefix(order: report.id))
         let isNumber = !isPayment && importer.tables[Int(entry.table)].mayHaveOnlyNumbers
         report.numbers = ledger.names.numbers[index].map { [$0] } ?? (isNumber ? [report.ownID] : [])
         report.references = ledger.names.paymentIDs[index].map { [$0] } ?? []
@@ -93,21 +93,35 @@ struct SaleReporter {
     /// Gives each of the shop's orders the id under which rfmd knows it, and returns the changes. An export may have
     /// only the number where the webhooks have the id, or an earlier export had only the number.
     func adoptKnownIDs() -> [(own: String, known: String)] {
-        var changes: [(own: String, known: String)] = []
-        for (order, status) in orders where !importer.isPayment(order.ledgerIndex) {
-            let (index, report) = (Int(order.ledgerIndex), report(of: order, status))
-            let others = Set([report.ownID] + report.numbers).sorted().flatMap {
-                known.sales.sales(named: $0, by: [.shop])
+        let shopOrders = orders.filter { !importer.isPayment($0.order.ledgerIndex) }
+        var twins: [Int32: SaleReport.Twin] = [:]
+        // Two orders may resemble the same earlier one. Only the stronger takes its id, or one would replace the other.
+        var strongest: [String: Int] = [:]
+        for (order, status) in shopOrders {
+            let report = report(of: order, status)
+            let twin = report.twin(among: earlierOrders(namedLike: report)) {
+                isBuyer(known.owner(of: $0.id, in: $0.shop), of: order)
             }
-            .flatMap(\.reports).filter { $0.role == .shop && (known.isOnlyShop || $0.shop == known.shop) }
-            let same =
-                earlier(report, order, among: others)?.id ?? (others.isEmpty ? formerID(order, report) : nil)
-            if let same, same != report.id { changes.append((report.id, same)) }
-            guard let id = same ?? freeID(for: report, among: others), id != report.id else { continue }
-            (ledger.orders[index].id, ledger.sharedNumbers.suffixes[order.ledgerIndex]) = (id, nil)
-            ledger.names.numbers[order.ledgerIndex] = report.numbers.first
+            twins[order.ledgerIndex] = twin
+            if let twin { strongest[twin.id] = max(twin.strength, strongest[twin.id] ?? 0) }
+        }
+        var changes: [(own: String, known: String)] = []
+        for (order, status) in shopOrders {
+            let (index, report) = (order.ledgerIndex, report(of: order, status))
+            var same = twins[index].flatMap { $0.strength == strongest[$0.id] ? $0.id : nil }
+            let others = same == nil ? earlierOrders(namedLike: report) : []
+            if same == nil && others.isEmpty { same = formerID(order, report) }
+            let id = same ?? report.freeID(among: others)
+            if id == report.id { continue }
+            if same != nil { changes.append((report.id, id)) }
+            (ledger.orders[Int(index)].id, ledger.sharedNumbers.suffixes[index]) = (id, nil)
+            ledger.names.numbers[index] = report.numbers.first
         }
         return changes
+    }
+
+    private func earlierOrders(namedLike report: SaleReport) -> [SaleReport] {
+        known.sales.orders(namedLike: report).filter { known.isOnlyShop || $0.shop == known.shop }
     }
 
     /// Earlier releases preferred the number to the id, and registered only the order's owner.
@@ -117,32 +131,6 @@ struct SaleReporter {
         else { return nil }
         let id = importer.links.prefixes.order(number)
         return isBuyer(known.registration(of: id)?.owner, of: order) ? id : nil
-    }
-
-    /// Returns another id if one order's number is the id of another, which the order must not replace. The intake
-    /// does the same for a webhook.
-    private func freeID(for report: SaleReport, among others: [SaleReport]) -> String? {
-        guard let number = report.numbers.first, let other = others.first(where: { $0.id == report.id }),
-            !other.numbers.isEmpty, !other.numbers.contains(number)
-        else { return nil }
-        if number == report.ownID { return report.id + Order.dateSuffix(report.occurredAt) }
-        return other.numbers.contains(report.ownID) ? report.id + "/id" : nil
-    }
-
-    /// Returns the earlier report of the same order. One with the same number is preferred to one with the same id,
-    /// because a column that seems to hold numbers may hold ids.
-    private func earlier(_ report: SaleReport, _ order: FinalOrder, among others: [SaleReport]) -> SaleReport? {
-        func agrees(_ other: SaleReport) -> Bool {
-            let gap = abs(other.occurredAt - report.occurredAt)
-            return other.amount == report.amount && other.currency == report.currency
-                && gap <= OrderLedger.maxDateDifference
-                || gap <= 2 * CivilTime.millisecondsPerDay
-                    && isBuyer(known.owner(of: other.id, in: other.shop), of: order)
-        }
-        return others.first { other in
-            report.numbers.contains(where: (other.numbers.isEmpty ? [other.ownID] : other.numbers).contains)
-                && agrees(other)
-        } ?? others.first { $0.ownID == report.ownID && ($0.occurredAt == report.occurredAt || agrees($0)) }
     }
 
     // MARK: Joining

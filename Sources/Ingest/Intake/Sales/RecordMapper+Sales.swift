@@ -9,33 +9,25 @@ extension RecordMapper {
     /// Returns the id of the item's order. An order that was imported under its number keeps that number as its id.
     func orderID(_ rule: MappingRule) throws(Rejection) -> Range<Int>? {
         guard let order = try fields.identifier(rule, .orderID) else { return nil }
-        guard let policy = mapping.sales, policy.role == .shop, !rule.orderNumbers.isEmpty, let ledger = owners.sales
+        guard let policy = mapping.sales, policy.role == .shop, !rule.orderNumbers.isEmpty, let ledger = owners.sales,
+            !ledger.isEmpty
         else { return order }
-        let (id, own) = (text(order), ownID(order, policy))
-        func reports(_ name: String) -> [SaleReport] { ledger.sales(named: name, by: [.shop]).map { $0.reports[0] } }
-        if let known = reports(own).first(where: { $0.shop == mapping.shop && $0.ownID == own && !$0.isImported }) {
-            return known.id == id ? order : range(of: known.id)
+        let time = try? fields.time(rule, .occurredAt)
+        var report = SaleReport(role: .shop, shop: mapping.shop, id: text(order), occurredAt: time ?? 0)
+        (report.ownID, report.numbers) = (ownID(order, policy), names(rule.orderNumbers, rule))
+        let others = ledger.orders(namedLike: report).filter {
+            $0.isImported ? $0.id.hasPrefix(policy.prefix) : $0.shop == mapping.shop
         }
-        let numbers = names(rule.orderNumbers, rule)
-        guard !numbers.isEmpty, !numbers.contains(own), let time = try? fields.time(rule, .occurredAt) else {
-            return order
+        if let known = others.first(where: { !$0.isImported && $0.ownID == report.ownID }) {
+            return range(of: known.id)
         }
-        func report(_ name: String) -> SaleReport? {
-            reports(name).first { $0.id == name && ($0.isImported || $0.shop == mapping.shop) }
+        guard report.hasOwnNumber, time != nil, !others.isEmpty else { return order }
+        if let amounts = try? fields.amounts(rule), let amount = amounts.amount {
+            report.amount = units(amount, in: amounts.currency.code ?? mapping.money.currency) ?? 0
         }
         let isBuyer = buyerTest(rule)
-        // The import has added the date to a number that is another order's id.
-        let dated = numbers.flatMap(reports).filter { $0.isImported && $0.numbers.contains(where: numbers.contains) }
-        func wasImported(as name: String) -> Bool {
-            guard let known = report(name), known.isImported, known.isNear(time) else { return false }
-            let amount = (try? fields.amounts(rule))?.amount.flatMap { units($0, in: known.currency) }
-            return isBuyer(storedOwner(of: known))
-                || known.numbers.contains(where: numbers.contains) && amount == known.amount
-        }
-        let candidates = [id] + numbers.map { policy.prefix + $0 } + dated.map(\.id)
-        if let name = candidates.first(where: wasImported) { return range(of: name) }
-        // Another order counts under its number, which is this order's id.
-        return report(id)?.numbers.contains(own) == true ? range(of: id + "/id") : order
+        let twin = report.twin(among: others.filter(\.isImported)) { isBuyer(storedOwner(of: $0)) }
+        return range(of: twin?.id ?? report.freeID(among: others))
     }
 
     /// Returns the event's customer. If the record and the input's owners name none, a payment belongs to the buyer of
@@ -78,9 +70,11 @@ extension RecordMapper {
         else { return nil }
         var report = SaleReport(role: policy.role, shop: mapping.shop, id: text(order), occurredAt: occurredAt)
         report.ownID = ownID((try? fields.identifier(rule, .orderID)) ?? order, policy)
-        (report.numbers, report.references) = (names(rule.orderNumbers, rule), names(rule.references, rule))
-        let hasOwnNumber = policy.role == .shop && !report.numbers.isEmpty && !report.numbers.contains(report.ownID)
-        guard policy.hasOtherSources || hasOwnNumber || ledger.mayKnow(report) else { return nil }
+        report.numbers = names(rule.orderNumbers, rule)
+        let isNeeded = policy.hasOtherSources || report.hasOwnNumber
+        guard isNeeded || !ledger.isEmpty else { return nil }
+        report.references = names(rule.references, rule)
+        guard isNeeded || ledger.mayKnow(report) else { return nil }
         report.overlap = policy.overlap
         report.status = rule.kind == .refund ? .unknown : status.flatMap(SaleReport.Status.init) ?? .counts
         if rule.kind == .order {
@@ -107,7 +101,7 @@ extension RecordMapper {
         return report
     }
 
-    /// Reads numbers or references. A refund's own are not those of its order.
+    /// Reads an order's numbers or references. In a refund, the same paths hold the refund's own, so it gives none.
     private func names(_ sources: [SourceMapping.Source], _ rule: MappingRule) -> [String] {
         if rule.modifiesOrder { return [] }
         return fields.customerIDs(sources, rule).prefix(8).map(Self.name).reduce(into: []) { names, name in
@@ -115,10 +109,7 @@ extension RecordMapper {
         }
     }
 
-    /// Shops show the number 1001 as `#1001`.
-    private static func name(_ bytes: [UInt8]) -> String {
-        String(decoding: bytes.dropFirst(bytes.count > 1 && bytes[0] == UInt8(ascii: "#") ? 1 : 0), as: UTF8.self)
-    }
+    private static func name(_ bytes: [UInt8]) -> String { SaleReport.plain(String(decoding: bytes, as: UTF8.self)) }
 
     private func ownID(_ order: Range<Int>, _ policy: SalePolicy) -> String {
         let id = fields.bytes(order)
@@ -285,11 +276,9 @@ extension RecordMapper {
         return { $0.map { ids.contains(survivor($0)) } == true }
     }
 
-    private func storedOwner(of report: SaleReport) -> [UInt8]? { storedOwner(of: report.id, in: report.shop) }
-
-    private func storedOwner(of order: String, in shop: String) -> [UInt8]? {
-        Array(order.utf8).withUnsafeBytes {
-            owners.owner(of: $0, source: shop) ?? owners.owner(of: $0, source: Self.pendingShop(of: shop))
+    private func storedOwner(of report: SaleReport) -> [UInt8]? {
+        Array(report.id.utf8).withUnsafeBytes {
+            owners.owner(of: $0, source: report.shop) ?? owners.owner(of: $0, source: Self.pendingShop(of: report.shop))
         }
     }
 

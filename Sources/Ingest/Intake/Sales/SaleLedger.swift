@@ -53,6 +53,11 @@ package final class SaleLedger {
         return keys.sorted().compactMap { self[$0] }
     }
 
+    /// Returns the shops' reports that have the id or a number of `order` among their names.
+    package func orders(namedLike order: SaleReport) -> [SaleReport] {
+        sales(named: [order.ownID] + order.numbers, by: [.shop]).flatMap(\.reports).filter { $0.role == .shop }
+    }
+
     /// Returns true if any sale shares a name with the report.
     func mayKnow(_ report: SaleReport) -> Bool { !sales(named: report.names, by: SaleRole.allCases).isEmpty }
 

@@ -131,26 +131,41 @@ package struct SaleReport: Equatable, Sendable {
     /// A tracker's order id is the shop's id or number.
     var allNumbers: [String] { role == .tracker ? numbers + [ownID] : numbers }
 
-    /// True if the order's id may be another order's number. The two then differ, and the id is short.
-    var hasAmbiguousID: Bool { role == .shop && !numbers.isEmpty && !numbers.contains(ownID) && ownID.utf8.count < 9 }
+    /// True for a shop's order whose number differs from its id.
+    package var hasOwnNumber: Bool { role == .shop && !numbers.isEmpty && !numbers.contains(ownID) }
 
-    /// True if the shop's numbers and ids have only just drifted apart.
-    private var hasIDNearNumber: Bool {
+    /// True if the order's id may be another order's number.
+    var hasAmbiguousID: Bool { hasOwnNumber && ownID.utf8.count <= Self.maxNumberDigits }
+
+    /// True if the shop's numbers and ids have only just drifted apart. Another order then gets this id as its number
+    /// within hours.
+    var hasIDNearNumber: Bool {
         guard hasAmbiguousID, let id = Int32(ownID) else { return false }
-        return numbers.contains { number in Int32(number).map { abs(Int($0) - Int(id)) < 500 } == true }
+        return numbers.contains { number in Int32(number).map { abs(Int($0) - Int(id)) < Self.smallDrift } == true }
+    }
+
+    private static let maxNumberDigits = 8
+    private static let smallDrift = 500
+    /// Records that are further apart than this share a number only by chance.
+    static let maxGap = 60 * CivilTime.millisecondsPerDay
+    private static let checkoutMilliseconds: Int64 = 5 * 60_000
+    /// The firmness of a shared reference. It exceeds that of any number.
+    private static let referenceProof = 9
+
+    /// Returns true if two records are one order, even if their shared name may be two orders' (`hasIDNearNumber`).
+    static func isBeyondDoubt(_ isSameAmount: Bool, _ isSameBuyer: Bool, gap: Int64) -> Bool {
+        isSameAmount && isSameBuyer || (isSameAmount || isSameBuyer) && gap <= checkoutMilliseconds
     }
 
     /// Returns how firmly the records prove that `better`, which has a better role, is the same sale. The result is 0
     /// if they do not. A number alone proves nothing, because other systems count from 1001 too.
     func proof(of better: SaleReport, isOnlyShop: Bool, isSameBuyer: Bool) -> Int {
-        if role == .payments && better.references.contains(ownID) { return 9 }
+        if role == .payments && better.references.contains(ownID) { return Self.referenceProof }
         if contradicts(better) { return 0 }
-        if allReferences.contains(where: better.allReferences.contains) { return 9 }
+        if allReferences.contains(where: better.allReferences.contains) { return Self.referenceProof }
         let hasNumber = allNumbers.contains(where: better.numbers.contains)
         let gap = abs(occurredAt - better.occurredAt)
-        guard hasNumber || allNumbers.contains(better.ownID),
-            gap <= 60 * CivilTime.millisecondsPerDay || status == .unknown
-        else { return 0 }
+        guard hasNumber || allNumbers.contains(better.ownID), gap <= Self.maxGap || status == .unknown else { return 0 }
         let isClear = hasNumber || !better.hasAmbiguousID
         let isSameShop = isOnlyShop || shop == better.shop || id == better.id
         let isSameAmount = hasSameAmount(as: better)
@@ -158,8 +173,8 @@ package struct SaleReport: Equatable, Sendable {
         if role == .tracker && status == .unknown {
             isProven = isSameBuyer || isSameShop && (isClear || hasWeakBuyer)
         } else if role == .tracker && !hasNumber && better.hasIDNearNumber {
-            // Another order gets this id as its number within hours, and a wrong match would link a stranger's cookie.
-            isProven = isSameAmount && isSameBuyer || (isSameAmount || isSameBuyer) && gap <= 5 * 60_000
+            // A wrong match would link a stranger's cookie.
+            isProven = Self.isBeyondDoubt(isSameAmount, isSameBuyer, gap: gap)
         } else if role == .tracker {
             // A tracker reports at the checkout, but often with a cookie for the buyer, and without shipping and tax.
             let isPlausible = hasWeakBuyer || amount <= 2 * better.amount && better.amount <= 2 * amount
@@ -168,6 +183,7 @@ package struct SaleReport: Equatable, Sendable {
         } else {
             isProven = isSameBuyer && (isClear || isSameAmount) || isClear && isSameShop && isSameAmount
         }
+        // The amount weighs most, then the buyer, and then a number rather than an id.
         return isProven ? 1 + (isSameAmount ? 4 : 0) + (isSameBuyer ? 2 : 0) + (hasNumber ? 1 : 0) : 0
     }
 

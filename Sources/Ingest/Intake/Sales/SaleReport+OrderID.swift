@@ -1,0 +1,59 @@
+// Decides under which id a shop's order counts, for the intake and for the import. An export may have only the number
+// where the webhooks have the id, and one order's number may be another order's id.
+import Model
+
+extension SaleReport {
+    /// An earlier report of the same order. Of several, the strongest is the right one.
+    package struct Twin {
+        package var id: String
+        package var strength: Int
+    }
+
+    /// Returns a number without the `#` that only some sources put before it.
+    package static func plain(_ number: String) -> String {
+        number.hasPrefix("#") && number.utf8.count > 1 ? String(number.dropFirst()) : number
+    }
+
+    /// Returns what is appended to a reused order number.
+    package static func dateSuffix(_ time: Int64) -> String { "/\(CivilTime.text(time).prefix(10))" }
+
+    /// Returns the one of `others` that reports this order, perhaps under its other name.
+    package func twin(among others: [SaleReport], isSameBuyer: (SaleReport) -> Bool) -> Twin? {
+        others.compactMap { twin($0, isSameBuyer: isSameBuyer($0)) }.max { $0.strength < $1.strength }
+    }
+
+    private func twin(_ other: SaleReport, isSameBuyer: Bool) -> Twin? {
+        // A column of an export that seems to hold numbers may hold ids, and the reverse.
+        func possibleNumbers(_ report: SaleReport) -> [String] {
+            report.numbers.isEmpty ? [report.ownID] : report.numbers
+        }
+        let hasNumber = possibleNumbers(self).contains(where: possibleNumbers(other).contains)
+        let hasID = ownID == other.ownID
+        guard hasNumber || hasID else { return nil }
+        // Otherwise one report has as a number what the other has as an id.
+        let isSameKindOfName = numbers.isEmpty || other.numbers.isEmpty ? hasID : hasNumber
+        let isSameAmount = amount > 0 && amount == other.amount
+        let (gap, isNearInTime) = (abs(occurredAt - other.occurredAt), isNear(other.occurredAt))
+        let isSame: Bool
+        if !isSameKindOfName && (hasIDNearNumber || other.hasIDNearNumber) {
+            isSame = isNearInTime && Self.isBeyondDoubt(isSameAmount, isSameBuyer, gap: gap)
+        } else if isNearInTime {
+            isSame = isSameAmount || isSameBuyer || hasID && gap == 0
+        } else {
+            // An export may date an order by its payment or its delivery.
+            isSame = isImported && isSameKindOfName && isSameAmount && isSameBuyer && gap <= Self.maxGap
+        }
+        let agreements = [isSameAmount, isSameBuyer, isNearInTime].count { $0 }
+        return isSame ? Twin(id: other.id, strength: 2 * agreements + (isSameKindOfName ? 1 : 0)) : nil
+    }
+
+    /// Returns the id for an order without a twin. It gets a suffix if it would replace another order: the date if the
+    /// order has only its number, and `/id` if the other order counts under its number.
+    package func freeID(among others: [SaleReport]) -> String {
+        guard !numbers.isEmpty, let other = others.first(where: { $0.id == id }), !other.numbers.isEmpty,
+            !other.numbers.contains(where: numbers.contains)
+        else { return id }
+        if numbers.contains(ownID) { return id + Self.dateSuffix(occurredAt) }
+        return other.numbers.contains(ownID) ? id + "/id" : id
+    }
+}
