@@ -128,7 +128,7 @@ import Worker
             try expect([order, S.payer(), renewal], ["7 2 5195"], S(settings: settings))
         }
         try expect([S.payer(), renewal], ["cus_1 1 900"])
-        try expect([order, S.payer(), S.payer("cus_2"), renewal], ["7 2 5195"], sorted)
+        try expect([S.payer(), S.payer("cus_2"), renewal], ["7 2 5195"], sorted, first: [order])
         try expect([S.payer(), renewal], ["ann@example.org 2 5195"], sorted, first: [S.order(customer: 0, charge: "")])
         let other = S.order(2, number: "2", customer: 8, total: "5.00", charge: "")
         try expect([other, S.payer(), renewal], ["7 2 5195", "8 1 500"], sorted, first: [order])
