@@ -135,10 +135,20 @@ import Worker
         try expect([other, renewal], ["7 2 5195", "8 1 500"], sorted, first: [S.payer(), order])
     }
 
-    @Test func twoSubscribersOfAShopWithOnlyStripeStayApart() throws {
+    @Test(arguments: [[], ["{ topic: shop.events }"]])
+    func twoSubscribersOfAShopWithOnlyStripeStayApart(unused: [String]) throws {
         try expect(
             [S.charge(), S.charge("ch_2", customer: "cus_2")], ["cus_1 1 4295", "cus_2 1 4295"],
-            S(inputs: ["{ topic: stripe, format: stripe }"]))
+            S(inputs: unused + ["{ topic: stripe, format: stripe }"]))
+    }
+
+    @Test func accountsThatLookLikePayersStayApart() throws {
+        let orders = [1, 2].map { (id: Int) -> S.Record in
+            var order = S.order(id, number: "\(id)", charge: "")
+            order.json.replace(#""customer_id":7"#, with: #""customer_id":"cus_0\#(id)""#)
+            return order
+        }
+        try expect(orders, ["cus_01 1 4295", "cus_02 1 4295"])
     }
 
     @Test func aNumberAloneProvesNothing() throws {

@@ -191,7 +191,6 @@ package final class Importer {
         addRefusalsOfOrderRows()
         ledger.add(environment.prefixes)
         knownCustomers.add(environment.prefixes)
-        links.joinsPayersToEachOther = hasShop || !ledger.names.numbers.isEmpty
         linkGuests()
         joinSalesInFiles()
         try refuseOverlap()

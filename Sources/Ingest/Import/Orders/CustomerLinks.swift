@@ -31,8 +31,6 @@ final class CustomerLinks {
     /// The merges that rfmd has already carried out.
     private(set) var liveAliases = AliasTable()
     var erased = ErasedList()
-    /// Whether two payers with one address are one customer. They are two accounts if the provider is the only source.
-    var joinsPayersToEachOther = false
     /// Without `identity`, the shop's customer for each payer.
     private var buyersOfPayers: [String: String] = [:]
     private var router: CustomerRouter
@@ -50,7 +48,7 @@ final class CustomerLinks {
         router.identity?.joinsPayers = true
     }
 
-    static func isPayer(_ id: String) -> Bool { id.hasPrefix("cus_") }
+    static func isPayer(_ id: String) -> Bool { id.hasPrefix(CustomerRouter.payerPrefix) }
 
     var aliases: AliasTable { router.aliases }
 
@@ -79,9 +77,6 @@ final class CustomerLinks {
     func add(_ claim: Claim) -> Bool {
         claims.append(claim)
         let (holder, claimant) = (person(claim.address), person(claim.account))
-        if Self.isPayer(holder) && Self.isPayer(claimant) && !joinsPayersToEachOther && identity?.joinsPayers != true {
-            return false
-        }
         guard router.link(Array(claim.address.utf8), to: Array(claim.account.utf8), at: claim.time) else {
             return false
         }

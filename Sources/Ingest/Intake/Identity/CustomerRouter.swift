@@ -212,7 +212,7 @@ package final class CustomerRouter {
         _ id: [UInt8], to namedID: [UInt8], _ event: RecordMapper.Event, at time: Int64, now: Int64,
         _ emit: (Output) -> Void
     ) {
-        let (id, survivor) = link(of: id, to: namedID, event)
+        let (id, survivor) = endsOfLink(from: id, to: namedID, event)
         guard let identity, !isStaff(namedID), !isStaff(survivor), aliases.survivor(of: id) != survivor else { return }
         guard aliases[id] == nil, !aliases.aliases(of: id).contains(where: { aliases[$0]?.isExplicit == true }),
             aliases.hasRoom(for: id, in: survivor, isExplicit: false, identity),

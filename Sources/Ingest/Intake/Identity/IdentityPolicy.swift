@@ -14,7 +14,7 @@ package struct IdentityPolicy: Equatable, Sendable {
     package var maxAddresses = 3
     /// If false, an id that has ordered as an account is never linked to another.
     package var linksAccounts = true
-    /// True if a payment provider's customer id is joined to any other customer with the same address.
+    /// True if a payment provider's customer id is joined to the shop's customer with the same address.
     package var joinsPayers = false
 
     package init() {}
