@@ -239,7 +239,7 @@ import Worker
         try expect(records, ["7 2 5195"], peak: 2, sources("overlap: likely"))
         try expect(records + [S.charge("ch_3", number: nil)], ["7 3 9490"], sources("overlap: likely"))
         try expect(records, ["7 1 4295"], peak: 1, sources("overlap: all"))
-        try expect([S.order(), S.charge()], ["7 2 8590"], sources("overlap: none"))
+        try expect([S.order(), S.charge()], ["7 1 4295", "cus_1 1 4295"], sources("overlap: none"))
         #expect(throws: SettingsProblems.self) {
             try S(inputs: ["{ topic: stripe, format: stripe, overlap: all }"]).configuration
         }

@@ -116,6 +116,13 @@ def test_both_exports_before_the_sources_are_added(shop: Shop) -> None:
     check(shop, TOTALS | {"7": (2, 3_800)})
 
 
+def test_the_payments_of_another_business_stay_apart(shop: Shop) -> None:
+    shop.start(inputs=[*SOURCES[:2], SOURCES[2] | {"overlap": "none"}])
+    send(shop, ORDERS, PAYMENTS)
+    payers = {"cus_Ann": (2, 4_400), "bo@example.org": (2, 3_200), "cus_Cy": (1, 900), "cus_Di": (1, 900)}
+    check(shop, SHOP_TOTALS | payers)
+
+
 def test_the_shop_and_then_stripe(shop: Shop) -> None:
     shop.start()
     send(shop, ORDERS)

@@ -17,7 +17,8 @@ extension Settings {
         policy.staff = identity.staff.map { TextPattern($0) }
         policy.ignored = identity.ignored.map { TextPattern($0) }
         policy.keepsRoomForAddresses = visitors != nil
-        policy.joinsPayers = inputs.contains(where: \.hasPayerIDs) && inputs.contains { $0.saleRole != .payments }
+        let shared = inputs.filter { $0.overlap != .separate }
+        policy.joinsPayers = shared.contains(where: \.hasPayerIDs) && shared.contains { $0.saleRole != .payments }
         return policy
     }
 

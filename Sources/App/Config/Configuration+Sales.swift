@@ -35,6 +35,12 @@ extension InputSettings {
 }
 
 extension Configuration {
+    /// True if there are payment providers, and `overlap: none` says that they all belong to another business.
+    package var separatesPayments: Bool {
+        let providers = settings.inputs.filter { $0.saleRole == .payments }
+        return !providers.isEmpty && providers.allSatisfy { $0.overlap == .separate }
+    }
+
     /// Gives each source that supplies orders its `SalePolicy`.
     static func connectSales(_ sources: [SourceMapping], _ settings: Settings, _ problems: Problems) -> [SourceMapping]
     {

@@ -36,6 +36,8 @@ package struct ImportChoices: Sendable {
     package var overlap: SaleOverlap?
     /// True for `--overlap none`, with which every table has sales of its own.
     package var keepsSalesApart = false
+    /// True if the provider's input has `overlap: none`. That has the same effect, if a table has payments.
+    package var separatesPayments = false
     /// The statuses that count as sales. If any are given, no other status counts.
     package var saleStatuses: [String] = []
     /// Whether a customer appears only on their first row, so that an empty cell means the customer above.

@@ -17,7 +17,7 @@ struct JoinResult {
 extension Importer {
     var overlap: SaleOverlap { choices.overlap ?? environment.overlap }
 
-    package var keepsSalesApart: Bool { choices.keepsSalesApart }
+    package var keepsSalesApart: Bool { choices.keepsSalesApart || tables.contains(where: \.columns.isSeparate) }
 
     func isPayment(_ index: Int32) -> Bool { tables[Int(ledger.orders[Int(index)].table)].columns.listsPayments }
 
@@ -212,7 +212,7 @@ extension Importer {
     }
 
     var overlapWarning: String? {
-        guard let example = joinResult.suspects.first, !choices.keepsSalesApart else { return nil }
+        guard let example = joinResult.suspects.first, !keepsSalesApart else { return nil }
         return
             "\(joinResult.suspects.count.counted("payment has", "payments have")) the buyer, the amount and the time of an order "
             + "without naming it, such as '\(example.orderID)', so both count. If they are the same sales, add --overlap likely, "

@@ -115,7 +115,8 @@ package final class Importer {
         _ environment: ImportEnvironment
     ) throws(Refusal) {
         (self.choices, self.environment) = (choices, environment)
-        links = CustomerLinks(environment.identity, environment.prefixes)
+        let joinsPayers = !choices.keepsSalesApart && !choices.separatesPayments
+        links = CustomerLinks(environment.identity, environment.prefixes, joinsPayers: joinsPayers)
         finalOrders = FinalOrders(ledger, [], now: environment.now)
         reportedOrders = finalOrders
         zone = choices.zone.map { environment.zones(ZoneNames.canonical($0)) } ?? environment.zone
@@ -138,7 +139,7 @@ package final class Importer {
                 + customerTables.map { StandardColumns(table: $0, roles: nil) })
         let hasShop = opened.contains { !$0.columns.listsPayments }
         for found in opened { try read(found, isBesideShop: hasShop) }
-        if !choices.keepsSalesApart {
+        if !keepsSalesApart {
             for index in tablesOfNamedPayments { tables[index].columns.listsPayments = true }
         }
         // All sheets of a file belong to one export, so they share the latest export time.

@@ -53,7 +53,8 @@ struct ImportedFiles {
         var interview = terminal.map { ImportInterview($0) }
         var answered = invocation
         while true {
-            let choices = try choices(answered)
+            var choices = try Self.choices(answered)
+            choices.separatesPayments = choices.overlap == nil && configuration?.separatesPayments == true
             let importer: Importer
             do throws(Refusal) {
                 defer { progress.end() }

@@ -18,15 +18,17 @@ extension ColumnFinder {
         }
         columns.shownNumber =
             columns.firstRowOrderID == nil ? twin(named: ["order number", "order no", "increment id"]) : key
-        if choices.keepsSalesApart { return }
+        let isStripe = ["ch_", "py_", "pi_"].contains(where: profiles[key].example.hasPrefix)
+        let paidOrders = others.filter(namesPaidOrder)
+        let listsPayments = isStripe || !paidOrders.isEmpty || columns.balanceImpact != nil
+        columns.isSeparate = listsPayments && choices.separatesPayments
+        if choices.keepsSalesApart || columns.isSeparate { return }
+        (columns.paidOrders, columns.listsPayments) = (paidOrders, listsPayments)
         columns.paymentID = others.first {
             names[$0].hasAll([.transaction, .number]) && profiles[$0].filledRows > 0 && !isMetadata($0)
                 && !names[$0].hasAny([.original, .incidental, .customer, .item, .status, .returned, .otherAmount])
         }
-        let isStripe = ["ch_", "py_", "pi_"].contains(where: profiles[key].example.hasPrefix)
-        columns.paidOrders = others.filter(namesPaidOrder)
         if isStripe { columns.paymentDescription = others.first { names[$0].normalised == "description" } }
-        columns.listsPayments = isStripe || !columns.paidOrders.isEmpty || columns.balanceImpact != nil
     }
 
     /// Returns true for a column that the shop has attached to a payment, such as Stripe's `order_id (metadata)`.

@@ -35,6 +35,8 @@ struct Columns {
     var paymentID: Int?
     /// True for a payment provider's export, whose rows may repeat the orders of a shop.
     var listsPayments = false
+    /// True instead for the export of a provider that belongs to another business.
+    var isSeparate = false
     /// The columns in which a payment names the order that it is for.
     var paidOrders: [Int] = []
     /// A payment's description, which may end in the number of its order.

@@ -42,10 +42,11 @@ final class CustomerLinks {
     /// The linked addresses that appear as customer ids in the live records.
     private var liveGuests: Set<[UInt8]> = []
 
-    init(_ identity: IdentityPolicy?, _ prefixes: ShopPrefixes) {
+    init(_ identity: IdentityPolicy?, _ prefixes: ShopPrefixes, joinsPayers: Bool) {
+        var identity = identity
+        identity?.joinsPayers = joinsPayers
         (self.identity, self.prefixes) = (identity, prefixes)
         router = CustomerRouter(identity: identity, erasure: nil)
-        router.identity?.joinsPayers = true
     }
 
     static func isPayer(_ id: String) -> Bool { id.hasPrefix(CustomerRouter.payerPrefix) }
@@ -112,7 +113,6 @@ final class CustomerLinks {
     func recomputeLinks(after aliases: AliasTable) {
         liveAliases = aliases
         router = CustomerRouter(identity: identity, erasure: nil, aliases: aliases, erased: erased)
-        router.identity?.joinsPayers = true
         accepted = []
         for claim in exchange(&claims, with: []) { add(claim) }
     }

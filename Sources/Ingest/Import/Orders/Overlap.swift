@@ -9,7 +9,7 @@ extension Importer {
         else { return }
         let (one, other) = (tables[pair.one].table, tables[pair.other].table)
         let listsPayments = tables[pair.one].columns.listsPayments || tables[pair.other].columns.listsPayments
-        if choices.keepsSalesApart || listsPayments && (joinResult.count > 0 || choices.overlap != nil) { return }
+        if keepsSalesApart || listsPayments && (joinResult.count > 0 || choices.overlap != nil) { return }
         let advice =
             listsPayments
             ? "add --overlap likely"
