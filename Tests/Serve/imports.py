@@ -204,6 +204,19 @@ def test_repair_of_an_order_that_the_tracker_has_named_by_its_number(shop: Shop)
     check(shop, SHOP_TOTALS)
 
 
+def test_repair_of_an_order_that_the_tracker_has_named_by_its_id(shop: Shop) -> None:
+    shop.start(inputs=[*SOURCES, {"topic": "segment", "format": "segment"}])
+    append(shop, "segment", {
+        "type": "track", "event": "Order Completed", "messageId": "m1", "userId": "7", "timestamp": f"{at(0):%FT%TZ}",
+        "properties": {"order_id": "600195", "total": 36, "currency": "EUR"}})
+    expect_words(send(shop, ORDERS), "a tracker has reported 1 purchase", "'600195'")
+    check(shop, SHOP_TOTALS | {"7": (2, 7_100)})
+    ids = ["Order ID", "600195", "600197", "600199"]
+    output = send(shop, "".join(f"{name},{row}\n" for name, row in zip(ids, ORDERS.splitlines(), strict=True)))
+    expect_words(output, "1 sale has counted twice so far")
+    check(shop, SHOP_TOTALS)
+
+
 def recount(shop: Shop) -> None:
     shop.stop()
     shop.rfmd("recount --keep-orders")

@@ -88,7 +88,24 @@ extension Importer {
         if joinResult.suspects.count > inFiles.suspects.count, let overlapWarning {
             text += "Warning: \(overlapWarning)\n"
         }
-        return text
+        return text + trackerWarning(known)
+    }
+
+    /// Warns of the purchases that may name an order by its id, if the files have only its number.
+    private func trackerWarning(_ known: KnownSales) -> String {
+        guard !keepsSalesApart, tables.contains(where: { $0.mayHaveOnlyNumbers && !$0.columns.listsPayments }),
+            let first = reportedOrders.orders.first?.time, let last = reportedOrders.orders.last?.time
+        else { return "" }
+        // An export may have only dates.
+        let day = CivilTime.millisecondsPerDay
+        let purchases = known.sales.salesOfTrackersAlone.map { $0.reports[0] }.filter {
+            $0.occurredAt >= first - day && $0.occurredAt <= last + day
+        }
+        guard let example = purchases.first else { return "" }
+        return
+            "Warning: a tracker has reported \(purchases.count.counted("purchase")) in the period of the files without a "
+            + "matching order number, such as '\(example.ownID)'. If that is an order's id, the sale counts twice. To correct "
+            + "it, export the orders with both their ids and their numbers, and import them again\n"
     }
 
     /// Enters the imported orders in the intake's ledger, whose changes the caller must store.

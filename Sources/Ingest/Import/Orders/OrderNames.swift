@@ -6,6 +6,8 @@ import Intake
 final class OrderNames {
     /// The number that the shop shows for an order. For a provider's payment, it is that of the order which it paid.
     var numbers: [Int32: String] = [:]
+    /// The id that the files have for an order which keeps another id in rfmd. A tracker may know it by this one.
+    var ownIDs: [Int32: String] = [:]
     /// The id of an order's payment at the provider.
     private(set) var paymentIDs: [Int32: String] = [:]
     /// For a provider's payment, the payer's email address.

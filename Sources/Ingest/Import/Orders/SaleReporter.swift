@@ -72,7 +72,8 @@ struct SaleReporter {
         var report = SaleReport(
             role: isPayment ? .payments : .shop, shop: isPayment ? known.provider : known.shop,
             id: importer.ownID(index), occurredAt: order.time)
-        report.ownID = SaleReport.plain(importer.links.prefixes.withoutPrefix(order: report.id))
+        report.ownID =
+            ledger.names.ownIDs[index] ?? SaleReport.plain(importer.links.prefixes.withoutPrefix(order: report.id))
         let isNumber = !isPayment && importer.tables[Int(entry.table)].mayHaveOnlyNumbers
         report.numbers = ledger.names.numbers[index].map { [$0] } ?? (isNumber ? [report.ownID] : [])
         report.references = ledger.names.paymentIDs[index].map { [$0] } ?? []
@@ -114,6 +115,7 @@ struct SaleReporter {
             let id = same ?? report.freeID(among: others)
             if id == report.id { continue }
             if same != nil { changes.append((report.id, id)) }
+            if same != nil && report.hasOwnNumber { ledger.names.ownIDs[index] = report.ownID }
             (ledger.orders[Int(index)].id, ledger.sharedNumbers.suffixes[index]) = (id, nil)
             ledger.names.numbers[index] = report.numbers.first
         }

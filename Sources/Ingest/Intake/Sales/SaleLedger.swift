@@ -39,6 +39,13 @@ package final class SaleLedger {
         }
     }
 
+    /// Returns the sales that count, although only trackers have reported them.
+    package var salesOfTrackersAlone: [Sale] {
+        stored.keys.sorted().compactMap { key in
+            self[key].flatMap { $0.reports[0].role == .tracker && $0.state?.status == .counts ? $0 : nil }
+        }
+    }
+
     /// Returns the sales in which a report of one of these roles has `name` as an id, a number or a reference.
     package func sales(named name: String, by roles: [SaleRole] = SaleRole.allCases) -> [Sale] {
         sales(named: [name], by: roles)

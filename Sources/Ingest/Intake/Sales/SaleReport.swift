@@ -84,6 +84,8 @@ package struct SaleReport: Equatable, Sendable {
         references = Array((references + new.references.filter { !references.contains($0) }).suffix(Self.maxNames))
         overlap = new.overlap
         let wasImported = isImported
+        // A second export may have the id that the first one lacked.
+        if wasImported && new.isImported && new.hasOwnNumber { ownID = new.ownID }
         if !new.isImported && new.status != .unknown { (shop, ownID, isImported) = (new.shop, new.ownID, false) }
         for change in new.changes where new.currency == currency || status == .unknown || change.refund == nil {
             if let index = changes.firstIndex(where: { $0.key == change.key }) {
