@@ -274,6 +274,40 @@ import Worker
         try expect([older, newer], ["7 2 7000"], S(settings: settings, inputs: [S().inputs[0]]))
     }
 
+    @Test func someResultsDependOnTheOrderOfArrival() throws {
+        let earlier = S.order(1, number: "1", total: "5.00", charge: "")
+        withKnownIssue("a pending order withdraws nothing") {
+            try expect([S.order(status: "on-hold", charge: "")], ["7 1 500"], first: [earlier, S.tracked(user: "7")])
+        }
+        withKnownIssue("an anonymous charge leaves no report for its dispute") {
+            let anonymous = S.charge(customer: nil, email: nil)
+            try expect([S.order()], ["7 0 0"], first: [anonymous, S.lostDispute(at: 5_000)])
+        }
+        withKnownIssue("the ledger cannot tell a failed order from a cancelled one") {
+            let updates = [5, 200].map { S.order(status: "failed", charge: "", updated: $0) }
+            try expect([updates[1]], ["7 1 4295"], first: [updates[0], S.charge()])
+        }
+    }
+
+    @Test func someBuyersAreNotToldApartOrNotJoined() throws {
+        withKnownIssue("an order without an address cannot contradict its payer's") {
+            let own = S.charge("ch_0", number: nil, customer: "cus_bo", email: "bo@example.org", cents: 900)
+            let records = [S.order(email: ""), S.charge(customer: "cus_bo", email: "bo@example.org")]
+            try expect(records, ["7 1 4295", "cus_bo 1 900"], first: [own])
+        }
+        withKnownIssue("without identity, an erasure does not reach the payer") {
+            let request = S.Record(topic: "web", json: #"{"type":"delete","userId":"7","timestamp":"\#(S.time(800))"}"#)
+            try expect([request], [], S(settings: "erasure: {}"), first: [S.charge(), S.order()])
+        }
+    }
+
+    @Test func aShopWhoseNumbersAreItsIDsHasAnEmptyLedger() throws {
+        var ledger: SaleLedger?
+        let orders = [1, 2].map { S.order($0, number: "\($0)", charge: "ch_\($0)") }
+        try expect([], ["7 2 8590"], S(inputs: [S().inputs[0]]), first: orders) { ledger = $0.owners.sales }
+        #expect(ledger?.isEmpty == true)
+    }
+
     @Test func aSaleSurvivesItsStoredForm() throws {
         var report = SaleReport(role: .payments, shop: "a/b", id: "de-ch_1", occurredAt: 5)
         (report.ownID, report.numbers, report.references, report.returned) = ("ch_1", ["1", "小满"], ["pi_1"], 3)

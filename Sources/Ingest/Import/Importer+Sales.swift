@@ -122,7 +122,7 @@ extension Importer {
         var joins: [FinalOrders.Join] = []
         (ledger.names.saleIDs, paymentsByOrder) = ([:], [:])
         for sale in reporter.joined.values.sorted(by: { ($0.orderID, $0.key) < ($1.orderID, $1.key) }) {
-            joins.append(join(sale, reporter, known))
+            joins.append(combinedOrder(of: sale, reporter, known))
             guard sale.reports.count > 1 else { continue }
             result.count += 1
             if result.example.isEmpty {
@@ -147,7 +147,7 @@ extension Importer {
         return result
     }
 
-    private func join(_ sale: Sale, _ reporter: SaleReporter, _ known: KnownSales) -> FinalOrders.Join {
+    private func combinedOrder(of sale: Sale, _ reporter: SaleReporter, _ known: KnownSales) -> FinalOrders.Join {
         let members = sale.reports.compactMap(reporter.entry)
         var join = FinalOrders.Join(members: members.map(\.ledgerIndex))
         linkPayers(of: sale, reporter)

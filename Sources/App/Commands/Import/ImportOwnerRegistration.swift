@@ -69,7 +69,8 @@ struct ImportOwnerRegistration {
                     to: partition, key: key, value: value.bytes, headers: [], timestamp: nil)
             }
             if keepsSales {
-                // The ledger is read afresh too, so that no report which has arrived since is overwritten.
+                // The ledger is read afresh too. The intake runs until `restartIntake`, so a report that it adds to
+                // one of these sales in the meantime can still be overwritten.
                 let known = try knownSales()
                 importer.enterSales(in: known)
                 for (key, sale) in known.sales.takeChanges() {

@@ -127,7 +127,7 @@ extension RecordMapper {
         var reason: SkipReason?
         for pending in exchange(&pendingEvents, with: []) {
             if let report = pending.event.sale, let rule = pending.rule {
-                reason = join(pending, report, rule, policy, ledger) ?? reason
+                reason = enter(pending, report, rule, policy, ledger) ?? reason
             } else {
                 pendingEvents.append(pending)
             }
@@ -135,7 +135,7 @@ extension RecordMapper {
         return reason
     }
 
-    private func join(
+    private func enter(
         _ pending: PendingEvent, _ report: SaleReport, _ rule: MappingRule, _ policy: SalePolicy, _ ledger: SaleLedger
     ) -> SkipReason? {
         fields.item = pending.item

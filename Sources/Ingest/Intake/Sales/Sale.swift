@@ -49,7 +49,8 @@ package struct Sale: Equatable, Sendable {
         return State(lead: lead, amount: amount, returned: amount - remainder)
     }
 
-    /// The report with the lowest rank leads. The shop's word holds, unless a payment followed its failed order.
+    /// The report with the lowest rank leads. That is the shop's, unless its order is unpaid, or has failed and a
+    /// payment has followed.
     private func rank(_ report: SaleReport) -> Int {
         if report.status == .pending { return 3 }
         if report.status == .counts { return report.role == .shop ? 0 : 1 }
