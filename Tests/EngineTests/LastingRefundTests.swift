@@ -22,9 +22,19 @@ private func refund(_ second: Int64, _ amount: Int64, id: String = "dispute", is
     return event
 }
 
+/// Gives the `old` events to one id, and merges it into another that has the `surviving` events.
+private func merged(_ old: [Event], into surviving: [Event]) throws -> Engine {
+    var old = old
+    for index in old.indices { old[index].customer = "a" }
+    let engine = try Merging.engine(surviving)
+    engine.absorb(try Merging.engine(old))
+    return engine
+}
+
 @Suite struct LastingRefundTests {
     private static var stories: [(name: String, events: [Event], left: Int64)] {
         let (export, removal) = (update(9, isImport: true), update(1, returned: nil, amount: 0, isGone: true))
+        let (cancelled, refunded) = (update(2, isGone: true), update(2, returned: 60))
         return [
             ("a refund overtakes its payment", [update(1, returned: 60), update(1)], 40),
             ("the first of two refunds is repeated", [30, 80, 30].map { update(1, returned: $0) }, 20),
@@ -38,6 +48,12 @@ private func refund(_ second: Int64, _ amount: Int64, id: String = "dispute", is
             ("and the import is repeated", [export, update(1, returned: 60), export], 40),
             ("a cancellation with a stale time follows an import", [export, update(1, isGone: true), export], 0),
             ("old records follow an import", [export, update(1, isGone: true), update(2)], 100),
+            ("an old cancellation is repeated after an import", [cancelled, update(3), export, cancelled], 100),
+            ("and after a second one", [cancelled, update(3), export, update(20, isImport: true), cancelled], 100),
+            ("a reopening overtakes its cancellation after an import", [export, update(3), cancelled], 100),
+            ("a deleted refund is repeated after an import", [refunded, update(3), export, refunded], 100),
+            ("a refund and its deletion follow an import", [export, refunded, update(3)], 100),
+            ("a refund keeps the time of the record before the import", [update(2), export, refunded], 40),
             ("a removal does not outweigh an import", [export, removal], 100),
             ("an import lacks a live refund", [update(1, returned: 60), export], 40),
             ("an import lacks a refund event", [update(1), refund(2, 60), export], 40),
@@ -73,18 +89,20 @@ private func refund(_ second: Int64, _ amount: Int64, id: String = "dispute", is
         withKnownIssue("an older update is a duplicate as a whole") { #expect(engine.totals() == [1, 40]) }
     }
 
+    @Test(arguments: [false, true]) func aMergeKeepsTheVendorsTimeBesideTheExports(isImportFirst: Bool) throws {
+        let events = isImportFirst ? [update(9, isImport: true), update(3)] : [update(3), update(9, isImport: true)]
+        let engine = try merged([events[0]], into: [events[1]])
+        update(2, isGone: true).apply(to: engine)
+        #expect(engine.totals() == [1, 100])
+        #expect(try merged([update(1), update(2, isGone: true)], into: events).totals() == [1, 100])
+    }
+
     /// The first record goes to an id that is then merged into the one that has the second.
     @Test func aMergeLeavesTheSameAmount() throws {
         let pairs = LastingRefundTests.stories.filter { $0.events.count == 2 }
         let won = (name: "a lost dispute is won", events: [update(1), refund(2, 100), refund(3, 0)], left: Int64(100))
         for story in pairs + [won] {
-            let old = story.events.dropLast().map { event in
-                var event = event
-                event.customer = "a"
-                return event
-            }
-            let engine = try Merging.engine(Array(story.events.suffix(1)))
-            engine.absorb(try Merging.engine(old))
+            let engine = try merged(Array(story.events.dropLast()), into: Array(story.events.suffix(1)))
             #expect(engine.totals() == [story.left > 0 ? 1 : 0, story.left], "\(story.name)")
         }
     }

@@ -41,6 +41,7 @@ class Order:
         self.has_failed = True
         # Whether only imports have spoken of it since its last live update, and whether `updated_at` is an export's.
         self.is_imported = self.has_export_time = False
+        self.live_at = None                        # the time of the newest live update
 
     def add_line(self, event, days):
         self.has_failed = False
@@ -79,30 +80,37 @@ class Order:
         is_older = self.updated_at is not None and updated_at < self.updated_at
         is_comparable = self.time is not None and event.updated_at is not None and event.currency == self.currency
         after = copy(self)
-        after.stand(event, self.updated_at if is_older and not event.gone else updated_at, days)
-        after.is_imported, after.has_export_time = event.backfill, event.backfill or is_older and not event.gone
+        after.stand(event, updated_at, days)
+        after.is_imported = after.has_export_time = event.backfill
+        after.live_at = self.live_at if event.backfill else updated_at
         if not is_comparable:
             return None if is_older else after
         was_cancelled = self.standing is not None and cancels(self.standing) and not self.has_failed
         was_removed = self.all_back and self.standing is not None and not was_cancelled
-        said = self.told[1] if self.told and self.told[0] == self.updated_at else 0
+        said = self.told[1] if self.told and self.told[0] >= self.updated_at else 0
         says = None if event.returned is None else after.told[1]
         if is_older:
             adds_news = cancels(event) or (says or 0) > said
-            if event.backfill or not self.has_export_time or not adds_news or after.left >= self.left:
+            is_outdated = self.live_at is not None and updated_at < self.live_at
+            if event.backfill or not self.has_export_time or is_outdated or not adds_news or after.left >= self.left:
                 return None
-            if says is None and self.told:
-                after.told = (updated_at, self.told[1])
         elif updated_at == self.updated_at and not (event.backfill and self.is_imported):
             if not event.gone and (was_cancelled or not self.all_back and says is not None and says < said):
                 return None
             if says is not None:
-                after.told = (updated_at, max(says, said))
+                after.told = (after.told[0], max(says, said))
         elif updated_at == self.updated_at:
             return after
         after.restate()
         was_reduced_live = self.refunded and not self.is_imported and not was_removed
         return None if event.backfill and was_reduced_live and after.left > self.left else after
+
+    def note_outdated(self, event):
+        """Keeps what an update says although it is older than the one in force."""
+        if event.updated_at is None or event.updated_at >= self.updated_at:
+            return
+        if not event.backfill and (self.live_at is None or event.updated_at > self.live_at):
+            self.live_at = event.updated_at
 
     @property
     def left(self):
@@ -115,7 +123,9 @@ class Order:
         before.currency, self.currency = self.currency, event.currency
         self.taken = [(time, self.exchanged(units, before)) for time, units in self.taken]
         if event.returned is not None:
-            self.told = (updated_at, round(event.returned * 10 ** EXPONENTS[self.currency]))
+            times = [updated_at, self.updated_at, self.told and self.told[0]]
+            self.told = (max(time for time in times if time is not None),
+                         round(event.returned * 10 ** EXPONENTS[self.currency]))
         elif self.told is not None:
             self.told = (self.told[0], self.exchanged(self.told[1], before))
         self.standing, self.updated_at = event, updated_at

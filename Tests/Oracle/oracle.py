@@ -231,6 +231,8 @@ class Oracle:
         after = order.updated(event, updated_at, self.days)
         if after is not None:
             vars(order).update(vars(after))
+        elif order.updated_at is not None:
+            order.note_outdated(event)
         return after is not None
 
     def _refund(self, customer, event):

@@ -68,6 +68,7 @@ extension Engine {
         case .pendingOrder: outcome = applyPendingOrder(input, ordinal, row)
         case .profile: outcome = .accepted
         }
+        if outcome == .duplicate && input.kind == .order { noteOutdatedUpdate(input, row) }
         if outcome != .duplicate {
             if input.kind == .purchase || input.kind == .refund || input.kind == .order {
                 profileMarks?.insert(ordinal)

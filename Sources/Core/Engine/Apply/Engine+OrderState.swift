@@ -44,15 +44,13 @@ extension Engine {
         if isOlder && stored == nil { return .duplicate }
         var version = OrderVersion(
             time: updatedAt, order: state.isVoided ? .voided : [], marks: marks(input, state), returned: stated, sum: 0)
-        // A refund that is dated before an export but missing from it takes the export's time, because its total also
-        // includes the refunds that the export had.
-        let time = isOlder && !state.isVoided ? latest ?? updatedAt : updatedAt
+        // A total that has replaced an export's also includes the refunds that the export had, so it keeps that time.
+        let until = max(updatedAt, latest ?? .min, find(.hasReturned, of: key, row)?.pointee.time ?? .min)
         var returned = stated
-        if isOlder && stated == nil { returned = find(.hasReturned, of: key, row)?.pointee.value }
         if let stored, stored.time == updatedAt, !version.correctsImport(stored) {
             returned = stated.map { max($0, stored.returned ?? 0) }
         }
-        var refunds = RefundTotal(returned.map { (time, $0) } ?? previouslyReturned(key, row, conversion))
+        var refunds = RefundTotal(returned.map { (until, $0) } ?? previouslyReturned(key, row, conversion))
         if existing == nil {
             // `legacyRefunds` are pending refunds that an earlier release stored without their event times. Any
             // `returned` amount is assumed to include them.
@@ -100,8 +98,9 @@ extension Engine {
         }
         upsert(paid, of: key, row)
         if hasFailed { version.marks.insert(.failed) }
-        if time != updatedAt { version.marks.insert(.exportTime) }
-        upsert(time, returned, version.marks, of: key, row)
+        if rules.edition >= .third { setLiveTime(input.isImported ? liveTime(of: key, row) : nil, of: key, row) }
+        upsert(updatedAt, until == updatedAt ? returned : nil, version.marks, of: key, row)
+        if let returned, until != updatedAt { setSeparateTotal(returned, until: until, of: key, row) }
         // When the memory budget is nearly used up, an order is kept only if a rule's time window needs it.
         if horizon.isExpired(order) { prune(ordinal, row, horizon) }
         return .accepted
@@ -121,7 +120,8 @@ extension Engine {
         let returned = find(.hasReturned, of: order.key, row)?.pointee
         return OrderVersion(
             time: latest?.time, order: order.flags, marks: latest?.flags ?? [],
-            returned: returned?.time == latest?.time ? returned?.value : nil, sum: paid?.value ?? order.sum)
+            returned: returned?.time ?? .min >= latest?.time ?? .min ? returned?.value : nil,
+            sum: paid?.value ?? order.sum, liveTime: liveTime(of: order.key, row))
     }
 
     /// The total refunded amount of an order, in minor units of the order's currency.
@@ -178,7 +178,7 @@ extension Engine {
         return (returnedState.pointee.time, returnedState.pointee.value)
     }
 
-    /// Finds the newest update of an order (`.latest`), or the newest one with a `returned` amount (`.hasReturned`).
+    /// Finds the entry of an order that has the flag `.latest`, `.hasReturned` or `.liveTime`.
     func find(
         _ flag: Entry.Flags, of order: UInt64, _ row: UnsafeMutablePointer<CustomerRow>
     ) -> UnsafeMutablePointer<Entry>? {
@@ -217,5 +217,11 @@ extension Engine {
             }
         }
         if let latest = find(.latest, of: order, row) { latest.pointee = stateEntry } else { append(stateEntry, row) }
+    }
+
+    /// Stores a refunded total in an entry of its own. The newest update must have none in its entry.
+    func setSeparateTotal(_ units: Int64, until: Int64, of order: UInt64, _ row: UnsafeMutablePointer<CustomerRow>) {
+        let total = Entry(.orderState, key: order, time: until, value: units, flags: .hasReturned)
+        if let stored = find(.hasReturned, of: order, row) { stored.pointee = total } else { append(total, row) }
     }
 }

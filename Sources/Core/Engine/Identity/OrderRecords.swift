@@ -19,7 +19,9 @@ struct OrderRecords {
     private var latest: Int64?
     /// Those of `Entry.updateMarks` that the newest update has.
     private var marks: Entry.Flags = []
-    /// The refunded total from the newest order update that has one, and the time of that update.
+    /// The time of the newest live update, if an import is newer.
+    private var liveTime: Int64?
+    /// The refunded total from the newest order update that has one, and the time up to which it includes the refunds.
     private var returned: (until: Int64, units: Int64)?
     private(set) var lines: [Entry] = []
     private var refunds: [Refund] = []
@@ -45,6 +47,7 @@ struct OrderRecords {
             case .paid: paid = (rates[entry.rateIndex], entry.value)
             case .orderState:
                 if entry.flags.contains(.latest) { latest = entry.time }
+                if entry.flags.contains(.liveTime) { liveTime = entry.time }
                 marks.formUnion(entry.flags.intersection(Entry.updateMarks))
                 if entry.flags.contains(.hasReturned) { returned = (entry.time, entry.value) }
             case .appliedEvent where entry.isRefund: refunds.append(Refund(applied: entry))
@@ -53,7 +56,7 @@ struct OrderRecords {
             }
         }
         guard order == nil else { return }
-        (paid, latest, returned, lines) = (nil, nil, nil, [])
+        (paid, latest, liveTime, returned, lines) = (nil, nil, nil, nil, [])
         // Pair each `pendingRefund` entry with its `appliedEvent` entry by `pendingID`. That hash includes the index of
         // the exchange rate, which changes when the state moves to another shard. Entries that no longer match are
         // therefore paired in sequence.
@@ -67,7 +70,7 @@ struct OrderRecords {
 
     /// The number of entries that count towards a customer's limit.
     var entryCount: Int {
-        let updates = Set([latest, returned?.until].compactMap(\.self)).count
+        let updates = Set([latest, returned?.until].compactMap(\.self)).count + (liveTime == nil ? 0 : 1)
         return (order == nil ? 0 : 1) + updates + lines.count + refunds.count + refunds.count { $0.pending != nil }
     }
 
@@ -91,7 +94,7 @@ struct OrderRecords {
             kept.order?.sum += sum
         }
         other.convert(to: kept.paid?.rate)
-        kept.add(other, addsLines: addsLines, edition)
+        kept.add(other, addsLines: addsLines, isLater: keepsLater, edition)
         return (kept, keepsLater)
     }
 
@@ -124,7 +127,8 @@ struct OrderRecords {
     private var version: OrderVersion {
         OrderVersion(
             time: latest, order: order?.flags ?? [], marks: marks,
-            returned: returned?.until == latest ? returned?.units : nil, sum: paid?.units ?? order?.sum ?? 0)
+            returned: returned?.until ?? .min >= latest ?? .min ? returned?.units : nil,
+            sum: paid?.units ?? order?.sum ?? 0, liveTime: marks.contains(.exportTime) ? liveTime : latest)
     }
 
     private func lines(notIn other: OrderRecords) -> [Entry] {
@@ -150,8 +154,9 @@ struct OrderRecords {
         }
     }
 
-    /// Adds the lines and refunds that this order lacks. `other` must be in the same currency.
-    private mutating func add(_ other: OrderRecords, addsLines: Bool, _ edition: Edition) {
+    /// Adds the lines and refunds that this order lacks. `other` must be in the same currency. `isLater` is true if
+    /// these are the surviving id's records.
+    private mutating func add(_ other: OrderRecords, addsLines: Bool, isLater: Bool, _ edition: Edition) {
         var total = gross
         let newLines = other.lines(notIn: self)
         if addsLines, let first = newLines.map(\.time).min() {
@@ -166,7 +171,7 @@ struct OrderRecords {
         if let theirs = other.returned, let latest, theirs.until < latest, theirs.until > returned?.until ?? .min {
             returned = theirs
         }
-        if edition >= .third { adoptTotals(of: other) }
+        if edition >= .third { adoptTotals(of: other, isLater: isLater) }
         guard var united = order else { return }
         let active = refunds.map(\.applied).filter { !$0.flags.contains(.inactive) }
         if !active.isEmpty || returned?.units ?? 0 > 0 { united.flags.insert(.refunded) }
@@ -192,17 +197,16 @@ struct OrderRecords {
         }
     }
 
-    /// Keeps what `applyOrderState` keeps of a version that has lost: the larger refunded total of a simultaneous one,
-    /// and the time of an export that an older refund has replaced.
-    private mutating func adoptTotals(of other: OrderRecords) {
+    /// Keeps what the engine keeps of a version that has lost: its time if it is live and an import has won, the larger
+    /// refunded total of a simultaneous one, and the time of an export that an older refund has replaced.
+    private mutating func adoptTotals(of other: OrderRecords, isLater: Bool) {
         guard let latest, let theirs = other.latest else { return }
+        if marks.contains(.exportTime), let time = other.version.liveTime { liveTime = max(time, liveTime ?? .min) }
+        let until = max(theirs, other.returned?.until ?? .min, returned?.until ?? .min)
         if theirs == latest, let units = other.version.returned, !version.correctsImport(other.version) {
-            returned = (latest, max(units, version.returned ?? 0))
-        } else if theirs > latest, let units = version.returned, order?.flags.contains(.voided) == false,
-            units > other.version.returned ?? 0
-        {
-            (self.latest, returned) = (theirs, (theirs, units))
-            marks.insert(.exportTime)
+            returned = (until, max(units, version.returned ?? 0))
+        } else if theirs > latest, isLater, let units = version.returned ?? other.version.returned {
+            returned = (until, units)
         }
     }
 
@@ -260,6 +264,9 @@ struct OrderRecords {
             }
             if let latest, returned?.until != latest {
                 entries.append(Entry(.orderState, key: order.key, time: latest, value: 0, flags: [.latest, marks]))
+            }
+            if let liveTime {
+                entries.append(Entry(.orderState, key: order.key, time: liveTime, value: 0, flags: .liveTime))
             }
         }
         for var refund in records.refunds {

@@ -266,7 +266,9 @@ package final class CustomerReader {
         engine.store.forEach(of: engine.table.row(ordinal)) { entry in
             if entry.kind == .order, entry.flags.contains(.refunded), entry.time < end {
                 refunded.insert(entry.key)
-            } else if entry.kind == .orderState, !entry.flags.contains(.hasReturned) || entry.value > 0 {
+            } else if entry.kind == .orderState,
+                entry.flags.isDisjoint(with: [.hasReturned, .liveTime]) || entry.value > 0
+            {
                 // An update without a refunded amount may have cancelled the order.
                 updated.insert(entry.key)
             }

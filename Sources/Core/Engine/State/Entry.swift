@@ -64,8 +64,10 @@ struct Entry: BitwiseCopyable {
         static let cancelled = Flags(rawValue: 8 << firstOrderFlag)
         /// Set on the newest update of an order if it is backfill, and no live refund has been deducted since.
         static let imported = Flags(rawValue: 16 << firstOrderFlag)
-        /// Set on the newest update of an order if its time is that of an export, and not one of the vendor's.
+        /// Set on the newest update of an order if it is backfill, whose time is that of an export.
         static let exportTime = Flags(rawValue: 32 << firstOrderFlag)
+        /// The only flag of an entry that holds the time of the newest live update, while backfill is the newest of all.
+        static let liveTime = Flags(rawValue: 64 << firstOrderFlag)
         /// Set on a warning that has been raised and not resolved yet.
         static let open = Flags(rawValue: 1 << firstWarningFlag)
         /// Set on a warning or a downgrade that started without emitting an event. It must not emit one when it ends
@@ -120,7 +122,7 @@ struct Entry: BitwiseCopyable {
             case .order: Entry.orderFlags
             case .pendingRefund: .voided
             case .appliedEvent: flags.contains(.line) ? [.line, .hasAmount] : [.hasAmount, .inactive]
-            case .orderState: [.latest, .hasReturned, Entry.updateMarks]
+            case .orderState: [.latest, .hasReturned, .liveTime, Entry.updateMarks]
             case .click, .paid: []
             case .warning: Entry.warningFlags
             case .downgrade: [.causedByVersion, .muted, .causedByFirstFit]

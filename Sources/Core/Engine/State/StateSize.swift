@@ -103,10 +103,15 @@ extension Engine {
         /// The number of stored updates of the order.
         var orderStates = 0
         var latest = Int64.min
-        var hasReturned = false
+        /// True if the newest update is an import.
+        var hasExportTime = false
+        /// The time up to which the stored refunded total, if any, includes the refunds.
+        var returnedUntil: Int64?
+        /// True if the edition keeps anything of an outdated update.
+        var notesOutdatedUpdates = false
 
         /// Returns the net number of entries that the event adds. This mirrors `applyPurchase`, `applyRefund`,
-        /// `applyClick` and `applyOrderState`, but may overestimate when an order is reopened.
+        /// `applyClick` and `applyOrderState`, but may overestimate when an order is reopened or imported.
         func added(by input: EngineInput, _ isInsideWindows: Bool) -> Int {
             switch input.kind {
             case .purchase:
@@ -118,9 +123,16 @@ extension Engine {
             case .pendingOrder, .profile: return 0
             case .order:
                 let state = input.orderState?.pointee
-                if isLikelyRolledUp || state?.updatedAt.map({ $0 < latest }) ?? false { return 0 }
+                let updatedAt = state?.updatedAt ?? .max
+                if isLikelyRolledUp { return 0 }
+                if updatedAt < latest {
+                    guard notesOutdatedUpdates else { return 0 }
+                    return hasExportTime ? 1 : 0
+                }
                 if !isInsideWindows { return -pendingRefunds }
-                let newEntries = 1 + (hasReturned && state?.returned == nil ? 1 : 0) + (input.isForeign ? 1 : 0)
+                let hasSeparateTotal = returnedUntil.map { state?.returned == nil || $0 > updatedAt } ?? false
+                let keepsLiveTime = notesOutdatedUpdates && input.isImported && orderStates > 0
+                let newEntries = 1 + (hasSeparateTotal ? 1 : 0) + (keepsLiveTime ? 1 : 0) + (input.isForeign ? 1 : 0)
                 return (hasOrder ? 0 : 1 - pendingRefunds) + newEntries - orderStates - paidEntries
             }
         }
@@ -133,6 +145,7 @@ extension Engine {
         let order = orderKey(input)
         let event = eventKey(input)
         var existing = ExistingEntries()
+        existing.notesOutdatedUpdates = rules.edition >= .third
         var retained = 0
         let horizon = windowsHorizon(at: now)
         forEachRetainedEntry(row, horizon) { entry in
@@ -146,7 +159,8 @@ extension Engine {
             case .orderState where entry.key == order:
                 existing.orderStates += 1
                 if entry.flags.contains(.latest) { existing.latest = entry.time }
-                if entry.flags.contains(.hasReturned) { existing.hasReturned = true }
+                if entry.flags.contains(.exportTime) { existing.hasExportTime = true }
+                if entry.flags.contains(.hasReturned) { existing.returnedUntil = entry.time }
             case .paid where entry.key == order: existing.paidEntries = 1
             case .click: if input.kind == .click && entry.key == event { existing.hasEvent = true }
             case .paid, .orderState, .warning, .downgrade: break
