@@ -20,6 +20,10 @@ private func shopify(_ status: String, current: String, refunds: String = "") ->
     #"{"id":1,"customer":{"id":7},"currency":"EUR","financial_status":"\#(status)","total_price":"100.00","current_total_price":"\#(current)","created_at":"2025-09-01T10:00:00Z","updated_at":"2025-09-01T10:00:00Z","refunds":[\#(refunds)]}"#
 }
 
+private func later(_ order: String) -> String {
+    order.replacing(#""updated_at":"2025-09-01"#, with: #""updated_at":"2025-09-04"#)
+}
+
 private func chargeback(_ day: Int, _ status: String) -> String {
     #"{"id":5,"order_id":1,"type":"chargeback","amount":"100.00","currency":"EUR","status":"\#(status)","finalized_on":"2025-09-0\#(day)T10:00:00Z"}"#
 }
@@ -43,6 +47,9 @@ private func row(deletedAt: String) -> String {
         #"{"id":9,"order_id":1,"created_at":"2025-09-01T10:00:00Z","transactions":[{"kind":"refund","status":"success","amount":"20.00","currency":"EUR"}]}"#
     private static let adjustment =
         #"{"order_adjustments":[{"kind":"refund_discrepancy","amount_set":{"shop_money":{"amount":"-20.00"}}}]}"#
+    private static let shipping = #"{"order_adjustments":[{"kind":"shipping_refund","amount":"-20.00"}]}"#
+    private static let itemEvent =
+        #"{"id":8,"order_id":1,"created_at":"2025-09-01T10:00:00Z",\#(item.dropFirst())"#
     private static let payment =
         #"{"type":"payment.updated","data":{"object":{"payment":{"id":"P","customer_id":"c","status":"COMPLETED","total_money":{"amount":500,"currency":"EUR"},"created_at":"2025-09-01T10:00:00Z","updated_at":"2025-09-01T10:00:00Z"}}}}"#
     private static let error = #"{"code":"woocommerce_rest_cannot_view","data":{"status":401}}"#
@@ -74,13 +81,7 @@ private func row(deletedAt: String) -> String {
             ["c: 1 orders, 500"]
         ),
         ("square", [payment, square(2, "LOST"), square(3, "WON")], ["c: 1 orders, 500"]),
-        (
-            "shopify",
-            [
-                paid, chargeback(2, "lost"),
-                paid.replacing(#""updated_at":"2025-09-01"#, with: #""updated_at":"2025-09-04"#),
-            ], ["7: 0 orders, 0"]
-        ),
+        ("shopify", [paid, chargeback(2, "lost"), later(paid)], ["7: 0 orders, 0"]),
         ("shopify", [paid, chargeback(2, "lost"), chargeback(3, "won")], ["7: 1 orders, 10000"]),
         ("shopify", [shopify("refunded", current: "0.00", refunds: item), paid], ["7: 0 orders, 0"]),
         ("shopify", [shopify("partially_refunded", current: "70.00", refunds: item), paid], ["7: 1 orders, 7000"]),
@@ -92,6 +93,49 @@ private func row(deletedAt: String) -> String {
         (
             "shopify", [paid, goodwill, shopify("partially_refunded", current: "100.00", refunds: #"{"id":9}"#)],
             ["7: 1 orders, 8000"]
+        ),
+        (
+            "shopify", [paid, goodwill, shopify("partially_refunded", current: "80.00", refunds: shipping)],
+            ["7: 1 orders, 8000"]
+        ),
+        (
+            "shopify",
+            [
+                paid, shopify("partially_refunded", current: "100.00", refunds: adjustment),
+                goodwill.replacing("10:00:00", with: "10:00:01"),
+            ], ["7: 1 orders, 8000"]
+        ),
+        ("shopify", [paid, goodwill, shopify("paid", current: "100.00", refunds: adjustment)], ["7: 1 orders, 8000"]),
+        (
+            "shopify",
+            [
+                paid, goodwill, goodwill.replacing(#""id":9"#, with: #""id":10"#),
+                shopify("partially_refunded", current: "100.00", refunds: goodwill + #",{"id":10}"#),
+            ], ["7: 1 orders, 6000"]
+        ),
+        (
+            "shopify",
+            [
+                paid, itemEvent, goodwill,
+                shopify("partially_refunded", current: "70.00", refunds: item + #",{"id":9}"#),
+            ],
+            ["7: 1 orders, 5000"]
+        ),
+        (
+            "shopify",
+            [
+                paid, goodwill,
+                shopify("partially_refunded", current: "100.00", refunds: adjustment)
+                    .replacing(#""current_total_price":"100.00","#, with: ""),
+            ], ["7: 1 orders, 8000"]
+        ),
+        // The newer record has the amount that is left, so the older one's total must not be subtracted from it.
+        (
+            "shopify",
+            [
+                later(shopify("partially_refunded", current: "50.00", refunds: shipping)),
+                shopify("partially_refunded", current: "70.00", refunds: item),
+            ], ["7: 1 orders, 5000"]
         ),
         (
             "shopify\nfields: { amount: /current_total_price }",

@@ -47,7 +47,8 @@ events:
         - sum: ["/transactions/[kind=refund][status=success]/amount", "/transactions/[kind=refund][status=pending]/amount"]
         - value: 0
       currency: /transactions/[kind=refund]/currency
-      occurred_at: [/processed_at, /created_at]
+      # The update that includes a refund may be dated a moment before it.
+      occurred_at: { at: [/processed_at, /created_at], earlier: 2s }
   # The topics disputes/*, of Shopify Payments. The same refund with an amount of 0 reverses a lost chargeback.
   - type: refund
     when: { /order_id: "*", /type: chargeback, /status: won }
@@ -65,7 +66,8 @@ events:
       customer_id: { of: order }
       amount: /amount
       occurred_at: [/finalized_on, { at: timestamp, unit: ms }]
-  # The next three events state the total before refunds, so that another record of the same second cannot undo them.
+  # The next three events state the total before refunds, so that another record of the same second cannot undo them. An
+  # order whose first record is its cancellation has failed, and can still be paid within that second.
   - type: order
     when: { /financial_status: refunded, /total_price: "*" }
     fields:
@@ -111,19 +113,32 @@ events:
       amount: /total_price
       returned:
         sum: ["/refunds/*/transactions/[kind=refund][status=success]/amount", "/refunds/*/transactions/[kind=refund][status=pending]/amount"]
+  # The record lacks the amount of a refund, so it states no total, and what was reported earlier stays deducted. Such an
+  # event must have the amount before refunds, or they would be deducted twice.
   - type: order
-    when: { /financial_status: paid, /current_total_price: { unlike: /total_price } }
+    when:
+      - /financial_status: partially_refunded
+        /total_price: "*"
+        "/refunds/[refund_line_items=null][transactions=null][order_adjustments=null]": "*"
+        "/refunds/*/refund_line_items/*": "*"
+      - /financial_status: [paid, partially_refunded]
+        /total_price: "*"
+        /current_total_price: null
+        /current_total_price_set: null
+        /total_refunded_set: null
+        "/refunds/*/transactions/*": null
+    fields:
+      amount: /total_price
+  # Edits and refunds have been deducted from the current total.
+  - type: order
+    when: { /financial_status: [paid, partially_refunded], /current_total_price: { unlike: /total_price } }
     fields:
       returned: { value: 0 }
-  # This record says nothing about the amount of any refund, so those that refunds/create reported stay deducted.
+  # The two totals are equal here, and the record does not list the money of every refund, so it states no total either.
   - type: order
     when:
       - { /financial_status: [paid, partially_refunded], /current_total_price: "*", /total_price: "*", /refunds: null }
-      - /financial_status: partially_refunded
-        /current_total_price: "*"
-        "/refunds/*/refund_line_items/*": null
-        "/refunds/*/transactions/*": null
-        /refunds: "*"
+      - { /financial_status: [paid, partially_refunded], /current_total_price: "*", /total_price: "*", "/refunds/[transactions=null]": "*" }
   # The order's current total, with edits and refunds already deducted.
   - type: order
     when:
