@@ -43,6 +43,10 @@ private func merged(_ old: [Event], into surviving: [Event]) throws -> Engine {
             ("a removed order comes back with its refund", [update(1, returned: 60), removal, update(1)], 40),
             ("a later update reverses a refund", [update(1, returned: 60), update(2)], 100),
             ("an older update stays a duplicate", [update(2), update(1, returned: 60)], 100),
+            (
+                "an older import lacks a refund event",
+                [update(12, returned: nil), refund(2, 60), export], 40
+            ),
             ("a refund with a stale time follows an import", [export, update(1, returned: 60)], 40),
             ("and a second one", [export, update(1, returned: 60), update(1, returned: 70), update(1)], 30),
             ("and the import is repeated", [export, update(1, returned: 60), export], 40),
@@ -83,10 +87,44 @@ private func merged(_ old: [Event], into surviving: [Event]) throws -> Engine {
         }
     }
 
-    /// A merge keeps this refund, so the result of a daemon can depend on how long a merge takes.
+    /// A merge keeps this refund too, so the result of a daemon does not depend on how long a merge takes.
     @Test func aLateTotalCountsIfTheNewerUpdateStatesNone() throws {
         let engine = try Merging.engine([update(2, returned: nil), update(1, returned: 60)])
-        withKnownIssue("an older update is a duplicate as a whole") { #expect(engine.totals() == [1, 40]) }
+        #expect(engine.totals() == [1, 40])
+    }
+
+    @Test func everyOrderOfArrivalAndEveryMergeSubtractsARefundOnce() throws {
+        var whole = refund(1, 0)
+        whole.amount = nil
+        let silent = update(3, returned: nil)
+        let stories: [(events: [Event], left: Int64)] = [
+            ([refund(1, 60), update(2, returned: 60), silent], 40),
+            ([update(1, returned: 60), refund(2, 10), silent], 30),
+            ([update(1, returned: 60), update(2), silent], 100),
+            ([update(2, returned: 30), update(2, returned: 60), silent], 40),
+            ([whole, update(2, returned: 60), silent], 40),
+            ([whole, update(2, returned: 60), update(3, returned: nil, isGone: true)], 0),
+        ]
+        for (number, story) in stories.enumerated() {
+            for order in [[0, 1, 2], [0, 2, 1], [1, 0, 2], [1, 2, 0], [2, 0, 1], [2, 1, 0]] {
+                let events = order.map { story.events[$0] }
+                for engine in [try Merging.engine(events), try merged([events[0], events[1]], into: [events[2]])] {
+                    #expect(engine.totals().last ?? 0 == story.left, "story \(number) in the order \(order)")
+                }
+            }
+        }
+    }
+
+    @Test func aLateTotalChangesTheTierAtOnce() throws {
+        let engine = try Merging.engine([Merging.event(.purchase, "b", "p", 5), update(2, returned: nil)])
+        update(1, returned: 100).apply(to: engine)
+        #expect(try engine.summaries().count == 1)
+        #expect(engine.totals() == [1, 5])
+    }
+
+    @Test func theSecondEditionIgnoresALateTotal() throws {
+        let events = [update(2, returned: nil), update(1, returned: 60)]
+        #expect(try Merging.engine(events, rules: Merging.rules(edition: .second)).totals() == [1, 100])
     }
 
     @Test(arguments: [false, true]) func aMergeKeepsTheVendorsTimeBesideTheExports(isImportFirst: Bool) throws {

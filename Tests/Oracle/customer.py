@@ -111,6 +111,24 @@ class Order:
             return
         if not event.backfill and (self.live_at is None or event.updated_at > self.live_at):
             self.live_at = event.updated_at
+        if event.returned is None:
+            return
+        source = Order(self.config, event, None)
+        late = copy(self)
+        late.told = (event.updated_at, self.exchanged(round(event.returned * 10 ** EXPONENTS[event.currency]), source))
+        if self.told is not None and late.told <= self.told:
+            return
+        if self.all_back and self.lines == 0:
+            # An order of 0 that has stopped counting is taken to have been removed.
+            late.standing = copy(self.standing)
+            late.standing.gone = True
+        late.restate()
+        adds_refund = late.refunds > self.refunds and None not in self.not_in_total()
+        if event.backfill and not self.is_imported and not adds_refund:
+            return
+        late.has_failed &= not late.told[1]
+        late.is_imported &= event.backfill or not adds_refund
+        vars(self).update(vars(late))
 
     @property
     def left(self):
@@ -133,9 +151,12 @@ class Order:
         self.has_failed &= event.gone and not event.returned and not self.taken
         self.restate()
 
+    def not_in_total(self):
+        """Returns the amounts of the refunds that the stated total does not include."""
+        return [units for time, units in self.taken if self.told is None or time > self.told[0]]
+
     def restate(self):
-        until, returned = self.told or (None, 0)
-        younger = [units for time, units in self.taken if until is None or time > until]
+        returned, younger = self.told[1] if self.told else 0, self.not_in_total()
         self.lines = self.own(self.standing)
         self.converted = minor(self.standing.amount, self.currency, self.config)
         self.refunds = returned + sum(units for units in younger if units is not None)

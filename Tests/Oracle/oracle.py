@@ -34,6 +34,8 @@ class Oracle:
         # Counts the cases that have occurred, so that a comparison can check what its workloads cover.
         self.reached = Counter()
         self.decisions = []
+        # Whether the present record has changed its order although it is a duplicate.
+        self.has_changed_order = False
         self.rejected, self.skipped, self.duplicates, self.accepted = [], [], [], 0
 
     def read(self, line):
@@ -117,11 +119,14 @@ class Oracle:
     def _apply_event(self, event, number):
         customer = self._look_up(event)
         only_refunds = bool(customer.waiting) and not (customer.orders or customer.left or customer.clicks)
+        self.has_changed_order = False
         if not getattr(self, "_" + event.kind)(customer, event):
             self.duplicates.append(number)
             if customer.id in self.visitors and self._creates_customer(event):
                 self._store(customer, event)
                 self._decide_now(customer, event.event_id, event.backfill)
+            if self.has_changed_order:
+                self._decide_after_late_total(customer, event)
             self._keep_visitor(customer)
             return
         self.accepted += 1
@@ -137,6 +142,11 @@ class Oracle:
         customer.first_seen = min(customer.first_seen, event.time)
         if event.kind != "refund":
             customer.last_event = max(customer.last_event, event.time)
+        self._decide_now(customer, event.event_id, event.backfill)
+
+    def _decide_after_late_total(self, customer, event):
+        self.reached["late refunded total"] += 1
+        drop_settled_order(customer)
         self._decide_now(customer, event.event_id, event.backfill)
 
     def _decide_now(self, customer, event_id, backfill):
@@ -232,7 +242,9 @@ class Oracle:
         if after is not None:
             vars(order).update(vars(after))
         elif order.updated_at is not None:
+            was = (order.net, order.counts, order.has_failed)
             order.note_outdated(event)
+            self.has_changed_order = was != (order.net, order.counts, order.has_failed)
         return after is not None
 
     def _refund(self, customer, event):

@@ -77,6 +77,10 @@ class ProfileRecorder:
             self.touched.add(customer.id)
         super()._decide_after(customer, event)
 
+    def _decide_after_late_total(self, customer: Customer, event: Event) -> None:
+        self.touched.add(customer.id)
+        super()._decide_after_late_total(customer, event)
+
     def _unite(self, old: Customer, survivor: Customer) -> None:
         super()._unite(old, survivor)
         self.touched.add(survivor.id)

@@ -68,7 +68,8 @@ extension Engine {
         case .pendingOrder: outcome = applyPendingOrder(input, ordinal, row)
         case .profile: outcome = .accepted
         }
-        if outcome == .duplicate && input.kind == .order { noteOutdatedUpdate(input, row) }
+        let changesOrder = outcome == .duplicate && input.kind == .order && noteOutdatedUpdate(input, row)
+        if changesOrder { profileMarks?.insert(ordinal) }
         if outcome != .duplicate {
             if input.kind == .purchase || input.kind == .refund || input.kind == .order {
                 profileMarks?.insert(ordinal)
@@ -80,7 +81,7 @@ extension Engine {
             if input.kind != .profile { updateEventTimes(input, row) }
         }
         let changesPortrait = !input.portrait.isEmpty && applyPortrait(input, outcome, ordinal, row, at: now)
-        if outcome != .duplicate || wasVisitor || changesPortrait && rules.readsPortraits {
+        if outcome != .duplicate || changesOrder || wasVisitor || changesPortrait && rules.readsPortraits {
             decide(ordinal, row, at: now, cause: .event, mute: input.mute, event: input.event)
         }
         isApplyingOldOrder = false

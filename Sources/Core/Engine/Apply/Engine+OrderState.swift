@@ -60,15 +60,13 @@ extension Engine {
             }
         }
         forEachRefund(of: key, row) { refund in
-            if refund.pointee.flags.contains(.inactive) { return }
-            guard refund.pointee.flags.contains(.hasAmount) else {
-                // This refund's amount was not stored. If the order is new, the refund was pending and has been counted
-                // above.
-                if existing != nil { refunds.addUnknownAmount(at: refund.pointee.time) }
+            if refund.pointee.flags.intersection([.hasAmount, .inactive]) == .hasAmount {
+                refund.pointee.deducted = refund.pointee.deducted.map(conversion.units)
+            } else if existing == nil {
+                // If the order is new, a refund without a stored amount was pending and has been counted above.
                 return
             }
-            refund.pointee.deducted = refund.pointee.deducted.map(conversion.units)
-            refunds.add(refund.pointee.deducted, at: refund.pointee.time)
+            refunds.add(refund.pointee)
         }
 
         var remaining = (rate == nil ? input.amount ?? 0 : input.paid?.pointee.units ?? 0) - refunds.units
@@ -124,36 +122,6 @@ extension Engine {
             sum: paid?.value ?? order.sum, liveTime: liveTime(of: order.key, row))
     }
 
-    /// The total refunded amount of an order, in minor units of the order's currency.
-    private struct RefundTotal {
-        /// The `returned` amount of an order update includes all refunds up to this time. The time is `.min` if no
-        /// update had a `returned` amount.
-        let until: Int64
-        var units: Int64
-        /// True if there was any refund, whether from a refund event or from an order update.
-        var hasRefund: Bool
-        /// True if a refund covered the entire remaining balance.
-        var isFullRefund = false
-        /// True if the amount of at least one refund is unknown.
-        var isAmountUnknown = false
-
-        init(_ reported: (until: Int64, units: Int64)?) {
-            (until, units) = reported ?? (.min, 0)
-            hasRefund = units > 0
-        }
-
-        mutating func add(_ deducted: Int64?, at time: Int64) {
-            hasRefund = true
-            if time <= until { return }
-            if let deducted { units += deducted } else { isFullRefund = true }
-        }
-
-        mutating func addUnknownAmount(at time: Int64) {
-            hasRefund = true
-            if time > until { isAmountUnknown = true }
-        }
-    }
-
     /// Converts from an order's previous currency to its current one. A nil rate means the base currency.
     struct CurrencyConversion {
         var from: ExchangeRate?
@@ -172,7 +140,7 @@ extension Engine {
     /// amount to the order's new currency.
     private func previouslyReturned(
         _ order: UInt64, _ row: UnsafeMutablePointer<CustomerRow>, _ conversion: CurrencyConversion
-    ) -> (until: Int64, units: Int64)? {
+    ) -> RefundTotal.Stated? {
         guard let returnedState = find(.hasReturned, of: order, row) else { return nil }
         returnedState.pointee.value = conversion.units(returnedState.pointee.value)
         return (returnedState.pointee.time, returnedState.pointee.value)

@@ -3,14 +3,41 @@ import Model
 import Rules
 
 extension Engine {
-    /// Call it with an update that `applyOrderState` has found to be a duplicate.
+    /// Call it with an update that `applyOrderState` has found to be a duplicate. Returns true if the order now counts
+    /// differently.
     @inline(never)
-    func noteOutdatedUpdate(_ input: EngineInput, _ row: UnsafeMutablePointer<CustomerRow>) {
+    func noteOutdatedUpdate(_ input: EngineInput, _ row: UnsafeMutablePointer<CustomerRow>) -> Bool {
         let key = orderKey(input)
         guard rules.edition >= .third, let state = input.orderState?.pointee, let time = state.updatedAt,
             let latest = find(.latest, of: key, row)?.pointee, time < latest.time
-        else { return }
+        else { return false }
         if !input.isImported && time > liveTime(of: key, row) ?? .min { setLiveTime(time, of: key, row) }
+        guard let returned = state.returned else { return false }
+        let conversion = CurrencyConversion(
+            from: input.isForeign ? input.paid?.pointee.rate : nil,
+            to: find(.paid, key, row).map { paidRates[$0.pointee.rateIndex] }, places: rules.currencyExponent)
+        let total = (until: time, units: conversion.units(returned).clampedToOrderLimit)
+        return applyLateTotal(total, isImported: input.isImported, of: key, row)
+    }
+
+    /// Deducts the refunded total of an older update, if no newer one has stated a total. The order then has the amount
+    /// that it would have had if the updates had arrived in sequence.
+    private func applyLateTotal(
+        _ total: RefundTotal.Stated, isImported: Bool, of key: UInt64, _ row: UnsafeMutablePointer<CustomerRow>
+    ) -> Bool {
+        let stated = statedTotal(of: key, row)
+        guard RefundTotal.supersedes(total, stated), let latest = find(.latest, of: key, row) else { return false }
+        let (before, after) = (refundTotal(stated, of: key, row), refundTotal(total, of: key, row))
+        // The total may include a refund whose amount an earlier release did not store.
+        if before.isAmountUnknown { return false }
+        // An export may lack refunds, so it only adds to those of live records.
+        let addsRefund = after.units > before.units && !before.isFullRefund
+        if isImported && !latest.pointee.flags.contains(.imported) && !addsRefund { return false }
+        let endsFailure = total.units > 0 && latest.pointee.flags.contains(.failed)
+        if endsFailure { latest.pointee.flags.remove(.failed) }
+        if addsRefund && !isImported { latest.pointee.flags.remove(.imported) }
+        let hasChanged = changeRefunds(of: key, row) { setSeparateTotal(total.units, until: total.until, of: key, row) }
+        return hasChanged || endsFailure
     }
 
     /// Returns the time of an order's newest live update, if one is known.

@@ -61,14 +61,10 @@ extension Engine {
         guard refund.isRevised(at: input.occurredAt, toZero: isZero, pending: pending.map { entries[$0] }) else {
             return false
         }
-        if let order = find(.order, key, row), refund.time > find(.hasReturned, of: key, row)?.pointee.time ?? .min {
-            let paidEntry = find(.paid, key, row)
-            var paid = paidEntry?.pointee
-            deduct(-refund.payload, from: &order.pointee, &paid)
-            if let paidEntry, let paid { paidEntry.pointee = paid }
+        changeRefunds(of: key, row) {
+            // Removing an entry moves the last one, so the higher index goes first.
+            for position in [index, pending].compactMap(\.self).sorted(by: >) { remove(position, row) }
         }
-        // Removing an entry moves the last one, so the higher index goes first.
-        for position in [index, pending].compactMap(\.self).sorted(by: >) { remove(position, row) }
         return true
     }
 }

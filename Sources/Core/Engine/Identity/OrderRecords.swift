@@ -22,7 +22,7 @@ struct OrderRecords {
     /// The time of the newest live update, if an import is newer.
     private var liveTime: Int64?
     /// The refunded total from the newest order update that has one, and the time up to which it includes the refunds.
-    private var returned: (until: Int64, units: Int64)?
+    private var returned: RefundTotal.Stated?
     private(set) var lines: [Entry] = []
     private var refunds: [Refund] = []
     /// The number of decimal places of the base currency.
@@ -158,6 +158,7 @@ struct OrderRecords {
     /// these are the surviving id's records.
     private mutating func add(_ other: OrderRecords, addsLines: Bool, isLater: Bool, _ edition: Edition) {
         var total = gross
+        let wasVoidedByRefund = latest != nil && refundTotal.aloneVoids(amount: total, marks: marks)
         let newLines = other.lines(notIn: self)
         if addsLines, let first = newLines.map(\.time).min() {
             total += other.amounts(of: newLines).reduce(0, +)
@@ -168,15 +169,17 @@ struct OrderRecords {
         let known = Set(refunds.map(\.applied.eventTag))
         let newRefunds = other.refunds.filter { !known.contains($0.applied.eventTag) }
         refunds += order == nil ? newRefunds : newRefunds.map(matched)
-        if let theirs = other.returned, let latest, theirs.until < latest, theirs.until > returned?.until ?? .min {
-            returned = theirs
+        if let theirs = other.returned, let latest, theirs.until < latest {
+            let isNewer = theirs.until > returned?.until ?? .min
+            if edition >= .third ? RefundTotal.supersedes(theirs, returned) : isNewer { returned = theirs }
         }
         if edition >= .third { adoptTotals(of: other, isLater: isLater) }
         guard var united = order else { return }
-        let active = refunds.map(\.applied).filter { !$0.flags.contains(.inactive) }
-        if !active.isEmpty || returned?.units ?? 0 > 0 { united.flags.insert(.refunded) }
-        if uncoveredRefunds.contains(where: { $0.deducted == nil }) { united.flags.insert(.voided) }
-        let remaining = (total - deducted).clampedToOrderLimit
+        let refunded = refundTotal
+        if refunded.hasRefund { united.flags.insert(.refunded) }
+        if edition >= .third && wasVoidedByRefund { united.flags.remove(.voided) }
+        if refunded.isFullRefund { united.flags.insert(.voided) }
+        let remaining = (total - refunded.units).clampedToOrderLimit
         if let (rate, before) = paid {
             paid?.units = remaining
             if united.flags.contains(.refunded) && remaining != before {
@@ -220,17 +223,10 @@ struct OrderRecords {
         return Refund(applied: applied)
     }
 
-    /// The refunds that an update's `returned` amount does not include.
-    private var uncoveredRefunds: [Entry] {
-        refunds.map(\.applied).filter {
-            $0.flags.intersection([.hasAmount, .inactive]) == .hasAmount && $0.time > returned?.until ?? .min
-        }
-    }
-
-    private var deducted: Int64 { uncoveredRefunds.reduce(returned?.units ?? 0) { $0 + ($1.deducted ?? 0) } }
+    private var refundTotal: RefundTotal { refunds.reduce(into: RefundTotal(returned)) { $0.add($1.applied) } }
 
     /// The amount before refunds, in the order's currency.
-    private var gross: Int64 { (paid?.units ?? order?.sum ?? 0) + deducted }
+    private var gross: Int64 { (paid?.units ?? order?.sum ?? 0) + refundTotal.units }
 
     /// Restates all amounts in another currency. A nil rate means the base currency.
     private mutating func convert(to rate: ExchangeRate?) {

@@ -127,7 +127,8 @@ extension Engine {
                 if isLikelyRolledUp { return 0 }
                 if updatedAt < latest {
                     guard notesOutdatedUpdates else { return 0 }
-                    return hasExportTime ? 1 : 0
+                    let addsTotal = state?.returned != nil && returnedUntil == nil
+                    return (hasExportTime ? 1 : 0) + (addsTotal ? 1 : 0)
                 }
                 if !isInsideWindows { return -pendingRefunds }
                 let hasSeparateTotal = returnedUntil.map { state?.returned == nil || $0 > updatedAt } ?? false
