@@ -56,9 +56,8 @@ class IdentityWorkload:
     """Each person has an account, an address and a cookie, and people sometimes use each other's weaker ids.
 
     `for_daemon` leaves out what may depend on how long a merge takes: rules with memory, grants that overturn a
-    refusal, anonymous addresses for an account that has none, and refunded totals in updates that may be outdated.
-    Without `merges` there are only plain events, which checks the workload against a release without them.
-    `timestamps` has the clock at each line."""
+    refusal, and anonymous addresses for an account that has none. Without `merges` there are only plain events, which
+    checks the workload against a release without them. `timestamps` has the clock at each line."""
 
     def __init__(self, seed: int, steps: int, for_daemon: bool = False, merges: bool = True) -> None:
         self.random = random = Random(seed)
@@ -178,7 +177,7 @@ class IdentityWorkload:
         name = self.random.choice([self._anyone(), self._sibling(order["customer_id"])])
         self._send({**order, "event_id": f"e{len(self.lines)}", "customer_id": name, "updated_at": updated_at,
                     "status": self.random.choice(["counts"] * 5 + ["gone"]),
-                    "returned": None if self.for_daemon else [None, "0", "5", "12"][len(self.lines) % 4]})
+                    "returned": [None, "0", "5", "12"][len(self.lines) % 4]})
 
     def _link(self) -> None:
         strength = self.random.choice([0, 0, 1])
