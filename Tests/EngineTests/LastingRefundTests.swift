@@ -60,6 +60,16 @@ private func merged(_ old: [Event], into surviving: [Event]) throws -> Engine {
             ("a refund keeps the time of the record before the import", [update(2), export, refunded], 40),
             ("a removal does not outweigh an import", [export, removal], 100),
             ("an import lacks a live refund", [update(1, returned: 60), export], 40),
+            ("a second import lacks it", [refunded, update(5, returned: 60, isImport: true), export], 40),
+            ("and the first had no totals", [refunded, update(5, returned: nil, isImport: true), export], 40),
+            (
+                "a second import lacks a cancellation",
+                [update(1), cancelled, update(5, isGone: true, isImport: true), export], 0
+            ),
+            (
+                "an import that took too much is corrected",
+                [refunded, update(9, returned: 90, isImport: true), update(9, returned: 60, isImport: true)], 40
+            ),
             ("an import lacks a refund event", [update(1), refund(2, 60), export], 40),
             ("an import repairs a failed payment", [update(1, isGone: true), export], 100),
             ("an import corrects an import", [update(9, returned: 60, isImport: true), export], 100),

@@ -103,6 +103,8 @@ class Order:
             return after
         after.restate()
         was_reduced_live = self.refunded and not self.is_imported and not was_removed
+        if was_reduced_live and after.left == self.left:
+            after.is_imported = False
         return None if event.backfill and was_reduced_live and after.left > self.left else after
 
     def note_outdated(self, event):

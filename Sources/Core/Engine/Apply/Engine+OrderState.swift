@@ -96,6 +96,7 @@ extension Engine {
         }
         upsert(paid, of: key, row)
         if hasFailed { version.marks.insert(.failed) }
+        if let stored, version.confirmsLiveReduction(stored) { version.marks.remove(.imported) }
         if rules.edition >= .third { setLiveTime(input.isImported ? liveTime(of: key, row) : nil, of: key, row) }
         upsert(updatedAt, until == updatedAt ? returned : nil, version.marks, of: key, row)
         if let returned, until != updatedAt { setSeparateTotal(returned, until: until, of: key, row) }

@@ -52,6 +52,9 @@ struct OrderVersion {
         return isReduction && left < stored.left
     }
 
+    /// Returns true if this version leaves as much as a live refund or cancellation did, which then stays protected.
+    func confirmsLiveReduction(_ stored: OrderVersion) -> Bool { stored.isReducedLive && left == stored.left }
+
     /// Returns true if both versions are imports, as when a file is imported again with other options.
     func correctsImport(_ stored: OrderVersion) -> Bool { marks.intersection(stored.marks).contains(.imported) }
 }

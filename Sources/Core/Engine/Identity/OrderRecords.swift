@@ -86,6 +86,7 @@ struct OrderRecords {
         var (kept, other) = keepsLater ? (later, earlier) : (earlier, later)
         if let time = other.order.map({ $0.readDay * CivilTime.millisecondsPerDay }) { kept.order?.markRead(at: time) }
         if other.order != nil && !other.marks.contains(.failed) { kept.marks.remove(.failed) }
+        if kept.version.confirmsLiveReduction(other.version) { kept.marks.remove(.imported) }
         let addsLines = !isReopened && kept.latest == nil
         // Until its first refund, the total of an order in a foreign currency is the sum of its lines, each converted
         // to the base currency separately.

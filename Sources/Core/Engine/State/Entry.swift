@@ -62,7 +62,7 @@ struct Entry: BitwiseCopyable {
         /// Set on the newest update of an order if it has the status `gone` and an amount. Without an amount, such an
         /// update only removes the order, for example because it moved to another customer.
         static let cancelled = Flags(rawValue: 8 << firstOrderFlag)
-        /// Set on the newest update of an order if it is backfill, and no live refund has been deducted since.
+        /// Set on the newest update of an order if it is backfill, and no live record has reduced the order as far.
         static let imported = Flags(rawValue: 16 << firstOrderFlag)
         /// Set on the newest update of an order if it is backfill, whose time is that of an export.
         static let exportTime = Flags(rawValue: 32 << firstOrderFlag)
