@@ -77,6 +77,22 @@ private func merged(_ old: [Event], into surviving: [Event]) throws -> Engine {
                 "a stale total includes the import's refund",
                 [update(9, returned: 20, isImport: true), refund(5, 20, isImport: true), update(1, returned: 50)], 50
             ),
+            ("a refund event follows an import that lacks it", [export, refund(2, 60), export], 40),
+            ("and so does its update", [export, refund(2, 60), update(3, returned: 60)], 40),
+            ("and a later update has the amount that is left", [export, refund(2, 60), update(12, amount: 40)], 40),
+            ("and a later update states no total", [export, refund(2, 60), update(12, returned: nil)], 40),
+            ("and the dispute was won before the export", [export, refund(2, 100), refund(3, 0)], 100),
+            (
+                "refund events follow an import that has one of them",
+                [
+                    update(9, returned: 20, isImport: true), refund(5, 20, id: "row", isImport: true),
+                    refund(5, 20, id: "r"), refund(6, 30),
+                ], 50
+            ),
+            (
+                "a live update has already included the refund event",
+                [update(3, amount: 40), update(9, amount: 40, isImport: true), refund(2, 60)], 40
+            ),
             ("a lost dispute is won", [update(1), refund(2, 100), refund(3, 0), refund(2, 100)], 100),
             ("the win overtakes the loss", [update(1), refund(3, 0), refund(2, 100)], 100),
             ("both overtake the order", [refund(2, 100), refund(3, 0), update(1)], 100),
@@ -130,6 +146,16 @@ private func merged(_ old: [Event], into surviving: [Event]) throws -> Engine {
         update(1, returned: 100).apply(to: engine)
         #expect(try engine.summaries().count == 1)
         #expect(engine.totals() == [1, 5])
+    }
+
+    @Test func aRefundEventThatWaitedForItsOrderOutlastsAnImport() throws {
+        let engines = [
+            try Merging.engine([refund(2, 60), update(9, isImport: true)]),
+            try merged([update(9, isImport: true)], into: [refund(2, 60)]),
+        ]
+        for engine in engines {
+            withKnownIssue("a refund does not store whether it was live") { #expect(engine.totals() == [1, 40]) }
+        }
     }
 
     @Test func theSecondEditionIgnoresALateTotal() throws {

@@ -38,6 +38,8 @@ class Order:
         # the latest event and when it was so; until when it was told what had gone back, and how much.
         self.taken, self.standing, self.updated_at, self.told = [], None, None, None
         self.positions = {}                        # where each refund's event id is in `taken`
+        # The positions of the live refunds that were read after a later export, until a new total includes them.
+        self.doubtful = frozenset()
         self.has_failed = True
         # Whether only imports have spoken of it since its last live update, and whether `updated_at` is an export's.
         self.is_imported = self.has_export_time = False
@@ -51,11 +53,19 @@ class Order:
         self.day = days.day(self.time)
 
     def add_refund(self, event):
+        is_in_total = self.told is not None and event.time <= self.told[0]
+        is_news = self.live_at is None or event.time > self.live_at
+        # Only the first reading decides this, and not the one after a merge.
+        if getattr(event, "is_doubtful", None) is None:
+            event.is_doubtful = is_in_total and is_news and not event.backfill
+        is_doubtful = event.is_doubtful
+        if is_doubtful and is_in_total:
+            self.doubtful |= {len(self.taken)}
         self.refunded = True
         self.last_refund = event.time if self.last_refund is None else max(self.last_refund, event.time)
         self.positions[event.event_id] = len(self.taken)
         self.taken.append((event.time, None if event.amount is None else self.own(event)))
-        if not event.backfill and (self.told is None or event.time > self.told[0]):
+        if not event.backfill and (is_doubtful or not is_in_total):
             self.is_imported = False
         if self.standing is not None:
             self.restate()
@@ -125,7 +135,7 @@ class Order:
             late.standing = copy(self.standing)
             late.standing.gone = True
         late.restate()
-        adds_refund = late.refunds > self.refunds and None not in self.not_in_total()
+        adds_refund = late.refunds > self.refunds and None not in self.not_in_total() + self.in_doubt()
         if event.backfill and not self.is_imported and not adds_refund:
             return
         late.has_failed &= not late.told[1]
@@ -143,6 +153,7 @@ class Order:
         before.currency, self.currency = self.currency, event.currency
         self.taken = [(time, self.exchanged(units, before)) for time, units in self.taken]
         if event.returned is not None:
+            self.doubtful = frozenset(each for each in self.doubtful if self.taken[each][0] > updated_at)
             times = [updated_at, self.updated_at, self.told and self.told[0]]
             self.told = (max(time for time in times if time is not None),
                          round(event.returned * 10 ** EXPONENTS[self.currency]))
@@ -157,12 +168,17 @@ class Order:
         """Returns the amounts of the refunds that the stated total does not include."""
         return [units for time, units in self.taken if self.told is None or time > self.told[0]]
 
+    def in_doubt(self):
+        """Returns the amounts of the refunds that an export's total may lack."""
+        return [self.taken[each][1] for each in self.doubtful if self.taken[each][0] <= self.told[0]]
+
     def restate(self):
         returned, younger = self.told[1] if self.told else 0, self.not_in_total()
         self.lines = self.own(self.standing)
         self.converted = minor(self.standing.amount, self.currency, self.config)
-        self.refunds = returned + sum(units for units in younger if units is not None)
-        self.all_back = self.standing.gone or None in younger
+        doubtful = self.in_doubt()
+        self.refunds = max(returned, sum(filter(None, doubtful))) + sum(filter(None, younger))
+        self.all_back = self.standing.gone or None in younger + doubtful
         self.refunded = self.standing.gone or returned > 0 or bool(self.taken)
 
     def exchanged(self, units, before):

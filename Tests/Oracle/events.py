@@ -33,9 +33,10 @@ class Digits(str):
 
 class Event:
     """`amount` is what the record says, in units of `currency`, which is None if it names none. None: a refund of all.
-    Of an order as it stands: `gone`, `updated_at` and `returned`, the last two None if it does not say."""
+    Of an order as it stands: `gone`, `updated_at` and `returned`, the last two None if it does not say.
+    A refund gets `is_doubtful` when it is first applied: whether an export that was read before it may lack it."""
     __slots__ = ("kind", "event_id", "customer_id", "order_id", "time", "amount", "currency", "gone", "updated_at",
-                 "returned", "backfill")
+                 "returned", "backfill", "is_doubtful")
 
 
 def decode(line, config):

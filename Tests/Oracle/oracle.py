@@ -260,6 +260,7 @@ class Oracle:
         if order is not None:
             order.add_refund(event)
         else:
+            event.is_doubtful = False
             customer.waiting.append((event, self.clock))
         return True
 

@@ -66,7 +66,7 @@ extension Engine {
                 // If the order is new, a refund without a stored amount was pending and has been counted above.
                 return
             }
-            refunds.add(refund.pointee)
+            refunds.add(refund.pointee, settledUntil: returned == nil ? .min : updatedAt)
         }
 
         var remaining = (rate == nil ? input.amount ?? 0 : input.paid?.pointee.units ?? 0) - refunds.units
@@ -97,12 +97,20 @@ extension Engine {
         upsert(paid, of: key, row)
         if hasFailed { version.marks.insert(.failed) }
         if let stored, version.confirmsLiveReduction(stored) { version.marks.remove(.imported) }
-        if rules.edition >= .third { setLiveTime(input.isImported ? liveTime(of: key, row) : nil, of: key, row) }
+        if rules.edition >= .third {
+            if returned != nil { settleRefunds(until: updatedAt, of: key, row) }
+            setLiveTime(input.isImported ? liveTime(of: key, row) : nil, of: key, row)
+        }
         upsert(updatedAt, until == updatedAt ? returned : nil, version.marks, of: key, row)
         if let returned, until != updatedAt { setSeparateTotal(returned, until: until, of: key, row) }
         // When the memory budget is nearly used up, an order is kept only if a rule's time window needs it.
         if horizon.isExpired(order) { prune(ordinal, row, horizon) }
         return .accepted
+    }
+
+    /// Notes that a new total includes the refunds up to `time`, even those that an earlier export may have lacked.
+    private func settleRefunds(until time: Int64, of order: UInt64, _ row: UnsafeMutablePointer<CustomerRow>) {
+        forEachRefund(of: order, row) { if $0.pointee.time <= time { $0.pointee.flags.remove(.followsExport) } }
     }
 
     /// Returns those of `Entry.updateMarks` that follow from the record alone.

@@ -27,6 +27,15 @@ extension Engine {
             {
                 // The order update's `returned` amount already includes the refunds up to that time.
                 order.pointee.flags.insert(.refunded)
+                // An export's total may lack them, so the order is reduced by at least the live refunds.
+                if rules.edition >= .third && !input.isImported
+                    && input.occurredAt > liveTime(of: orderKey, row) ?? .min
+                {
+                    applied.flags.insert(.followsExport)
+                    find(.latest, of: orderKey, row)?.pointee.flags.remove(.imported)
+                    changeRefunds(of: orderKey, row) { append(applied, row) }
+                    return .accepted
+                }
             } else {
                 deduct(applied.deducted, from: &order.pointee, &paid)
                 if let paidEntry, let paid { paidEntry.pointee = paid }

@@ -8,7 +8,11 @@ struct RefundTotal {
 
     /// The time is `.min` if no update had a `returned` amount.
     let until: Int64
-    private(set) var units: Int64
+    private let stated: Int64
+    /// The sum of the refunds that are later than the stated total.
+    private var later: Int64 = 0
+    /// The sum of the refunds that an export's total should include, but may lack.
+    private var doubtful: Int64 = 0
     /// True if there was any refund, whether from a refund event or from an order update.
     private(set) var hasRefund: Bool
     /// True if a refund covered the entire remaining balance.
@@ -16,24 +20,34 @@ struct RefundTotal {
     /// True if the amount of at least one refund is unknown.
     private(set) var isAmountUnknown = false
 
-    init(_ stated: Stated?) {
-        (until, units) = stated ?? (.min, 0)
-        hasRefund = units > 0
+    init(_ total: Stated?) {
+        until = total?.until ?? .min
+        stated = total?.units ?? 0
+        hasRefund = total?.units ?? 0 > 0
     }
+
+    var units: Int64 { max(stated, doubtful) + later }
 
     /// Returns true if `total` replaces `stored`. It must be later, or be the larger one of the same time.
     static func supersedes(_ total: Stated, _ stored: Stated?) -> Bool { stored.map { total > $0 } ?? true }
 
-    mutating func add(_ deducted: Int64?, at time: Int64) {
+    mutating func add(_ deducted: Int64?, at time: Int64, isDoubtful: Bool = false) {
         hasRefund = true
-        if time <= until { return }
-        if let deducted { units += deducted } else { isFullRefund = true }
+        if time <= until && !isDoubtful { return }
+        guard let deducted else {
+            isFullRefund = true
+            return
+        }
+        if time > until { later += deducted } else { doubtful += deducted }
     }
 
-    /// Adds the `appliedEvent` entry of a refund.
-    mutating func add(_ refund: Entry) {
+    /// Adds the `appliedEvent` entry of a refund. `settledUntil` is the time of a total that is about to be stored.
+    mutating func add(_ refund: Entry, settledUntil: Int64 = .min) {
         if refund.flags.contains(.inactive) { return }
-        if refund.flags.contains(.hasAmount) { return add(refund.deducted, at: refund.time) }
+        if refund.flags.contains(.hasAmount) {
+            let isDoubtful = refund.flags.contains(.followsExport) && refund.time > settledUntil
+            return add(refund.deducted, at: refund.time, isDoubtful: isDoubtful)
+        }
         hasRefund = true
         if refund.time > until { isAmountUnknown = true }
     }

@@ -95,6 +95,10 @@ struct OrderRecords {
             kept.order?.sum += sum
         }
         other.convert(to: kept.paid?.rate)
+        if kept.returned?.until ?? .min > other.returned?.until ?? .min {
+            // The newer total includes the refunds that the other id's export may have lacked.
+            for index in other.refunds.indices { other.refunds[index].applied.flags.remove(.followsExport) }
+        }
         kept.add(other, addsLines: addsLines, isLater: keepsLater, edition)
         return (kept, keepsLater)
     }

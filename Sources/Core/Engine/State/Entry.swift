@@ -53,6 +53,8 @@ struct Entry: BitwiseCopyable {
         /// Set on an applied refund that currently deducts nothing, because it is still pending or because the order
         /// was paid again after it.
         static let inactive = Flags(rawValue: 4 << firstOrderFlag)
+        /// Set on a live refund that was read after a later export, which may or may not have included it.
+        static let followsExport = Flags(rawValue: 8 << firstOrderFlag)
         /// Set on the newest update of an order.
         static let latest = Flags(rawValue: 1 << firstOrderFlag)
         /// Set on the newest order update that carries a `returned` amount.
@@ -121,7 +123,7 @@ struct Entry: BitwiseCopyable {
             switch kind {
             case .order: Entry.orderFlags
             case .pendingRefund: .voided
-            case .appliedEvent: flags.contains(.line) ? [.line, .hasAmount] : [.hasAmount, .inactive]
+            case .appliedEvent: flags.contains(.line) ? [.line, .hasAmount] : [.hasAmount, .inactive, .followsExport]
             case .orderState: [.latest, .hasReturned, .liveTime, Entry.updateMarks]
             case .click, .paid: []
             case .warning: Entry.warningFlags
