@@ -94,6 +94,7 @@ private func merged(_ old: [Event], into surviving: [Event]) throws -> Engine {
                 [update(3, amount: 40), update(9, amount: 40, isImport: true), refund(2, 60)], 40
             ),
             ("a lost dispute is won", [update(1), refund(2, 100), refund(3, 0), refund(2, 100)], 100),
+            ("it is won within the second", [update(1), refund(2, 100), refund(2, 0), refund(2, 100)], 100),
             ("the win overtakes the loss", [update(1), refund(3, 0), refund(2, 100)], 100),
             ("both overtake the order", [refund(2, 100), refund(3, 0), update(1)], 100),
             ("a won dispute is lost", [update(1), refund(2, 0), refund(3, 70), refund(4, 70)], 30),
@@ -156,6 +157,13 @@ private func merged(_ old: [Event], into surviving: [Event]) throws -> Engine {
         for engine in engines {
             withKnownIssue("a refund does not store whether it was live") { #expect(engine.totals() == [1, 40]) }
         }
+    }
+
+    @Test func theLatestOfThreeRecordsDecidesADispute() throws {
+        let won = try Merging.engine([update(1), refund(20, 0), refund(25, 0), refund(22, 100)])
+        let lost = try Merging.engine([update(1), refund(20, 100), refund(25, 100), refund(22, 0)])
+        withKnownIssue("a repeat does not advance a refund's time") { #expect(won.totals() == [1, 100]) }
+        withKnownIssue("a repeat does not advance a refund's time") { #expect(lost.totals() == [0, 0]) }
     }
 
     @Test func theSecondEditionIgnoresALateTotal() throws {

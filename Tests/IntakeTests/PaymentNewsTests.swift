@@ -197,6 +197,7 @@ private func row(deletedAt: String) -> String {
         #expect(left(report(9), report(1, .gone), report(9)) == 0)
         #expect(left(report(9), report(1, returned: 30), report(1, returned: 60)) == 40)
         #expect(left(report(1), dispute(2, 0), dispute(3, 70)) == 30)
+        #expect(left(report(1), dispute(2, 70), dispute(2, 0), dispute(2, 70)) == 100)
     }
 
     @Test func aRejectionNamesItsRemedy() throws {

@@ -22,7 +22,8 @@ def cancels(update) -> bool:
 
 def revises(refund, time: int, amount) -> bool:
     """Returns whether a refund replaces the earlier one with its id, which had this time and amount."""
-    return refund.time > time and amount is not None and (amount == 0) != (refund.amount == 0)
+    is_later = refund.time > time or refund.time == time and refund.amount == 0
+    return is_later and amount is not None and (amount == 0) != (refund.amount == 0)
 
 
 class Order:

@@ -1,5 +1,5 @@
 // Applies refund events. Each is deducted once from its order, or waits until that order arrives. A refund that is sent
-// again with a later time and an amount of 0 is reversed, as when a lost dispute is won after all.
+// again with an amount of 0 is reversed, as when a lost dispute is won after all.
 import Model
 import Rules
 

@@ -68,10 +68,10 @@ extension Entry {
             ? nil : PendingAmount(value: pending.value, rates: Limits.paidRates)?.units
     }
 
-    /// For an applied refund, returns true if a record with the same event id replaces it. The record must be later,
-    /// and exactly one of the two amounts must be 0.
+    /// For an applied refund, returns true if a record with the same event id replaces it.
     func isRevised(at time: Int64, toZero: Bool, pending: Entry?) -> Bool {
-        time > self.time && refundedUnits(pending: pending).map { ($0 == 0) != toZero } ?? false
+        guard let units = refundedUnits(pending: pending) else { return false }
+        return RefundRevision.replaces((self.time, units == 0), with: (time, toZero))
     }
 
     /// For a `pendingRefund` entry, a hash that distinguishes it from the order's other pending refunds. Refunds with

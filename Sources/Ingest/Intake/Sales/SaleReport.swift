@@ -90,8 +90,8 @@ package struct SaleReport: Equatable, Sendable {
         for change in new.changes where new.currency == currency || status == .unknown || change.refund == nil {
             if let index = changes.firstIndex(where: { $0.key == change.key }) {
                 // A dispute that is won after all repeats its refund with an amount of 0, and may be lost again.
-                let isRevised = (change.refund == 0) != (changes[index].refund == 0)
-                if change.time > changes[index].time && isRevised { changes[index] = change }
+                let old = (time: changes[index].time, isZero: changes[index].refund == 0)
+                if RefundRevision.replaces(old, with: (change.time, change.refund == 0)) { changes[index] = change }
             } else if changes.count < Self.maxChanges {
                 changes.append(change)
                 if new.status == .counts && status == .counts {
