@@ -59,6 +59,16 @@ private func row(deletedAt: String) -> String {
         ("stripe", [charge, dispute(1, "lost")], ["c: 0 orders, 0"]),
         ("stripe", [charge, dispute(1, "won")], ["c: 1 orders, 500"]),
         ("stripe", [charge, dispute(1, "lost"), dispute(2, "won"), dispute(1, "lost")], ["c: 1 orders, 500"]),
+        (
+            "stripe", [charge, dispute(1, "lost"), dispute(2, "won").replacing("closed", with: "updated")],
+            ["c: 1 orders, 500"]
+        ),
+        ("stripe", [invoice("a", "update", #""total":500,"amount_due":0,"amount_paid":0"#)], ["c: 1 orders, 0"]),
+        (
+            "stripe",
+            [invoice("a", "cycle", #""total":500,"amount_due":500,"amount_paid":500,"paid_out_of_band":true"#)],
+            ["c: 1 orders, 500"]
+        ),
         ("stripe", [charge, failure], ["c: 0 orders, 0"]),
         ("stripe", [failure], []),
         (

@@ -51,7 +51,7 @@ events:
   - type: order
     when:
       /type: invoice.paid
-      /data/object/billing_reason: [subscription, subscription_create, subscription_cycle]
+      /data/object/billing_reason: [subscription, subscription_create, subscription_cycle, subscription_update]
       /data/object/amount_paid_off_stripe: { not: [0, null] }
     fields:
       amount: { at: /data/object/amount_paid_off_stripe, unit: minor, digits: { ISK: 2, MGA: 0, UGX: 2 } }
@@ -63,8 +63,12 @@ events:
   - type: order
     when:
       - /type: [invoice.paid, invoice.payment_succeeded]
-        /data/object/billing_reason: [subscription, subscription_create, subscription_cycle]
+        /data/object/billing_reason: [subscription, subscription_create, subscription_cycle, subscription_update]
         /data/object/amount_paid: 0
+        /data/object/total: { not: [0, null, "-*"] }
+      - /type: [invoice.paid, invoice.payment_succeeded]
+        /data/object/billing_reason: [subscription, subscription_create, subscription_cycle, subscription_update]
+        /data/object/paid_out_of_band: true
         /data/object/total: { not: [0, null, "-*"] }
       - /type: [invoice.paid, invoice.payment_succeeded]
         /data/object/billing_reason: [subscription, subscription_cycle]
@@ -74,9 +78,10 @@ events:
       amount: [{ at: /data/object/amount_due, unit: minor, digits: { ISK: 2, MGA: 0, UGX: 2 } }, { value: 0 }]
       status: { value: counts }
       also: { at: /data/object/customer_email, case: lower }
-  # A lost dispute can still be won. The same refund with an amount of 0 reverses it.
+  # A lost dispute can still be won. The same refund with an amount of 0 reverses it. Only the status says so, because
+  # funds are also reinstated when a dispute of a partly refunded payment is closed.
   - type: refund
-    when: { /type: [charge.dispute.closed, charge.dispute.funds_reinstated], /data/object/status: won }
+    when: { /type: "charge.dispute.*", /data/object/status: won }
     fields:
       event_id: /data/object/id
       order_id: [/data/object/charge/id, /data/object/charge]
