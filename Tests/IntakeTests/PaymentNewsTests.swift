@@ -185,6 +185,46 @@ private func row(deletedAt: String) -> String {
         #expect(try EngineTopicTests.customers(topic) == result)
     }
 
+    private static let wooOrder =
+        #"{"id":1,"status":"completed","total":"100.00","currency":"EUR","customer_id":7,"date_created_gmt":"2025-09-01T10:00:00","date_modified_gmt":"2025-09-02T10:00:00"}"#
+
+    /// In these cases, a record states a refunded total that is too small, or an amount that is not the order's.
+    static let openCases: [(format: String, records: [String], result: [String])] = [
+        (
+            "shopify", [paid, itemEvent, goodwill, shopify("partially_refunded", current: "70.00")],
+            ["7: 1 orders, 5000"]
+        ),
+        ("shopify", [shopify("partially_refunded", current: "120.00", refunds: item)], ["7: 1 orders, 12000"]),
+        (
+            "shopify",
+            [shopify("paid", current: "90.00"), chargeback(2, "lost"), later(shopify("paid", current: "90.00"))],
+            ["7: 0 orders, 0"]
+        ),
+        (
+            "woocommerce",
+            [
+                wooOrder.replacing("{", with: #"{"refunds":[{"total":"-60.00"}],"#),
+                wooOrder.replacing("09-02", with: "09-03"),
+            ], ["7: 1 orders, 4000"]
+        ),
+        (
+            "stripe",
+            [
+                charge.replacing(#""amount_refunded":0"#, with: #""amount_refunded":200"#)
+                    .replacing("charge.succeeded", with: "charge.refunded"),
+                charge.replacing(#"1757000000,"data""#, with: #"1757000001,"data""#),
+            ], ["c: 1 orders, 300"]
+        ),
+    ]
+
+    @Test(arguments: openCases) func incompleteRecordsKeepTheAmount(format: String, records: [String], result: [String])
+        throws
+    {
+        let topic = try TopicCase(input: "format: \(format)", records.joined(separator: "\n"))
+        let customers = try EngineTopicTests.customers(topic)
+        withKnownIssue("a format cannot say that its total is only a lower bound") { #expect(customers == result) }
+    }
+
     /// With several sources, the intake combines the records of an order before the engine sees them.
     @Test func aSalesReportKeepsRefundsAndCancellations() {
         func report(_ time: Int64, _ status: SaleReport.Status = .counts, returned: Int64 = 0) -> SaleReport {
