@@ -69,8 +69,20 @@ import Testing
     @Test func aGrantWithoutAnAddressOrForAnotherChannelStaysValid() throws {
         let moves = [Self.profile(Self.ann), Self.profile(Self.work)]
         #expect(try consents("native", [Self.profile(nil, "true")] + moves) == ["granted"])
-        let sms = Self.profile(Self.ann, "true").replacing("marketing", with: "sms_offers")
-        #expect(try consents("native", [sms] + moves, consent: "sms_offers") == ["granted"])
+        for name in ["sms_offers", "wechat_offers"] {
+            let grant = Self.profile(Self.ann, "true").replacing("marketing", with: name)
+            #expect(try consents("native", [grant] + moves, consent: name) == ["granted"])
+        }
+    }
+
+    @Test(arguments: ["mail", "work_email", "email_address"]) func aPostalAddressIsNoEmailAddress(name: String) throws {
+        func profile(_ email: String, street: String, _ consent: String? = nil) -> String {
+            Self.profile(email, consent).replacing(#""email""#, with: #""mailing_address":"\#(street)","\#(name)""#)
+        }
+        let (grant, attributes) = (profile(Self.ann, street: "1", "true"), "mailing_address: contact, \(name): contact")
+        #expect(try consents("native", [grant, profile(Self.ann, street: "2")], attributes: attributes) == ["granted"])
+        let changes = try consents("native", [grant, profile(Self.work, street: "1")], attributes: attributes)
+        #expect(changes == ["granted", "unknown"])
     }
 
     @Test func aRefusalEndsTheGrantsOfAllAddresses() throws {

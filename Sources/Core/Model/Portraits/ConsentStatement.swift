@@ -60,12 +60,16 @@ extension PortraitSchema {
     package var addressField: Int? {
         let contacts = fields(of: .contact)
         return contacts.first { attributes[$0].name == "email" }
-            ?? contacts.first { attributes[$0].name.contains("mail") }
+            ?? contacts.first { attributes[$0].name.hasSuffix("mail") }
+            ?? contacts.first { attributes[$0].name.contains("email") || attributes[$0].name.hasSuffix("mail_address") }
     }
 
     /// The consents whose grants belong to an email address. A consent's name says if it is about another channel.
     package var addressedConsents: [Int] {
-        let channels: Set<Substring> = ["sms", "text", "phone", "call", "calls", "whatsapp", "push", "post", "postal"]
+        let channels: Set<Substring> = [
+            "sms", "text", "phone", "call", "calls", "whatsapp", "wechat", "weixin", "wecom", "telegram", "viber",
+            "push", "post", "postal",
+        ]
         return fields(of: .consent).filter {
             attributes[$0].name.contains("mail") || channels.isDisjoint(with: attributes[$0].name.split(separator: "_"))
         }

@@ -13,11 +13,10 @@ struct InboxReader {
 
     init(_ schema: PortraitSchema, _ identity: IdentityPolicy?) {
         let contacts = schema.fields(of: .contact)
-        func contact(_ name: String, orEndingIn ending: String) -> Int? {
-            contacts.first { schema.attributes[$0].name == name }
-                ?? contacts.first { schema.attributes[$0].name.hasSuffix(ending) }
-        }
-        fields = [contact("email", orEndingIn: "mail"), contact("phone", orEndingIn: "phone")].compactMap(\.self)
+        let phone =
+            contacts.first { schema.attributes[$0].name == "phone" }
+            ?? contacts.first { schema.attributes[$0].name.hasSuffix("phone") }
+        fields = [schema.addressField, phone].compactMap(\.self)
         self.identity = identity
     }
 
