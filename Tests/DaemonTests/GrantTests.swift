@@ -155,6 +155,12 @@ import Testing
         #expect(try consents("shopify", records).last == expected)
     }
 
+    @Test func anOrderUpdateConfirmsAsOfItsOwnTime() throws {
+        let update = Self.order(state: "subscribed")
+            .replacing(#""created_at":DAY"#, with: #""created_at":DAY1,"updated_at":DAY3"#)
+        #expect(try consents("shopify", [Self.order(), Self.webhook("pending"), update]).last == "granted")
+    }
+
     // MARK: Anonymous calls
 
     private static func call(_ traits: String, user: Bool = false, type: String = #""type":"identify""#) -> String {

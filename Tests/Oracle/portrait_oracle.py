@@ -113,6 +113,8 @@ class PortraitOracle(Oracle):
                 own.value, own.opt_in = None, value
             elif value is IMPLIED or value == portrait.CONFIRMED:
                 own.value, own.is_backfill, own.opt_in = True, True, None if value is IMPLIED else value
+            if value == portrait.CONFIRMED and event.kind == "order" and not event.backfill:
+                own.time = max(own.time, event.updated_at or own.time)
         return said
 
     def _explicit(self, event):

@@ -91,6 +91,10 @@ extension Engine {
             if kind == .granted && !input.isLiveProfile { said.kind = .implied }
             // An order or a backfill may repeat a state that is out of date, so it cannot undo a confirmation.
             if kind == .pending && !input.isLiveProfile { said.time = Limits.earliestTime }
+            // An order update repeats the customer's present state, which may be newer than the order.
+            if kind == .confirmed, !input.isImported, let updatedAt = input.orderState?.pointee.updatedAt {
+                said.time = max(said.time, updatedAt)
+            }
             if call != nil && call != .own { said = said.weakened }
             if setConsent(said, field: value.field, ordinal) { hasChanged = true }
         }
