@@ -85,6 +85,14 @@ import Testing
         #expect(changes == ["granted", "unknown"])
     }
 
+    @Test func aGrantWithoutAnEmailBelongsToAnIDThatIsAnAddress() throws {
+        let grant = Self.profile(nil, "true", id: Self.ann)
+        let moved = Self.profile(Self.work, id: Self.ann)
+        #expect(try consents(of: Self.ann, "native", [grant, moved]) == ["granted", "unknown"])
+        let link = Self.profile(Self.ann, nil, #","also":["\#(Self.ann)"]"#)
+        #expect(try consents("native", [grant, link, Self.profile(Self.work)]).suffix(2) == ["granted", "unknown"])
+    }
+
     @Test func aRefusalEndsTheGrantsOfAllAddresses() throws {
         let records = [
             Self.profile(Self.ann, "true"), Self.profile(nil, "false"), Self.profile(Self.work, "true"),
@@ -193,6 +201,12 @@ import Testing
         ], ["", "visitors: { keep: 30d }"])
     func onlyTheOwnersAnonymousCallCounts(story: ([String], String), visitors: String) throws {
         #expect(try consents("rudderstack", story.0, settings: "identity: {}\n\(visitors)").last == story.1)
+    }
+
+    @Test(arguments: [([link, ownSignUp], "granted"), ([ownSignUp, link], "granted"), ([signUp, link], "unknown")])
+    func anAccountsIDCanBeItsAddress(records: [String], expected: String) throws {
+        let records = records.map { $0.replacing(#""userId":"7""#, with: #""userId":"\#(Self.ann)""#) }
+        #expect(try consents(of: Self.ann, "rudderstack", records).last == expected)
     }
 
     @Test func aStrangersGrantIsIgnoredEvenIfAddressesAreNotCollected() throws {

@@ -96,7 +96,8 @@ class ConsentOracle(IdentityOracle):
         if self.kinds[name] == "contact":
             case = "no address" if not own else "the same address" if own == theirs.address() else "another address"
             self.reached[f"anonymous id joins an account with {case}"] += 1
-            return [Statement(theirs.attributes[name], 0, False, False)] if theirs.address() and not own else []
+            fills_gap = theirs.address() and own in (None, theirs.address())
+            return [Statement(theirs.attributes[name], 0, False, False)] if fills_gap else []
         if own and own == theirs.address():
             return theirs.statements[name]
         return [*(each for consent, each in theirs.refusals().items() if consent == name),

@@ -4,7 +4,7 @@ from dataclasses import dataclass, replace
 from datetime import date
 
 from business_days import EPOCH_ORDINAL, to_datetime
-from identity import plain
+from identity import address_of, plain
 
 PENDING, CONFIRMED = "pending", "confirmed"
 # The workloads' other consent, `sms`, names another channel.
@@ -25,8 +25,10 @@ class Statement:
 
 
 class Portrait:
-    def __init__(self, kinds):
+    def __init__(self, kinds, name):
         self.kinds = kinds
+        # The customer's id, if it is an email address and addresses are collected.
+        self.address_in_id = address_of(name) if kinds.get("email") == "contact" else None
         # The statements of each attribute in the order of reading, and the values that follow from them.
         self.statements, self.attributes = defaultdict(list), {}
         # For each Order, the set of values of each dimension that it has.
@@ -47,7 +49,7 @@ class Portrait:
             self.attributes[consent] = consent_value(*self._counting(consent))
 
     def address(self):
-        return (email := self.attributes.get("email")) and plain(email)
+        return plain(email) if (email := self.attributes.get("email")) else self.address_in_id
 
     def _counting(self, consent):
         """docs/consent.md, "A grant belongs to an address". Returns all statements, and those about this address."""
@@ -65,6 +67,18 @@ class Portrait:
 
     def refusals(self):
         return {name: statement for name, statement in self.explicit_statements().items() if not statement.value}
+
+
+class Portraits(dict):
+    """Maps each id to its portrait, which is empty at first."""
+
+    def __init__(self, kinds):
+        super().__init__()
+        self.kinds = kinds
+
+    def __missing__(self, name):
+        self[name] = Portrait(self.kinds, name)
+        return self[name]
 
 
 def latest(statements):

@@ -1,6 +1,5 @@
 """Extends the oracle with profile events, portraits, tags and the `consents` field (docs/portraits.md)."""
 import json
-from collections import defaultdict
 from contextlib import suppress
 from copy import copy
 
@@ -28,7 +27,7 @@ class PortraitOracle(Oracle):
     def __init__(self, given):
         super().__init__(given)
         self.kinds = given.get("attributes", {})
-        self.portraits = defaultdict(lambda: portrait.Portrait(self.kinds))
+        self.portraits = portrait.Portraits(self.kinds)
         # For each tag event, the kind of input that caused it.
         self.triggers, self.trigger = [], None
 
@@ -187,6 +186,8 @@ class PortraitOracle(Oracle):
         own = self.portraits[customer.id]
         before = dict(own.attributes)
         for name, statement in self._statements(event).items():
+            if self.kinds[name] == "consent" and statement.value and not statement.address:
+                statement.address = own.address_in_id
             own.add_statement(name, statement)
         self._count_consent_cases(event, own, before)
         if not is_new and (has_new_dimensions or any(before.get(n) != v for n, v in own.attributes.items())):

@@ -45,7 +45,7 @@ extension Engine {
             switch rules.schema.attributes[field].type {
             case .contact where !isSamePerson || field == rules.addressField:
                 // The earliest time lets the account's own value win, even one that has not arrived yet.
-                let fillsGap = own == .absent && !named.text.isEmpty
+                let fillsGap = (own == .absent || isSamePerson) && !named.text.isEmpty
                 items = fillsGap ? [PortraitItem(.attribute, time: Limits.earliestTime)] : []
             case .consent where !isSamePerson:
                 guard var statement = ConsentStatement(named.item) else { return [] }

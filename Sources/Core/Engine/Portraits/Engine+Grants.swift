@@ -5,12 +5,17 @@ import Model
 import Rules
 
 extension Engine {
-    /// The digest of the customer's email address.
+    /// The digest of the customer's email address. If they have no such attribute, their id may be their address.
     func address(of ordinal: Int) -> AddressDigest {
         let items = portraits.items(ordinal)
         let index = rules.addressField.flatMap { items.index(of: .attribute, field: $0) }
         return index.flatMap { items[$0].textCode(rules.schema) }.map { AddressDigest(of: portraits.texts[$0]) }
-            ?? .absent
+            ?? table.withID(ordinal) { address(inID: $0) }
+    }
+
+    /// The digest of an id that is an email address, provided that the rules collect addresses.
+    func address(inID id: UnsafeRawBufferPointer) -> AddressDigest {
+        rules.addressField != nil && id.contains(UInt8(ascii: "@")) ? AddressDigest(of: id) : .absent
     }
 
     /// Applies what an event says about a consent. Returns true if the attribute has changed.

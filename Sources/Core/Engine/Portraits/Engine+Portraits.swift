@@ -96,6 +96,9 @@ extension Engine {
                 said.time = max(said.time, updatedAt)
             }
             if call != nil && call != .own { said = said.weakened }
+            if said.address == .absent && kind != .pending && rules.edition >= .third {
+                said.address = address(inID: input.customer)
+            }
             if setConsent(said, field: value.field, ordinal) { hasChanged = true }
         }
         if call == .own || call == nil && givesContact { setMark(.anonymous, to: call == .own, ordinal) }
