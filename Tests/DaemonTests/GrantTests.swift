@@ -209,6 +209,20 @@ import Testing
         #expect(try consents(of: Self.ann, "rudderstack", records).last == expected)
     }
 
+    @Test(arguments: ["", "visitors: { keep: 30d }"], ["marketing", "sms_offers"])
+    func anAccountWithOlderOrdersTakesNoSignUp(visitors: String, consent: String) throws {
+        let order = Self.call(
+            "", user: true, type: #""type":"track","event":"Order Completed","properties":{"order_id":"o","total":5}"#)
+        let (elsewhere, signUp) = (
+            order.replacing(#""anonymousId":"b","#, with: ""), Self.signUp.replacing("marketing", with: consent)
+        )
+        func result(_ records: String...) throws -> String? {
+            try consents("rudderstack", records, settings: "identity: {}\n\(visitors)", consent: consent).last
+        }
+        #expect(try result(elsewhere, signUp, Self.link) == "unknown")
+        #expect(try result(signUp, order) == "granted")
+    }
+
     @Test func aStrangersGrantIsIgnoredEvenIfAddressesAreNotCollected() throws {
         #expect(try consents("segment", [Self.login, Self.signUp], attributes: "name: contact") == ["unknown"])
     }

@@ -8,7 +8,7 @@ from events import Event
 from identity import address_of, plain
 from identity_oracle import IdentityOracle
 from ledger import Ledger
-from portrait import Statement, latest_explicit, weakened
+from portrait import Portrait, Statement, latest, latest_explicit, weakened
 
 KEPT_ADDRESSES = 16
 
@@ -96,13 +96,20 @@ class ConsentOracle(IdentityOracle):
         if self.kinds[name] == "contact":
             case = "no address" if not own else "the same address" if own == theirs.address() else "another address"
             self.reached[f"anonymous id joins an account with {case}"] += 1
-            fills_gap = theirs.address() and own in (None, theirs.address())
+            fills_gap = theirs.address() and (own == theirs.address() if own else self._is_newer(survivor, theirs))
             return [Statement(theirs.attributes[name], 0, False, False)] if fills_gap else []
         if own and own == theirs.address():
             return theirs.statements[name]
         return [*(each for consent, each in theirs.refusals().items() if consent == name),
                 *(weakened(replace(each, address=each.address or theirs.address()))
                   for each in theirs.statements[name] if each.value is not False)]
+
+    def _is_newer(self, account: Customer, visitor: Portrait) -> bool:
+        """Returns whether the account has no order from before the visitor gave their address."""
+        given_at = latest([each for each in visitor.statements["email"] if each.value]).time
+        is_newer = not self._is_customer(account.id) or all(each.time >= given_at for each in account.orders.values())
+        self.reached["sign-up that is newer than an account's order"] += not is_newer
+        return is_newer
 
     def _drop(self, event: Event) -> None:
         super()._drop(event)

@@ -29,39 +29,71 @@ extension Engine {
         }
     }
 
+    /// Returns the time of the customer's earliest order of any status, or `.max` if they have none.
+    func firstOrderTime(of ordinal: Int) -> Int64 {
+        let row = table.row(ordinal)
+        var first = row.pointee.contents.contains(.rolledUp) ? table.rolledUpOrders(ordinal).pointee.first : .max
+        store.forEach(of: row) { if $0.kind == .order { first = min(first, $0.time) } }
+        return first
+    }
+
     /// Returns the part of a merged id's portrait that a survivor with the address `own` may have. It is the whole,
     /// unless the contacts and consents come from anonymous calls.
-    func portrait(_ moved: [MovedCustomer.NamedItem], joining own: AddressDigest) -> [MovedCustomer.NamedItem] {
+    func portrait(_ moved: [MovedCustomer.NamedItem], joining own: AddressDigest, firstOrderAt: Int64)
+        -> [MovedCustomer.NamedItem]
+    {
         guard moved.contains(where: { $0.item.kind == .anonymous }) else { return moved }
         let names = rules.schema.names(of: .attribute)
-        let text = moved.first { $0.item.kind == .attribute && $0.name == rules.addressField.map { names[$0] } }?.text
-        let theirs = text.flatMap { $0.isEmpty ? nil : $0.withUnsafeBytes(AddressDigest.init(of:)) } ?? .absent
-        let isSamePerson = own != .absent && own == theirs
+        let email = moved.first { $0.item.kind == .attribute && $0.name == rules.addressField.map { names[$0] } }
+        let text = email?.text ?? []
+        let theirs: AddressDigest = text.isEmpty ? .absent : text.withUnsafeBytes(AddressDigest.init(of:))
+        let login = Login(own: own, theirs: theirs, signedUpAt: email?.item.time ?? .min, firstOrderAt: firstOrderAt)
         return moved.flatMap { named -> [MovedCustomer.NamedItem] in
             guard named.item.kind == .attribute || named.item.kind == .statement,
                 let field = names.firstIndex(of: named.name)
             else { return named.item.kind == .anonymous ? [] : [named] }
             var items = [named.item]
             switch rules.schema.attributes[field].type {
-            case .contact where !isSamePerson || field == rules.addressField:
-                // The earliest time lets the account's own value win, even one that has not arrived yet.
-                let fillsGap = (own == .absent || isSamePerson) && !named.text.isEmpty
-                items = fillsGap ? [PortraitItem(.attribute, time: Limits.earliestTime)] : []
-            case .consent where !isSamePerson:
-                guard var statement = ConsentStatement(named.item) else { return [] }
-                // A refusal in force is in the attribute. One that was lifted is of no concern to the account.
-                if statement.kind == .refused { return named.item.kind == .attribute ? [named] : [] }
+            case .contact where !login.isSamePerson || field == rules.addressField:
+                items = named.text.isEmpty ? [] : login.contact(givenAt: named.item.time)
+            case .consent where !login.isSamePerson:
                 let hasStatements = moved.contains { $0.item.kind == .statement && $0.name == named.name }
-                if named.item.kind == .attribute && hasStatements { return [] }
-                if rules.addressedConsents.contains(field) {
-                    if statement.address == .absent { statement.address = theirs }
-                } else if own != .absent && theirs != .absent {
-                    return []
-                }
-                items = [statement.weakened.item(field: 0), statement.weakened.attribute(field: 0)].compactMap { $0 }
+                items = login.consent(
+                    named.item, isAddressed: rules.addressedConsents.contains(field), hasStatements: hasStatements)
             default: break
             }
             return items.map { MovedCustomer.NamedItem(item: $0, name: named.name, text: named.text) }
         }
+    }
+}
+
+/// The link of an anonymous id with the address `theirs` to an account with the address `own`.
+private struct Login {
+    let own: AddressDigest
+    let theirs: AddressDigest
+    /// When the anonymous id gave its address.
+    let signedUpAt: Int64
+    let firstOrderAt: Int64
+
+    var isSamePerson: Bool { own != .absent && own == theirs }
+
+    /// Returns true if the account may be that of a visitor who gave a contact at this time, and has registered since.
+    private func mayHaveRegistered(after time: Int64) -> Bool { own == .absent && time <= firstOrderAt }
+
+    /// Returns the item, if any, with which a contact of the anonymous id fills a gap of the account.
+    func contact(givenAt time: Int64) -> [PortraitItem] {
+        // The earliest time lets the account's own value win, even one that has not arrived yet.
+        isSamePerson || mayHaveRegistered(after: time) ? [PortraitItem(.attribute, time: Limits.earliestTime)] : []
+    }
+
+    /// Returns what the account gets of a consent attribute or a statement, if the two may be different people.
+    func consent(_ item: PortraitItem, isAddressed: Bool, hasStatements: Bool) -> [PortraitItem] {
+        guard var statement = ConsentStatement(item) else { return [] }
+        // A refusal in force is in the attribute. One that was lifted is of no concern to the account.
+        if statement.kind == .refused { return item.kind == .attribute ? [item] : [] }
+        if item.kind == .attribute && hasStatements { return [] }
+        if !isAddressed && theirs != .absent && !mayHaveRegistered(after: signedUpAt) { return [] }
+        if isAddressed && statement.address == .absent { statement.address = theirs }
+        return [statement.weakened.item(field: 0), statement.weakened.attribute(field: 0)].compactMap { $0 }
     }
 }

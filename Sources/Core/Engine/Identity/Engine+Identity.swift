@@ -117,7 +117,8 @@ extension Engine {
             let isNew = ordinal == nil && !adoptVisitor(id, as: survivor)
             // A visitor has triggered nothing yet, so the changes that their clicks cause may trigger playbooks.
             if state.isVisitor { suspension.note(.event) }
-            body.portrait = portrait(body.portrait, joining: address(of: survivor))
+            let firstOrderAt = ordinal == nil ? .max : firstOrderTime(of: survivor)
+            body.portrait = portrait(body.portrait, joining: address(of: survivor), firstOrderAt: firstOrderAt)
             unite(body, with: survivor, isNew: isNew, &suspension)
             // Changes caused by a merge never trigger playbooks, which are automated campaigns. Merging an id without
             // paid orders, such as a cookie, does not change the purchase history. In that case the event that linked

@@ -31,7 +31,7 @@ extension Engine {
         guard state.isVisitor, var body = state.body, let clock, body.activity == nil,
             body.hasOrders || body.entries.contains(where: \.isPendingOrder)
         else { return false }
-        body.portrait = portrait(body.portrait, joining: address(inID: id))
+        body.portrait = portrait(body.portrait, joining: address(inID: id), firstOrderAt: .max)
         return openVisitors(rules).addVisitor(id, body, until: clock + Engine.unpaidVisitorLifetime)
     }
 
