@@ -223,6 +223,16 @@ import Testing
         #expect(try result(signUp, order) == "granted")
     }
 
+    @Test(arguments: [(bea, "granted"), (ann, "refused")], ["", "visitors: { keep: 30d }"])
+    func anAnonymousUnsubscribeRefusesOnlyItsAddress(story: (String, String), visitors: String) throws {
+        let unsubscribe = Self.call(
+            "", type: #""type":"track","event":"Unsubscribed","properties":{"email":"\#(story.0)"}"#)
+        let bea = Self.agreedAccount.replacing(Self.ann, with: Self.bea).replacing(#""7""#, with: #""8""#)
+        let (records, settings) = ([Self.agreedAccount, bea, Self.link, unsubscribe], "identity: {}\n\(visitors)")
+        #expect(try consents("rudderstack", records, settings: settings).last == story.1)
+        #expect(try consents(of: "8", "rudderstack", records, settings: settings).last != story.1)
+    }
+
     @Test func aStrangersGrantIsIgnoredEvenIfAddressesAreNotCollected() throws {
         #expect(try consents("segment", [Self.login, Self.signUp], attributes: "name: contact") == ["unknown"])
     }

@@ -156,7 +156,11 @@ package final class CustomerRouter {
         let namedID = Array(event.customer)
         for id in event.weakerIDs { link(id, to: namedID, event, at: time, now: now, emit) }
         var event = event
-        if shareConsents(of: event, receivedAt: receivedAt, now: now, emit) { event.call = .stranger }
+        if shareConsents(of: event, receivedAt: receivedAt, now: now, emit) {
+            // A stranger's unsubscribe has now reached their address, and says nothing about the account.
+            if event.kind == .feedback { return }
+            event.call = .stranger
+        }
         let survivor = aliases.survivor(of: namedID)
         removeFromFormerOwner(event, at: time, newOwner: survivor, emit)
         // If no attribute is declared, a profile update is read only to link its ids, and is not passed on.

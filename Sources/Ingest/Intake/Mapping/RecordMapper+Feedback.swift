@@ -29,6 +29,10 @@ extension RecordMapper {
         json.append(UInt8(ascii: "}"))
         var event = Event(.feedback, index: index, isBackfill: isBackfill)
         event.isAnonymous = isAnonymous
+        // The address may be that of a stranger in a customer's browser, which the router finds out.
+        if isUnsubscribe && self.isAnonymous(customer, by: rule.anonymousCall, rule) && givesAddress(rule) {
+            event.call = .own
+        }
         event.time = isUnsubscribe ? nil : occurredAt
         pendingEvents.append(
             PendingEvent(event: event, customer: customer, json: start..<json.count, item: fields.item))

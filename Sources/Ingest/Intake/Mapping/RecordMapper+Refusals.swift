@@ -52,8 +52,10 @@ extension RecordMapper {
     func isUnsubscribeByAddress(_ rule: MappingRule) -> Bool {
         mapping.identity != nil && (try? fields.identifier(rule, .customerID)) == nil
             && (try? fields.feedback(rule))?.kind == .unsubscribed
-            && !addresses(in: rule.portrait.addresses, rule).isEmpty
+            && givesAddress(rule)
     }
+
+    func givesAddress(_ rule: MappingRule) -> Bool { !addresses(in: rule.portrait.addresses, rule).isEmpty }
 
     private func addresses(in sources: [SourceMapping.Source], _ rule: MappingRule) -> [[UInt8]] {
         fields.customerIDs(sources, rule).compactMap(\.plainAddress)
