@@ -93,6 +93,24 @@ import Testing
         #expect(try consents("native", [grant, link, Self.profile(Self.work)]).suffix(2) == ["granted", "unknown"])
     }
 
+    @Test func aGrantBelongsToTheAddressOfAnAlias() throws {
+        let also = #","also":["\#(Self.ann)"]"#
+        let stories = [
+            [Self.profile(nil, "true", also)],
+            [Self.profile(Self.ann, nil, also), Self.profile(nil, "true", id: Self.ann)],
+        ]
+        for records in stories {
+            let consent = try consents("native", records + [Self.profile(Self.work)]).last
+            withKnownIssue("the engine sees only the surviving id") { #expect(consent == "unknown") }
+        }
+    }
+
+    @Test func aNewAddressThatIsPendingInAnOrderHasNoGrant() throws {
+        let order = Self.profile(Self.work, "pending", #","amount":"5""#).replacing("profile", with: "purchase")
+        let consent = try consents("native", [Self.profile(nil, "true"), order]).last
+        withKnownIssue("a grant without an address outweighs it") { #expect(consent == "unknown") }
+    }
+
     @Test func aRefusalEndsTheGrantsOfAllAddresses() throws {
         let records = [
             Self.profile(Self.ann, "true"), Self.profile(nil, "false"), Self.profile(Self.work, "true"),
@@ -231,6 +249,15 @@ import Testing
         let (records, settings) = ([Self.agreedAccount, bea, Self.link, unsubscribe], "identity: {}\n\(visitors)")
         #expect(try consents("rudderstack", records, settings: settings).last == story.1)
         #expect(try consents(of: "8", "rudderstack", records, settings: settings).last != story.1)
+    }
+
+    @Test func aStrangersStatementsStayWithTheStranger() throws {
+        let refusal = Self.call(#""email":"\#(Self.bea)","marketing":false"#)
+        let ann = try consents("rudderstack", [Self.agreedAccount, refusal, Self.link]).last
+        withKnownIssue("a link merges every refusal") { #expect(ann == "granted") }
+        let registration = Self.login.replacing(Self.ann, with: Self.bea).replacing(#""7""#, with: #""8""#)
+        let bea = try consents(of: "8", "rudderstack", [Self.login, Self.signUp, registration]).last
+        withKnownIssue("a grant is kept with the browser's account") { #expect(bea == "granted") }
     }
 
     @Test func aStrangersGrantIsIgnoredEvenIfAddressesAreNotCollected() throws {
