@@ -109,6 +109,15 @@ import Testing
         #expect(try text("rfmd-woocommerce.secret") == first && text("rfmd-fr.secret").hasPrefix(new))
     }
 
+    /// The secrets' paths are relative to the configuration, and the command runs in another folder.
+    @Test func aPublicKeyMustNotBeTheSecretOfAnUnlimitedRoute() throws {
+        try add("source", "segment")
+        let output = try add(
+            "source", "segment", "--name", "web", "--topic", "webhooks.segment", "--set", "route.only=clicks",
+            "--secret-file", folder.url("rfmd-segment.secret").path, status: 78)
+        #expect(output.contains("/segment must have another secret"))
+    }
+
     @Test func aLinkedFileKeepsItsLinkModeAndOwner() throws {
         let real = folder.url("real.yaml").path
         try FileManager.default.moveItem(atPath: path, toPath: real)

@@ -94,7 +94,7 @@ extension Configuration {
     }
 
     /// With a data folder, a relative path starts at the configuration file, so that a shop can be moved as a whole.
-    private var secretsFolder: String {
+    var secretsFolder: String {
         guard settings.data != nil, let file = resolvedPath(settings.file) else { return "" }
         return String(file[...(file.lastIndex(of: "/") ?? file.startIndex)])
     }

@@ -55,7 +55,8 @@ extension Configuration {
     private func unlimitedRoute(withOneOf secrets: [Secret]) -> ReceiveSettings.Route? {
         let texts = secrets.map { $0.revealed() }
         return settings.receive.routes.first { route in
-            route.only == nil && route.secrets.contains { (try? $0.read()).map(texts.contains) == true }
+            route.only == nil
+                && route.secrets.contains { (try? $0.read(in: secretsFolder)).map(texts.contains) == true }
         }
     }
 
