@@ -23,7 +23,7 @@ extension InputSettings {
     /// Any other input that sets `overlap` says that it repeats a shop's orders, as a payment provider does.
     package var saleRole: SaleRole {
         if isTracker { return .tracker }
-        let isProvider = ["stripe", "square", "adyen", "adyen-captures"].contains(formatName)
+        let isProvider = BuiltInFormats.paymentProviders.contains(formatName)
         return isProvider || overlap != nil && overlap != .separate ? .payments : .shop
     }
 

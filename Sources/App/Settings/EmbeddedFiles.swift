@@ -15,6 +15,7 @@ package enum BuiltInFormats: EmbeddedFiles {
     /// RudderStack uses the same event format as Segment.
     package static let aliases = ["rudderstack": "segment"]
     package static let trackers = ["segment", "rudderstack", "sensors"]
+    package static let paymentProviders = ["stripe", "square", "adyen", "adyen-captures"]
 }
 
 /// The presets, which are predefined ladders (customer segmentations), warnings and tags.

@@ -19,8 +19,6 @@ struct SourceAddition {
     /// A second input of these formats is usually another table or feed of the same shop.
     private static let generalFormats =
         ["native", "cloudevents", "debezium", "debezium-mongodb", "jdbc", "mapped"] + BuiltInFormats.trackers
-    /// The ids of these formats are unique across all of the vendor's accounts.
-    private static let paymentFormats = ["stripe", "square", "adyen", "adyen-captures"]
 
     private let invocation: Invocation
     private let name: String
@@ -119,7 +117,8 @@ struct SourceAddition {
             keys.append("click_dedup: \(time.quotedJSON)")
         }
         if !Self.generalFormats.contains(format) && inputs.contains(where: { $0.formatName == format }) {
-            let hasPrefix = !Self.paymentFormats.contains(format)
+            // A payment provider's ids are unique across all of its accounts.
+            let hasPrefix = !BuiltInFormats.paymentProviders.contains(format)
             keys += ["shop: \(name)"] + (hasPrefix ? ["prefix: \(name)-"] : [])
             change.notes.append(
                 "This is a shop of its own, so import its exports with --shop \(name)."
