@@ -4,7 +4,7 @@
 import Config
 import Daemon
 import Delivery
-import HTTPClient
+import HTTPServer
 import History
 import Intake
 import Model
@@ -116,13 +116,9 @@ extension DeliverCommand {
 extension Configuration {
     /// Calls `read` with the JSON of the running sender's /status, unless it does not respond.
     func readSenderStatus(_ read: (Node) -> Void) {
-        var options = WebClient.Options(maxResponseBytes: 1 << 24)
-        options.timeoutMilliseconds = 5_000
-        let response = try? WebClient.response(
-            to: "http://\(settings.deliver.listen.value)/status", post: nil, header: nil, options,
-            clock: TrustedClock.monotonic)
+        let text = try? ListenAddress(settings.deliver.listen.value)?.fetch("/status", timeoutMilliseconds: 5_000)
         let document = Document()
-        (response?.body ?? []).withUnsafeBytes { json in
+        Array((text ?? "").utf8).withUnsafeBytes { json in
             if !json.isEmpty, let status = document.read(json) { read(status) }
         }
         withExtendedLifetime(document) {}
