@@ -51,6 +51,15 @@ import Worker
         #expect(keys.count == 1 && keys[0].hasPrefix(key), "\(keys)")
     }
 
+    @Test func aDaemonThatCanAddInputsStillNeedsARestartForOtherChanges() throws {
+        func keys(_ changes: (String, String)...) throws -> [String] {
+            try load(changes).keysRequiringRestart(after: load([]), canAddInputs: true).map { String($0.prefix(7)) }
+        }
+        let addition = ("inputs:", "inputs:\n  - { topic: new, intake: true }")
+        #expect(try keys(addition) == [] && keys(addition, ("workers: 1", "workers: 2")) == ["workers"])
+        #expect(try keys(addition, ("topic: direct", "topic: other")) == ["inputs "])
+    }
+
     /// The daemon's topics have 12 partitions.
     private func problems(_ changes: (String, String)...) throws -> [String] {
         let running = try load([])

@@ -6,13 +6,12 @@ import Worker
 
 extension Configuration {
     /// Returns why a daemon that runs with `running` cannot reload this configuration. `started` and `partitions`
-    /// describe the topics that it writes to. `canAddInputs` says that the daemon restarts by itself for a new input.
+    /// describe the topics that it writes to.
     package func reloadProblems(
         after running: Configuration, writingTo started: OutputTopics, partitions: Int32, canAddInputs: Bool = false
     ) -> [String] {
         let problems = changesBeyondRestart(after: running, partitions: partitions)
-        var keys = keysRequiringRestart(after: running, writingTo: started)
-        if canAddInputs && !inputs(addedTo: running).isEmpty { keys.removeAll { $0 == Self.inputsKey } }
+        let keys = keysRequiringRestart(after: running, writingTo: started, canAddInputs: canAddInputs)
         // A restart would apply the other changes too, so it is advised only once they are gone.
         if !problems.isEmpty || keys.isEmpty { return problems }
         let advice =
@@ -24,8 +23,6 @@ extension Configuration {
         return ["\(advice). If the new brokers are another cluster, follow docs/tasks/move.md instead"]
     }
 
-    private static let inputsKey = "inputs (which topics are read, and which of them through the intake)"
-
     /// Returns the topics of the new inputs, or none if an input of `running` is gone or is read in another way.
     package func inputs(addedTo running: Configuration) -> [String] {
         let (direct, mapped) = (directInputs, inputSources.map(\.topic))
@@ -34,13 +31,14 @@ extension Configuration {
         return (direct + mapped).filter { !(oldDirect + oldMapped).contains($0) }
     }
 
-    /// Describes the changes that a restart would ignore, or after which it would not find the state.
-    private func changesBeyondRestart(after running: Configuration, partitions: Int32) -> [String] {
+    /// Describes the changes that a restart would ignore, or after which it would not find the state. `partitions` is
+    /// the number that the topics have, if it is known.
+    package func changesBeyondRestart(after running: Configuration, partitions: Int32? = nil) -> [String] {
         var problems: [String] = []
         if let wanted = eventPartitions, wanted != running.eventPartitions, wanted != partitions {
             problems.append(
-                "'partitions: \(wanted)' needs a move, because the topics have \(partitions) and a restart ignores it: "
-                    + "follow docs/tasks/move.md, or revert it")
+                "'partitions: \(wanted)' needs a move, because the topics have \(partitions.map(String.init) ?? "their number") "
+                    + "and a restart ignores it: follow docs/tasks/move.md, or revert it")
         }
         if writtenEmitFrom != running.writtenEmitFrom {
             problems.append("emit_from is fixed at the first start, and a restart ignores it: revert it")
@@ -65,9 +63,11 @@ extension Configuration {
     /// Returns the keys that differ from `running` and require a restart. Rules and input mappings can be reloaded. The
     /// keys of `cockpit`, `deliver` and `destinations` that only other processes read are not compared. `started`
     /// holds the topic names that the process started with and still writes to. They can differ from those in
-    /// `running`, because an earlier reload may have renamed a topic that was not in use at the time.
-    package func keysRequiringRestart(after running: Configuration, writingTo started: OutputTopics? = nil) -> [String]
-    {
+    /// `running`, because an earlier reload may have renamed a topic that was not in use at the time. `canAddInputs`
+    /// says that the daemon restarts by itself if the inputs differ only by new ones.
+    package func keysRequiringRestart(
+        after running: Configuration, writingTo started: OutputTopics? = nil, canAddInputs: Bool = false
+    ) -> [String] {
         var keys: [String] = []
         func compare<Value: Equatable>(_ key: String, _ value: (Configuration) -> Value) {
             if value(self) != value(running) { keys.append(key) }
@@ -84,8 +84,10 @@ extension Configuration {
             }
         }
         compare("http.listen") { $0.settings.listen?.value }
-        compare(Self.inputsKey) {
-            [$0.directInputs.sorted(), $0.sources.map(\.topic).sorted()]
+        if !canAddInputs || inputs(addedTo: running).isEmpty {
+            compare("inputs (which topics are read, and which of them through the intake)") {
+                [$0.directInputs.sorted(), $0.sources.map(\.topic).sorted()]
+            }
         }
         compare("identity (whether it is set)") { $0.identity != nil }
         // The retention settings of rfmd's topics depend on `erasure.within`.
