@@ -18,6 +18,8 @@ struct DaemonStatus {
     var scraped: ScrapedMetrics
     /// The metrics of the receiver, if it runs on this machine.
     var receiver: ScrapedMetrics?
+    /// The receiver's response to /readyz?verbose, which lists the webhooks to unknown paths.
+    var receiverReadiness = ""
     /// The failed /readyz checks, which explain why records are not being processed. The list is empty if the daemon is
     /// ready.
     var failedChecks: [String]
@@ -160,6 +162,7 @@ struct DaemonStatus {
         if scraped["fit_missing"] != nil { rows += fitRows }
         if scraped["actions_paused"] == 1 { rows.append(["actions", "paused: \(ActionPause.remedy)"]) }
         rows += sources.map(sourceRows) ?? []
+        rows += receiverReadiness.matches(of: /\[!\]webhook: (.*)/).map { ["webhook", String($0.1)] }
         if let runsHere = scraped["intake_here"] {
             let intakeSummary =
                 "lag \(lag("intake_lag_records", "intake_lag_seconds")); \(counted("intake_records_total", "record")): "

@@ -92,6 +92,9 @@ struct StatusCommand {
                 scrapedAt: Double(TrustedClock.monotonic()) / 1_000, metrics: metrics,
                 readiness: try fetch("/readyz?verbose"), isEmbedded: settings.data != nil)
             status.receiver = ScrapedMetrics.ofReceiver(settings)
+            if status.receiver != nil, let monitor = ListenAddress(settings.receive.monitor.value) {
+                status.receiverReadiness = (try? monitor.fetch("/readyz?verbose")) ?? ""
+            }
             // While its daemon is not running, `rfmd serve` answers without metrics.
             guard metrics.contains("rfmd_build_info") || status.isDaemonStopped else {
                 throw TextFailure(text: "the server at this address is not rfmd")

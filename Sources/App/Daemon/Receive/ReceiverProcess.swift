@@ -1,5 +1,5 @@
 // `rfmd receive` verifies webhooks, and acknowledges each once it is stored. One thread serves the requests, the
-// delivery reports and the signals. Nothing that a client sent is ever logged.
+// delivery reports and the signals. Of what a client sent, only an unknown path is ever logged.
 import Config
 import Delivery
 import Disk
@@ -168,6 +168,7 @@ package final class ReceiverProcess {
     private func handle(_ request: HTTPRequest, _ exchange: PolledHTTPServer.Exchange) {
         guard let route = route(for: request.path) else {
             exchange.respond(HTTPResponse(404, "not_found\n"))
+            if request.method == "POST" { reportUnknownPath(request.path) }
             return status.count("not_found", at: "", topic: nil)
         }
         let isBatch = route.takesBatches(at: request.path)
@@ -229,6 +230,17 @@ package final class ReceiverProcess {
         if limit == .bodySize { logRefusal("the body exceeds \(HTTPServer.maxBodyBytes) bytes", at: "") }
         if limit == .bufferSpace { logRefusal("too many large bodies are arriving at once", at: "") }
         if limit == .responseTime { logUnconfirmed("no acknowledgement arrived in time") }
+    }
+
+    /// Anyone can send any path. So this keeps only the start of it, with the characters that a route may have, and tells
+    /// two paths apart only by the route that they resemble. A scanner therefore cannot hide a mistyped address.
+    private func reportUnknownPath(_ sent: String) {
+        let path = String(decoding: sent.utf8.prefix(64), as: UTF8.self)
+            .replacing(/[^A-Za-z0-9._~\/-]/.matchingSemantics(.unicodeScalar), with: "?")
+        let hint = Spelling.hint(path, among: routes.map(\.path))
+        let reason = "no route has this path\(hint)"
+        logger.log(.warning, .webhookRefused, "webhook refused", [("path", path), ("reason", reason)], id: reason)
+        status.state.withLock { $0.unknownPaths[reason] = (path, TrustedClock.systemClocks().real) }
     }
 
     private func logRefusal(_ reason: String, at path: String) {

@@ -17,6 +17,8 @@ final class ReceiverStatus: Sendable {
         var refusals: [String: [String: Int]] = [:]
         /// When a request was last refused and stored, in ms, by topic.
         var (refusedAt, storedAt): ([String: Int64], [String: Int64]) = ([:], [:])
+        /// The latest POST to an unknown path, by the reason for its refusal. There is one reason more than there are routes.
+        var unknownPaths: [String: (path: String, time: Int64)] = [:]
         var neededTopics: [String] = []
         /// The topics that the brokers last listed, or nil if none responded.
         var knownTopics: [String: Int32]?
@@ -41,7 +43,7 @@ final class ReceiverStatus: Sendable {
                     state.refusals[route.topic, default: [:]][outcome, default: 0] += 0
                 }
             }
-            state.neededTopics = routes.map(\.topic)
+            (state.neededTopics, state.unknownPaths) = (routes.map(\.topic), [:])
         }
     }
 
@@ -127,12 +129,21 @@ final class ReceiverStatus: Sendable {
         return (lines.sorted() + [topicProblem].compactMap { $0 }).map { "[!]spool: \($0)\n" }.joined()
     }
 
+    /// One line for each unknown path of the last day. `rfmd status` shows them.
+    private var unknownPaths: String {
+        let since = TrustedClock.systemClocks().real - CivilTime.millisecondsPerDay
+        return state.withLock { $0.unknownPaths }.filter { $0.value.time > since }.map { reason, latest in
+            "[!]webhook: \(latest.path) was refused at \(CivilTime.text(latest.time)), because \(reason)\n"
+        }.sorted().joined()
+    }
+
     func respond(_ request: HTTPRequest) -> HTTPResponse {
         switch request.path {
         case "/metrics": return HTTPResponse(200, metrics, type: MetricsText.contentType)
         case "/readyz":
             let store = state.withLock { $0.spool != nil ? "spool" : $0.isEmbedded ? "log" : "kafka" }
-            return HealthCheck.response([HealthCheck(store, problem)], request, notes: backlog)
+            let notes = backlog + (request.parameters["verbose"] == nil ? "" : unknownPaths)
+            return HealthCheck.response([HealthCheck(store, problem)], request, notes: notes)
         default: return HTTPResponse(404, "not found: the endpoints are /metrics and /readyz\n")
         }
     }

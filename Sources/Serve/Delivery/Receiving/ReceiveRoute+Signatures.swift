@@ -26,7 +26,9 @@ extension ReceiveRoute {
         package var advice: String {
             switch self {
             case .unsigned: "the signature or token is missing or malformed: check the route's kind and the sender"
-            case .forged: "the signature or token matches none of the route's secrets"
+            case .forged:
+                "the sender's secret does not match the route's: enter the route's secret at the sender, or store the "
+                    + "sender's with 'rfmd add source KIND --secret-file FILE'"
             case .expired: "the signed time is more than five minutes from now: check both clocks"
             case .forgedBatch:
                 "the signature does not match the whole batch: turn batching off in Segment, or use the kind 'bearer'"
