@@ -43,20 +43,91 @@ import Testing
         try FileManager.default.attributesOfItem(atPath: folder.url(name).path)[.posixPermissions] as? Int
     }
 
+    /// What `rfmd serve` writes if the default ports are taken.
+    private var servedText: String {
+        ShopSetup(currency: "EUR", zone: "UTC", stem: folder.url("rfmd").path, firstPort: 19_479).text
+    }
+
     private var files: [String] { get throws { try FileManager.default.contentsOfDirectory(atPath: folder.url.path) } }
 
+    /// The kinds take turns among a file of our own, that of `rfmd serve`, and the latter as Windows would save it.
     @Test func everyKindOfSourceCanBeAddedAndRepeated() throws {
-        for kind in BuiltInFormats.names + ["bearer", "standard"] {
-            _ = try folder.write(Self.initial, to: "rfmd.yaml")
+        let served = "# Mine.\n" + servedText
+        let starts = [Self.initial, served, "\u{FEFF}" + served.replacing("\n", with: "\r\n")]
+        for (index, kind) in (BuiltInFormats.names + ["bearer", "standard"]).enumerated() {
+            let start = starts[index % starts.count]
+            _ = try folder.write(start, to: "rfmd.yaml")
             let isIssued = ["shopify", "stripe"].contains(kind)
             try add("source", kind, isIssued ? "--secret-file=-" : "--name=\(kind)", input: "whsec_issued\n")
             let (first, configuration) = (try text(), try Configuration.load(path))
             #expect(configuration.settings.inputs.count == 2, "\(kind)")
             let routes = try configuration.receiveRoutes().map(\.path)
             #expect(routes == (ReceiveRoute.Kind(rawValue: kind) == nil ? [] : ["/\(kind)"]))
-            #expect(first.hasPrefix("# Mine.\n") && first.contains("shop.events   # the till\n"))
+            #expect(first.matches(of: /#.*/).map(\.0) == start.matches(of: /#.*/).map(\.0), "\(kind)")
+            #expect(
+                start != Self.initial || first.hasPrefix("# Mine.\n") && first.contains("shop.events   # the till\n"))
+            #expect(Set(first.filter(\.isNewline)) == Set(start.filter(\.isNewline)), "\(kind)")
             #expect(try add("source", kind).contains("already has") && text() == first, "\(kind)")
         }
+    }
+
+    @Test func theOrderOfTheCommandsDoesNotChangeWhatIsCollected() throws {
+        let collected = try [["stripe", "woocommerce"], ["woocommerce", "stripe"]].map { kinds in
+            _ = try folder.write(servedText, to: "rfmd.yaml")
+            for kind in kinds { try add("source", kind, "--secret-file=-", input: "whsec_of_sixteen_bytes\n") }
+            let schema = try Configuration.load(path).settings.schema
+            return Set(schema.attributes.map(\.name) + schema.dimensions)
+        }
+        #expect(collected[0] == collected[1])
+        #expect(collected[0].isSuperset(of: ["joined", "product", "channel", "coupon", "email", "marketing"]))
+        #expect(try text().matches(of: /\n    - \{ path: \/\w+,/).count == 2)
+    }
+
+    @Test func aRemovedFieldStaysRemoved() throws {
+        try add("source", "woocommerce")
+        _ = try folder.write(try text().replacing("  phone: contact\n", with: ""), to: "rfmd.yaml")
+        try add("source", "woocommerce", "--name", "fr")
+        #expect(try !text().contains("phone") && text().contains("name: contact"))
+    }
+
+    @Test func aChangeThatNoRestartCanTakeIsRefusedOnceTheShopHasStarted() throws {
+        try add("source", "bearer", "--set", "top.money.currency=EUR")
+        try Configuration.load(path).prepareDataFolder()
+        let before = try (text(), Set(files))
+        for (setting, reason) in [
+            ("money.currency=GBP", "cannot change from EUR to GBP"), ("data=other", "would not find the snapshots"),
+            ("emit_from=earliest", "fixed at the first start"), ("partitions=3", "needs a move"),
+        ] {
+            #expect(try add("source", "woocommerce", "--set", "top.\(setting)", status: 78).contains(reason))
+        }
+        try add("destination", "webhook", "--url=http://127.0.0.1:1", "--set", "top.money.currency=GBP", status: 78)
+        #expect(try (text(), Set(files)) == before)
+        try add("source", "woocommerce", "--set", "top.snapshots.keep=3")
+    }
+
+    @Test func aWarningComesWithTheCommandThatEndsIt() throws {
+        try add("source", "woocommerce")
+        #expect(try !add("source", "rudderstack", "--set", "route.only=clicks").contains("both supply orders"))
+        let command = "add source segment --topic webhooks.segment --set overlap=all"
+        #expect(try add("source", "segment").contains(command))
+        #expect(try !add("source", "segment", "--topic=webhooks.segment", "--set=overlap=all").contains("warning"))
+    }
+
+    @Test func aSourceIsCalledByItsOwnName() throws {
+        try add("source", "woocommerce", "--name", "de")
+        #expect(try add("source", "woocommerce").contains("already has the source 'de'"))
+    }
+
+    @Test func aNewRouteNeverTakesTheSecretFileOfAnother() throws {
+        try add("source", "bearer", "--name", "crm", "--topic", "contacts", "--set", "route.path=/hooks/crm")
+        let output = try add("source", "bearer", "--name", "crm", "--secret-file=-", input: "new\n", status: 64)
+        #expect(output.contains("another entry keeps its secret in rfmd-crm.secret"))
+    }
+
+    @Test(arguments: ["webhook", "postgres", "slack"])
+    func aTestAddressIsRefusedBeforeAnythingIsAsked(kind: String) throws {
+        #expect(try add("destination", kind, "--to", "me@shop.example", status: 64).contains("leave out --to"))
+        #expect(try files == ["rfmd.yaml"])
     }
 
     @Test func aGeneratedSecretIsOnlyInItsFile() throws {

@@ -17,6 +17,7 @@ import Testing
             (list, "'calls' includes customers who have opted out", "    contactable: false"),
             (klaviyo, "Klaviyo gets only the customer id", "  contact: email"),
             (klaviyo, "Klaviyo gets only the customer id", "  id_is: external_id"),
+            (klaviyo, "no rule limits how often", "contact: { at_most: { times: 2, in: 7d } }"),
             (klaviyo + "  id_is: email\n", "the customer id itself is sent as 'email'", "  contact: email"),
         ] as [(String, String, String)])
     func adviceEndsWithItsRemedyAndKeepsTheExitCode(settings: String, advice: String, remedy: String) throws {

@@ -93,6 +93,14 @@ import Testing
             "\(others.outputText)")
     }
 
+    @Test func anOrdinaryOrderOfAVendorNeedsNoRule() throws {
+        let result = try validate(
+            "  - { topic: t, format: woocommerce }",
+            #"{"id":7,"customer_id":51,"total":"33.00","currency":"USD","currency_symbol":"$","status":"processing","date_created_gmt":"2026-10-05T09:00:00","date_paid_gmt":"2026-10-05T09:00:05"}"#
+        )
+        #expect(result.status == 0 && result.outputText.hasSuffix("     1  order\n"), "\(result.outputText)")
+    }
+
     @Test func aSubtractedAmountIsNotListedAsUnmapped() throws {
         let result = try validate(
             "  - { topic: t, format: jdbc, fields: { amount: { sum: /total, minus: /refund_fee } } }",

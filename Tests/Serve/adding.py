@@ -64,10 +64,24 @@ def test_sources_are_added_under_traffic(shop: Shop) -> None:
 def test_a_rejected_input_leaves_the_daemon_running(shop: Shop) -> None:
     shop.start()
     shop.check()
+    refusal = shop.rfmd("add source woocommerce --set top.identity=", status=78)
+    expect_words(refusal, "nothing was changed", "went through the intake before")
+    assert "woocommerce" not in shop.config.read_text()
     shop.configure(money={"currency": "USD"})
     expect_words(shop.rfmd("add source woocommerce", status=1), "has not applied it", "currency")
     assert "code=stopping" not in shop.log
     shop.check()
+
+
+def test_a_mistyped_path_is_shown_whatever_else_arrives(shop: Shop) -> None:
+    shop.start()
+    for path in ["/odrers?token=hush", *(f"/scan/{number}" for number in range(20)), "/%1B[2J%0A" + "x" * 200]:
+        expect(shop.post({}, path), 404)
+    status = shop.rfmd("status")
+    expect_words(status, "/odrers was refused", "(did you mean '/orders'?)", f" /??2J?{'x' * 58} was refused")
+    expect((status.count("was refused"), shop.log.count("code=webhook_refused")), (2, 2))
+    expect_words(shop.log, "path=/odrers")
+    assert "hush" not in status + shop.log
 
 
 def test_the_first_route_and_destination_need_no_restart(shop: Shop) -> None:
@@ -152,3 +166,8 @@ def test_every_kind_of_destination_is_tested_first(shop: Shop) -> None:
         assert "hush" not in refusal + add(kind, kind, options, 0) + shop.config.read_text()
     expect_words(shop.config.read_text(), "kind: klaviyo, contact: email", "email: contact")
     assert "could not be checked" not in shop.rfmd("validate")
+    advice = shop.rfmd("add source bearer --name orders")
+    expect_words(advice, "no rule limits how often")
+    shop.shell(advice.partition("To set that, run:\n")[2].splitlines()[0])
+    expect_words(shop.config.read_text(), "times: 2", "wait_for_orders: true")
+    assert "no rule limits" not in shop.rfmd("validate")

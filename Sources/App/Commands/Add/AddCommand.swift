@@ -13,21 +13,16 @@ enum AddCommand {
     static var maySeeSecrets: Bool { ProcessSetup.mayPrintSecrets && isatty(STDOUT_FILENO) == 1 }
 
     static func run(_ given: Invocation) throws {
-        let (kind, name) = try checkUsage(given)
+        try checkUsage(given)
         var invocation = given
         // The commands that are suggested have another default.
         if invocation.configPath != OptionTable.defaultConfig {
             (invocation.values["config"], invocation.repeated["config"]) = (given.configPath, [given.configPath])
         }
-        var change = try ConfigurationChange(invocation)
-        let destination = invocation.operands[0] == "destination" ? KindName(rawValue: kind) : nil
-        var instructions = ""
-        if let destination {
-            try DestinationAddition(destination, name: name, change).prepare(&change)
-        } else {
-            instructions = try SourceAddition(kind, name: name, change).prepare(&change)
-        }
-        let configuration = try change.load()
+        let change = try ConfigurationChange(invocation)
+        let destination = change.isForSource ? nil : KindName(rawValue: change.kind)
+        let (configuration, name, instructions) =
+            try destination.map { try DestinationAddition($0, change).prepare() } ?? SourceAddition(change).prepare()
         try change.commit()
         let subject = "the \(invocation.operands[0]) '\(name)'"
         let outcome =
@@ -46,7 +41,7 @@ enum AddCommand {
         }
     }
 
-    private static func checkUsage(_ invocation: Invocation) throws -> (kind: String, name: String) {
+    private static func checkUsage(_ invocation: Invocation) throws {
         let what = invocation.operands[0]
         guard ["source", "destination"].contains(what) else {
             throw invocation.misuse("expected 'source KIND' or 'destination KIND', such as 'source woocommerce'")
@@ -62,26 +57,28 @@ enum AddCommand {
         if let option = invocation.givenOptions.intersection(foreignOptions).min() {
             throw invocation.usageError("--\(option) does not apply to a \(what)")
         }
-        let name = invocation.value("name") ?? kind
-        guard DestinationSettings.isValid(name: name) else {
+        guard DestinationSettings.isValid(name: invocation.value("name") ?? kind) else {
             throw invocation.usageError("--name expects up to 64 letters, digits, '-' and '_', such as shop-de")
         }
-        return (kind, name)
+        if let signed = invocation.value("signed"), ReceiveRoute.Kind(rawValue: signed) == nil {
+            let kinds = ReceiveRoute.Kind.allCases.map(\.rawValue).joined(separator: ", ")
+            throw invocation.usageError("--signed expects one of \(kinds)")
+        }
     }
 
-    /// Prints the advice, with the command that makes each setting of an input that it names.
+    /// Prints the advice, each with the command that follows it if it has a setting.
     private static func printAdvice(_ configuration: Configuration, _ invocation: Invocation) {
-        // A destination's test has printed its own.
-        for advice in configuration.advice where !advice.key.hasPrefix("destinations") {
+        for advice in configuration.advice {
             configuration.printAdvice([advice])
-            guard let match = advice.key.wholeMatch(of: /inputs\[(\d+)\]\.(\w+)/), let index = Int(match.1),
-                let start = advice.value.firstRange(of: "\(match.2): ")?.upperBound,
-                let value = advice.value[start...].prefixMatch(of: /\w+|\[.*\]/)?.0
-            else { continue }
-            let input = configuration.settings.inputs[index]
+            if advice.settings.isEmpty { continue }
+            let sets = advice.settings.flatMap {
+                ["--set", "\(advice.input == nil ? "top." : "")\($0.key)=\($0.value)"]
+            }
+            // Any source can carry a setting of the whole file, and repeating a source sends no test.
+            let input = advice.input ?? configuration.settings.inputs[0]
             let kind = SourceAddition.kinds.contains(input.formatName) ? input.formatName : "bearer"
-            let words = ["add", "source", kind, "--topic", input.topic.value, "--set", "\(match.2)=\(value)"]
-            printError("To set that, run:\n  \(invocation.suggestedCommand(words))\n")
+            let command = invocation.suggestedCommand(["add", "source", kind, "--topic", input.topic.value] + sets)
+            printError("To set that, run:\n  \(command)\n")
         }
     }
 
@@ -119,7 +116,7 @@ enum AddCommand {
     }
 
     /// The receiver comes first, so that it stores the new webhooks while the daemon restarts.
-    static func unitCommands(for role: RunningService.Role?, restartsDaemon: Bool) -> [String] {
+    private static func unitCommands(for role: RunningService.Role?, restartsDaemon: Bool) -> [String] {
         let daemon = ["systemctl \(restartsDaemon ? "restart" : "reload-or-restart") rfmd"]
         guard let unit = role?.unit else { return daemon }
         let other = ["systemctl enable \(unit)", "systemctl reload-or-restart \(unit)"]

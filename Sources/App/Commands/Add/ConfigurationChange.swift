@@ -4,14 +4,16 @@ import Config
 import Daemon
 import Disk
 import Glibc
+import LocalLog
 import Model
 import Options
 import Settings
 import TextIO
+import Worker
 
-struct ConfigurationChange {
+final class ConfigurationChange {
     /// A key of the configuration whose value is kept in a file of its own.
-    struct SecretKey {
+    struct Secret {
         var path: YAMLEditor.Path
         /// The file's name after the configuration's stem and a dash.
         var fileName: String
@@ -19,25 +21,33 @@ struct ConfigurationChange {
         var title: String
         /// The option that names a file to read it from.
         var option = "secret-file"
-        /// Set if the shop may choose the secret.
-        var generate: (() -> String)?
+        /// The value to use if the secret is neither stored nor given. Without one, the user is asked.
+        var generated: String?
     }
+
+    /// The edited configuration, the name of the source or the destination, and what the user must do at the vendor.
+    typealias Result = (configuration: Configuration, name: String, instructions: String)
 
     let invocation: Invocation
     let before: Configuration
+    /// The inputs that the file lists. Unlike those in `settings`, they do not include a default.
+    let inputs: [InputSettings]
     var editor: YAMLEditor
     /// Sentences for the user, which are printed once the change is made.
     var notes: [String] = []
     /// The file's absolute path, without symbolic links.
     private let path: String
     private let original: [UInt8]
-    private var newSecrets: [(key: SecretKey, value: String)] = []
+    private var newSecrets: [(secret: Secret, value: String)] = []
 
+    var isForSource: Bool { invocation.operands[0] == "source" }
+    var kind: String { invocation.operands[1] }
+    var name: String { invocation.value("name") ?? kind }
     var settings: Settings { before.settings }
     var changesText: Bool { editor.bytes != original }
-    var statePaths: StatePaths? { StatePaths(folder: location.folder, name: location.name) }
+    var statePaths: StatePaths? { isForUnits ? nil : StatePaths(folder: location.folder, name: location.name) }
+    private var isForUnits: Bool { invocation.installation(settings) == .units }
     private var location: (folder: String, name: String) { NewConfigurationFile.split(path) }
-    private var isForSource: Bool { invocation.operands[0] == "source" }
 
     init(_ invocation: Invocation) throws {
         try invocation.requireConfigurationFile()
@@ -48,6 +58,7 @@ struct ConfigurationChange {
         before = try Configuration.load(
             text: original, file: invocation.configPath, origin: .operatorFile, isForKafka: false)
         editor = YAMLEditor(original)
+        inputs = editor.count(at: ["inputs"]) == 0 ? [] : before.settings.inputs
         var status = stat()
         guard stat(path, &status) == 0, status.st_mode & S_IFMT == S_IFREG, [0, status.st_uid].contains(geteuid())
         else { throw invocation.failure("\(path) must be a regular file, and only its owner or root may change it") }
@@ -56,19 +67,20 @@ struct ConfigurationChange {
     // MARK: Editing
 
     /// Sets a key that the file does not have yet. Returns whether it did.
-    @discardableResult mutating func setDefault(_ path: YAMLEditor.Path, to value: String) -> Bool {
+    @discardableResult func setDefault(_ path: YAMLEditor.Path, to value: String) -> Bool {
         if editor.count(at: path) > 0 { return false }
         editor.set(path, to: value)
         return true
     }
 
-    /// Declares the attributes and dimensions that the file lacks.
-    mutating func declare(_ wanted: PortraitSchema) {
+    /// Declares the attributes and dimensions that the file lacks, as far as it has room for them.
+    func declare(_ wanted: PortraitSchema) {
         let attributes = wanted.attributes.filter {
             settings.schema.field(ofAttribute: $0.name) == nil
                 && setDefault(["attributes", $0.name], to: $0.type.rawValue)
         }
         let dimensions = wanted.dimensions.filter { !settings.schema.dimensions.contains($0) }
+            .prefix(Limits.dimensions - settings.schema.dimensions.count)
         for name in dimensions { editor.append(name, to: ["dimensions"]) }
         let names = attributes.map(\.name) + dimensions
         if names.isEmpty { return }
@@ -78,7 +90,7 @@ struct ConfigurationChange {
     }
 
     /// Applies --set to the new or repeated entry, to its route, or to the top level.
-    mutating func applySettings(to entry: YAMLEditor.Path, route: YAMLEditor.Path? = nil) throws {
+    func applySettings(to entry: YAMLEditor.Path, route: YAMLEditor.Path? = nil) throws {
         for setting in invocation.all("set") {
             guard let match = setting.wholeMatch(of: /([\w\/-]+(?:\.[\w\/-]+)*)=(.*)/.dotMatchesNewlines()),
                 YAMLEditor.isValue(String(match.2))
@@ -104,111 +116,137 @@ struct ConfigurationChange {
 
     static func hasPassword(_ url: String) -> Bool { url.contains(/:\/\/[^\/@]*:[^\/]*@|[?&]\w*password=/) }
 
-    /// Validates the edited text. Only a source needs the brokers, and so their credentials.
+    // MARK: Checking
+
+    /// Loads the edited text. Only a source needs the brokers, and so their credentials.
     func load() throws -> Configuration {
         do throws(SettingsProblems) {
             return try Configuration.load(
                 text: editor.bytes, file: invocation.configPath, origin: .operatorFile,
                 secrets: isForSource ? .all : .available)
-        } catch {
-            throw invocation.failure(
-                "nothing was changed, because the file would have these problems:\n\(error.text)",
-                code: ExitCode.configuration)
+        } catch { throw refusal("the file would have these problems:\n\(error.text)") }
+    }
+
+    /// Loads the edited text, and refuses a change that the shop's state rules out, such as another currency.
+    func validate() throws -> Configuration {
+        let next = try load()
+        let hasLog = before.localLog().map { access($0.path, F_OK) == 0 } == true
+        // Only --set can make such a change.
+        guard !invocation.all("set").isEmpty, hasLog || StartCheck.isInstalled(before, at: invocation.configPath) else {
+            return next
         }
+        var problem =
+            next.changesBeyondRestart(after: before).first
+            ?? VersionCompatibility.problem(of: next.compiled, after: before.compiled)
+        if problem == nil, !next.keysRequiringRestart(after: before, canAddInputs: true).isEmpty,
+            case .refused(let refusal) = StartCheck.run(next, createsInputs: true)
+        {
+            problem = refusal.reason
+        }
+        guard let problem else { return next }
+        throw refusal("neither a reload nor a restart could apply the result:\n\(problem)")
+    }
+
+    private func refusal(_ reason: String) -> CommandExit {
+        invocation.failure("nothing was changed, because \(reason)", code: ExitCode.configuration)
     }
 
     // MARK: Secrets
 
-    func file(of key: SecretKey) -> String {
-        "\(StatePaths.stem(folder: location.folder, name: location.name))-\(key.fileName)"
+    func file(of secret: Secret) -> String {
+        "\(StatePaths.stem(folder: location.folder, name: location.name))-\(secret.fileName)"
     }
 
     /// With a data folder, the path is relative, so that the shop can be moved as a whole.
-    private func reference(to key: SecretKey) -> String {
-        settings.data == nil ? file(of: key) : NewConfigurationFile.split(file(of: key)).name
+    private func reference(to secret: Secret) -> String {
+        settings.data == nil ? file(of: secret) : NewConfigurationFile.split(file(of: secret)).name
     }
 
-    /// Makes the key name its file, unless it has a value and the user has given no new secret.
-    mutating func refer(to key: SecretKey, isGiven: Bool) {
-        if editor.count(at: key.path) > 0 && (!isGiven || usesOwnFile(key) && editor.count(at: key.path) == 1) {
-            return
-        }
-        let value = "{ file: \(YAMLText.word(reference(to: key))) }"
-        editor.set(key.path, to: key.path.last == "secrets" ? "[\(value)]" : value)
+    /// Only a URL may be given on the command line itself.
+    private func plainValue(of secret: Secret) -> String? {
+        secret.option == "url-file" ? invocation.value("url") : nil
     }
+
+    func isGiven(_ secret: Secret) -> Bool { invocation.value(secret.option) != nil || plainValue(of: secret) != nil }
 
     /// False if the user keeps this secret elsewhere, such as in a credential.
-    func usesOwnFile(_ key: SecretKey) -> Bool {
-        editor.scalar(at: key.path + ["0", "file"])?.replacing("$$", with: "$") == reference(to: key)
+    func usesOwnFile(_ secret: Secret) -> Bool {
+        editor.scalar(at: secret.path + ["0", "file"])?.replacing("$$", with: "$") == reference(to: secret)
     }
 
     /// Whether the secret is neither stored nor given, so that it must be generated or asked for.
-    func lacks(_ key: SecretKey) -> Bool {
-        invocation.value(key.option) == nil && usesOwnFile(key) && access(file(of: key), F_OK) != 0
+    func lacks(_ secret: Secret) -> Bool {
+        !isGiven(secret) && usesOwnFile(secret) && access(file(of: secret), F_OK) != 0
+    }
+
+    /// Makes the key name the secret's file, unless it has a value and the user has given no new one.
+    func refer(to secret: Secret) throws {
+        let (count, file) = (editor.count(at: secret.path), YAMLText.word(reference(to: secret)))
+        if count > 0 && !isGiven(secret) || count == 1 && usesOwnFile(secret) { return }
+        if count == 0 && original.contains(reference(to: secret).utf8) {
+            throw invocation.usageError("another entry keeps its secret in \(file): choose another --name")
+        }
+        editor.set(secret.path, to: secret.path.last == "secrets" ? "[{ file: \(file) }]" : "{ file: \(file) }")
     }
 
     /// Reads, generates or asks for the secret, if it needs a new value. Returns the secret if it was generated.
-    @discardableResult mutating func obtain(_ key: SecretKey) throws -> String? {
-        let source = invocation.value(key.option)
-        if source == nil && !lacks(key) { return nil }
-        if source == nil, let secret = key.generate?() {
-            use(secret, for: key)
-            return secret
-        }
+    func obtain(_ secret: Secret) throws -> String? {
+        guard isGiven(secret) || lacks(secret) else { return nil }
+        let generated = isGiven(secret) ? nil : secret.generated
+        newSecrets.append((secret, try generated ?? plainValue(of: secret) ?? read(secret)))
+        return generated
+    }
+
+    private func read(_ secret: Secret) throws -> String {
+        let (option, source) = ("--\(secret.option)", invocation.value(secret.option))
         let text: String?
         if let source, source != "-" {
             // The message omits the path, in case the user has passed the secret itself.
             guard let bytes = try? SettingsLoader.contents(of: source) else {
-                throw invocation.failure("--\(key.option): cannot read the file: \(String(cString: strerror(errno)))")
+                throw invocation.failure("\(option): cannot read the file: \(String(cString: strerror(errno)))")
             }
             text = String(decoding: bytes, as: UTF8.self)
         } else if source == "-" && isatty(STDIN_FILENO) != 1 {
             text = readLine()
         } else {
-            text = Prompt()?.askInSecret("Enter \(key.title):")
+            text = Prompt()?.askInSecret("Enter \(secret.title):")
         }
         guard let text, !text.isEmpty else {
             throw invocation.usageError(
-                "nothing was added, because \(key.title) is missing. Put it into a file, and repeat the command with "
-                    + "--\(key.option) FILE, or with --\(key.option) - to read it from standard input")
+                "nothing was added, because \(secret.title) is missing. Put it into a file, and repeat the command with "
+                    + "\(option) FILE, or with \(option) - to read it from standard input")
         }
-        use(text.last?.isNewline == true ? String(text.dropLast()) : text, for: key)
-        return nil
+        return text.last?.isNewline == true ? String(text.dropLast()) : text
     }
 
-    mutating func use(_ secret: String, for key: SecretKey) { newSecrets.append((key, secret)) }
-
-    /// The edited configuration with the new secrets in place of their files, so that they can be tried unsaved.
-    func withNewSecrets() throws -> Configuration {
-        var trial = editor
-        for (key, value) in newSecrets { trial.set(key.path, to: YAMLText.quoted(value)) }
+    /// Returns the edited configuration with the new secrets in place of their files, so that they can be tried unsaved.
+    /// Ends the command if `entry` then has problems.
+    @discardableResult func tryNewSecrets(
+        of entry: String, problems: (Configuration) -> [Configuration.DestinationProblem]
+    ) throws -> Configuration {
+        var edited = editor
+        for (secret, value) in newSecrets { edited.set(secret.path, to: YAMLText.quoted(value)) }
         // The problems of this text are not shown, because they could quote a secret.
         guard newSecrets.allSatisfy({ $0.value.utf8.count < Limits.secretBytes }),
-            let configuration = try? Configuration.load(
-                text: trial.bytes, file: invocation.configPath, origin: .operatorFile, isForKafka: false)
+            let trial = try? Configuration.load(
+                text: edited.bytes, file: invocation.configPath, origin: .operatorFile, isForKafka: false)
         else { throw invocation.failure("nothing was changed: a secret must be one short line of plain text") }
-        return configuration
-    }
-
-    /// Ends the command if a secret or a route has problems.
-    func require(noneOf problems: [Configuration.DestinationProblem], below entry: String) throws {
-        let own = problems.filter { !$0.isUnavailable && $0.problem.key.hasPrefix(entry) }.map(\.problem)
-        if own.isEmpty { return }
-        let reasons = own.map { "\($0.key): \($0.message)" }.joined(separator: "\n")
-        throw invocation.failure("nothing was changed: \(reasons)", code: ExitCode.configuration)
+        let own = problems(trial).filter { !$0.isUnavailable && $0.problem.key.hasPrefix(entry) }.map(\.problem)
+        if own.isEmpty { return trial }
+        throw refusal("of \(own.map { "\($0.key): \($0.message)" }.joined(separator: "\n"))")
     }
 
     // MARK: Saving
 
-    mutating func saveSecrets() throws(TextFailure) {
-        for (key, value) in exchange(&newSecrets, with: []) {
-            let file = file(of: key)
+    func saveSecrets() throws(TextFailure) {
+        for (secret, value) in exchange(&newSecrets, with: []) {
+            let file = file(of: secret)
             let temporary = "\(file).\(UInt64.random(in: 0...UInt64.max)).tmp"
             if let reason = FileReplacement.write(Array("\(value)\n".utf8), to: file, via: temporary, mode: 0o600) {
                 throw TextFailure(text: "cannot write '\(file)': \(reason)")
             }
             // Root owns the configuration of the separate units, each of which reads its secrets as its own user.
-            if invocation.installation(settings) == .units, let user = getpwnam(isForSource ? "rfmd-receive" : "rfmd") {
+            if isForUnits, let user = getpwnam(isForSource ? "rfmd-receive" : "rfmd") {
                 lchown(file, user.pointee.pw_uid, user.pointee.pw_gid)
             } else {
                 for owned in [path, settings.data?.value].compactMap(\.self) { FileOwner.handOver(file, in: owned) }
@@ -217,7 +255,7 @@ struct ConfigurationChange {
     }
 
     /// Saves the secrets first, so that the file never names one that is missing.
-    mutating func commit() throws {
+    func commit() throws {
         guard try SettingsLoader.contents(of: path) == original else {
             throw invocation.failure("\(path) was edited meanwhile, so nothing was added: repeat the command")
         }

@@ -12,18 +12,25 @@ struct DestinationAddition {
     static let kinds = KindName.allCases.map(\.rawValue)
     static let options: Set<String> = ["url", "url-file", "site-id-file", "to"]
 
-    private let invocation: Invocation
+    private let change: ConfigurationChange
     private let kind: KindName
-    private let name: String
     private let index: Int
+
+    private var invocation: Invocation { change.invocation }
     private var entry: YAMLEditor.Path { ["destinations", String(index)] }
 
-    init(_ kind: KindName, name: String, _ change: ConfigurationChange) throws {
-        let destinations = change.settings.destinations
-        (invocation, self.kind, self.name) = (change.invocation, kind, name)
+    /// Checks the options, so that a mistake shows before the user is asked for anything.
+    init(_ kind: KindName, _ change: ConfigurationChange) throws {
+        let (destinations, name) = (change.settings.destinations, change.name)
+        (self.change, self.kind) = (change, kind)
         index = destinations.firstIndex { $0.name.value == name } ?? destinations.count
         if index < destinations.count && destinations[index].kind != kind {
             throw invocation.usageError("'\(name)' is a destination of another kind: choose a new name with --name")
+        }
+        try DeliverCommand.checkTestAddress(invocation, for: kind)
+        let given = invocation.givenOptions.intersection(["secret-file", "site-id-file"])
+        if let option = given.subtracting(secrets.map(\.option)).min() {
+            throw invocation.usageError("--\(option) does not apply to \(kind.rawValue)")
         }
         guard let url = invocation.value("url") else { return }
         if kind.isChat || ConfigurationChange.hasPassword(url) || invocation.value("url-file") != nil {
@@ -32,28 +39,23 @@ struct DestinationAddition {
     }
 
     /// Edits the configuration, and tests the destination.
-    func prepare(_ change: inout ConfigurationChange) throws {
-        let isNew = index == change.settings.destinations.count
+    func prepare() throws -> ConfigurationChange.Result {
+        let (name, isNew) = (change.name, index == change.settings.destinations.count)
         if isNew { change.editor.append("{ name: \(name), kind: \(kind.rawValue) }", to: ["destinations"]) }
         try change.applySettings(to: entry)
-        complete(&change, isNew: isNew)
-        let keys = try secretKeys()
-        for key in keys { change.refer(to: key, isGiven: isGiven(key.option)) }
-        let configuration = try change.load()
-        for key in keys {
-            if key.option == "url-file", let url = invocation.value("url") {
-                change.use(url, for: key)
-            } else if let generated = try change.obtain(key) {
-                // A receiver that checks signatures fails the test until it has this secret, so a repeat must find it.
-                try change.saveSecrets()
-                let secret = AddCommand.maySeeSecrets ? ":\n  \(generated)" : "."
-                printOut("The receiver can check signatures with the secret in \(change.file(of: key))\(secret)\n")
-            }
+        complete(isNew: isNew)
+        try secrets.forEach(change.refer)
+        let configuration = try change.validate()
+        for secret in secrets {
+            guard let generated = try change.obtain(secret) else { continue }
+            // A receiver that checks signatures fails the test until it has this secret, so a repeat must find it.
+            try change.saveSecrets()
+            let shown = AddCommand.maySeeSecrets ? ":\n  \(generated)" : "."
+            printOut("The receiver can check signatures with the secret in \(change.file(of: secret))\(shown)\n")
         }
-        let trial = try change.withNewSecrets()
-        try change.require(noneOf: trial.destinationProblems(), below: "destinations[\(index)]")
         var test = invocation
         test.operands = ["test", name]
+        let trial = try change.tryNewSecrets(of: "destinations[\(index)]") { $0.destinationProblems() }
         let command = DeliverCommand(invocation: test, configuration: trial)
         do { if kind == .postgres { try command.runForTable("test") } else { try command.test() } } catch {
             if !(error is CommandExit) { printError("\((error as? SettingsProblems)?.text ?? failureText(error))\n") }
@@ -62,9 +64,10 @@ struct DestinationAddition {
         if kind.isMarketing && !configuration.settings.hasSourceOfOptOuts {
             change.notes.append("No source reports opt-outs, so let \(name) hold back those who have unsubscribed.")
         }
+        return (configuration, name, "")
     }
 
-    private func complete(_ change: inout ConfigurationChange, isNew: Bool) {
+    private func complete(isNew: Bool) {
         if kind == .postgres && !change.settings.outputs.writesProfiles {
             change.editor.set(["outputs", "profiles"], to: "true")
         }
@@ -76,45 +79,36 @@ struct DestinationAddition {
             }
         }
         // Guests have no id that a marketing system knows, but it can find everybody by address.
-        let choosesIdentifier = ["contact", "id_is"].contains { change.editor.scalar(at: entry + [$0]) != nil }
-        if isNew && !choosesIdentifier && kind.isMarketing && kind.identifiers.contains("email") {
-            change.editor.set(entry + ["contact"], to: "email")
-        }
-        if let contact = change.editor.scalar(at: entry + ["contact"]),
-            PortraitSchema.usual.attributes.contains(where: { $0.name == contact && $0.type == .contact })
+        if isNew && kind.isMarketing && kind.identifiers.contains("email")
+            && change.editor.count(at: entry + ["id_is"]) == 0
         {
-            change.declare(PortraitSchema(attributes: [.init(contact, .contact)]))
+            change.setDefault(entry + ["contact"], to: "email")
         }
-    }
-
-    private func isGiven(_ option: String) -> Bool {
-        invocation.value(option) != nil || option == "url-file" && invocation.value("url") != nil
+        let contact = change.editor.scalar(at: entry + ["contact"])
+        change.declare(
+            PortraitSchema(
+                attributes: PortraitSchema.usual.attributes.filter { $0.name == contact && $0.type == .contact }))
     }
 
     /// The secrets that this kind requires, and the optional ones that the user has given.
-    private func secretKeys() throws -> [ConfigurationChange.SecretKey] {
-        func key(_ key: String, _ title: String, option: String = "secret-file") -> ConfigurationChange.SecretKey {
-            let fileName = "\(name).\(option == "secret-file" ? "key" : key)"
-            return .init(path: entry + [key], fileName: fileName, title: title, option: option)
+    private var secrets: [ConfigurationChange.Secret] {
+        func secret(_ key: String, _ title: String, option: String = "secret-file", generated: String? = nil)
+            -> ConfigurationChange.Secret
+        {
+            let fileName = "\(change.name).\(option == "secret-file" ? "key" : key)"
+            return .init(path: entry + [key], fileName: fileName, title: title, option: option, generated: generated)
         }
-        var keys: [ConfigurationChange.SecretKey] = []
-        if kind == .webhook {
-            keys.append(key("secrets", "the signing secret"))
-            keys[0].generate = ReceiveRoute.Kind.standard.newSecret
+        func url(_ title: String = "the URL") -> ConfigurationChange.Secret { secret("url", title, option: "url-file") }
+        let (key, optionalURL) = (secret("key", "the API key"), [url()].filter(change.isGiven))
+        return switch kind {
+        case .webhook:
+            [secret("secrets", "the signing secret", generated: ReceiveRoute.Kind.standard.newSecret()), url()]
+        case .postgres: [url("the URL, such as postgresql://USER:PASSWORD@HOST/DATABASE")]
+        case .slack, .wecom: [url()]
+        case .dingtalk, .feishu: [url()] + [secret("secret", "the robot's signing secret")].filter(change.isGiven)
+        case .klaviyo, .segment: optionalURL + [key]
+        case .customerio: optionalURL + [secret("site_id", "the site id", option: "site-id-file"), key]
+        case .braze: [url("the URL of your REST endpoint"), key]
         }
-        if !kind.isMarketing || kind == .braze || isGiven("url-file") {
-            let example = kind == .postgres ? ", such as postgresql://USER:PASSWORD@HOST/DATABASE" : ""
-            keys.append(key("url", "the URL\(kind == .braze ? " of your REST endpoint" : example)", option: "url-file"))
-        }
-        if kind == .customerio { keys.append(key("site_id", "the site id", option: "site-id-file")) }
-        if kind.isMarketing { keys.append(key("key", "the API key")) }
-        if [.dingtalk, .feishu].contains(kind) && isGiven("secret-file") {
-            keys.append(key("secret", "the robot's signing secret"))
-        }
-        for option in ["secret-file", "site-id-file"]
-        where isGiven(option) && !keys.contains(where: { $0.option == option }) {
-            throw invocation.usageError("--\(option) does not apply to \(kind.rawValue)")
-        }
-        return keys
     }
 }

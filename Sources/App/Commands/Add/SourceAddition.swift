@@ -16,97 +16,65 @@ struct SourceAddition {
     static let kinds = Set(BuiltInFormats.names + ReceiveRoute.Kind.allCases.map(\.rawValue) + ["mapped"]).sorted()
     static let options: Set<String> = ["topic", "signed"]
 
-    /// A second input of these formats is usually another table or feed of the same shop.
-    private static let generalFormats =
-        ["native", "cloudevents", "debezium", "debezium-mongodb", "jdbc", "mapped"] + BuiltInFormats.trackers
-
-    private let invocation: Invocation
-    private let name: String
+    private let change: ConfigurationChange
     /// Nil for the kinds of route that belong to no vendor.
     private let format: String?
+    /// The topic identifies the input, and the path identifies its route. The file may have either already.
     private let topic: String
-    private let inputs: [InputSettings]
-    private let inputIndex: Int
-    /// Nil if the input gets no webhooks.
-    private let route: (index: Int, kind: ReceiveRoute.Kind)?
+    private let path: String
 
-    /// Finds the entries that the command repeats. An index past the end of its list stands for a new entry.
-    init(_ kind: String, name: String, _ change: ConfigurationChange) throws {
-        let (invocation, routes) = (change.invocation, change.settings.receive.routes)
-        let inputs = change.editor.count(at: ["inputs"]) == 0 ? [] : change.settings.inputs
-        let format = BuiltInFormats.names.contains(kind) || kind == "mapped" ? kind : nil
-        let signed = ReceiveRoute.Kind(rawValue: invocation.value("signed") ?? kind)
-        if signed == nil && invocation.value("signed") != nil {
-            let kinds = ReceiveRoute.Kind.allCases.map(\.rawValue).joined(separator: ", ")
-            throw invocation.usageError("--signed expects one of \(kinds)")
-        }
-        let (isNamed, namedRoute) = (invocation.value("name") != nil, routes.firstIndex { $0.path.value == "/\(name)" })
+    private var invocation: Invocation { change.invocation }
+    private var routes: [ReceiveSettings.Route] { change.settings.receive.routes }
+    private var name: String { path.split(separator: "/").joined(separator: "-") }
+    private var existingInput: Int? { change.inputs.firstIndex { $0.topic.value == topic } }
+    private var conflict: CommandExit {
+        invocation.usageError("'\(name)' or its topic belongs to another source: choose a new one with --name")
+    }
+
+    /// Without --name, the command means the first source of its kind, whatever that is called.
+    init(_ change: ConfigurationChange) {
+        let (kind, name, routes) = (change.kind, change.name, change.settings.receive.routes)
+        let isNamed = change.invocation.value("name") != nil
+        let hasWebhooks = ReceiveRoute.Kind(rawValue: change.invocation.value("signed") ?? kind) != nil
         let known =
-            inputs.first { ["webhooks.\(name)", "shop.\(name)"].contains($0.topic.value) }
-            ?? inputs.first { !isNamed && $0.formatName == format }
-        let topic =
-            invocation.value("topic") ?? namedRoute.map { routes[$0].topic.value } ?? known?.topic.value
-            ?? "\(signed == nil ? "shop" : "webhooks").\(name)"
-        let existing = inputs.firstIndex { $0.topic.value == topic }
-        let routeIndex =
-            isNamed && signed != nil
-            ? namedRoute : routes.firstIndex { $0.topic.value == topic && ($0.path.value == "/\(name)" || !isNamed) }
-        let hasOtherFormat = existing.map { format != nil && inputs[$0].formatName != format } == true
-        let hasOtherRoute = (routeIndex ?? namedRoute).map { routes[$0].topic.value != topic } == true
-        if hasOtherFormat || hasOtherRoute && signed != nil {
-            throw invocation.usageError(
-                "'\(name)' or its topic belongs to another source: choose a new one with --name")
-        }
-        // Changing a setting gives no route to an input that something else fills.
-        let wantsRoute =
-            existing == nil || isNamed || invocation.all("set").isEmpty || invocation.value("signed") != nil
-        if let routeIndex, let written = ReceiveRoute.Kind(rawValue: routes[routeIndex].kind.value) {
-            route = (routeIndex, invocation.value("signed") == nil ? written : signed ?? written)
-        } else {
-            route = wantsRoute ? signed.map { (routes.count, $0) } : nil
-        }
-        (self.invocation, self.name, self.format, self.topic) = (invocation, name, format, topic)
-        (self.inputs, inputIndex) = (inputs, existing ?? inputs.count)
+            routes.first { $0.path.value == "/\(name)" }?.topic
+            ?? change.inputs.first { ["webhooks.\(name)", "shop.\(name)"].contains($0.topic.value) }?.topic
+            ?? change.inputs.first { !isNamed && $0.formatName == kind }?.topic
+        let topic = change.invocation.value("topic") ?? known?.value ?? "\(hasWebhooks ? "webhooks" : "shop").\(name)"
+        let paths = routes.filter { $0.topic.value == topic }.map(\.path.value)
+        path = isNamed || paths.isEmpty || paths.contains("/\(name)") ? "/\(name)" : paths[0]
+        format = BuiltInFormats.names.contains(kind) || kind == "mapped" ? kind : nil
+        (self.change, self.topic) = (change, topic)
     }
 
-    /// Edits the configuration and creates the topic. Returns what remains to be printed about the vendor.
-    func prepare(_ change: inout ConfigurationChange) throws -> String {
-        if inputIndex == inputs.count { addInput(to: &change) }
-        let routePath = route.map { ["receive", "routes", String($0.index)] }
-        if let route { add(route, to: &change) }
-        try change.applySettings(to: ["inputs", String(inputIndex)], route: routePath)
-        guard let route, let routePath else {
-            if invocation.value("secret-file") != nil { throw invocation.usageError("--secret-file needs --signed") }
-            let configuration = try complete(&change)
-            try createTopic(configuration)
-            return instructionsWithoutRoute(configuration)
+    /// Edits the configuration, obtains the route's secret, and creates the topic.
+    func prepare() throws -> ConfigurationChange.Result {
+        if let existingInput, let format, change.inputs[existingInput].formatName != format { throw conflict }
+        let input = existingInput ?? addInput()
+        let route = try addRoute()
+        try change.applySettings(to: ["inputs", String(input)], route: route?.entry)
+        if let route { try change.refer(to: route.secret) }
+        if route == nil && invocation.value("secret-file") != nil {
+            throw invocation.usageError("--secret-file needs --signed")
         }
-        var setup = WebhookSetup(format: format, kind: route.kind)
-        // A route that was found by its topic may have another name, and this name's secret may be another route's.
-        let routes = change.settings.receive.routes
-        let routeName =
-            route.index < routes.count
-            ? routes[route.index].path.value.split(separator: "/").joined(separator: "-") : name
-        var key = ConfigurationChange.SecretKey(
-            path: routePath + ["secrets"], fileName: "\(routeName).secret", title: setup.secretTitle)
-        if !setup.isSecretIssued { key.generate = { route.kind.newSecret() } }
-        change.refer(to: key, isGiven: invocation.value(key.option) != nil)
-        let configuration = try complete(&change)
-        let receive = configuration.settings.receive
-        (setup.path, setup.listen) = (receive.routes[route.index].path.value, receive.listen.value)
-        // The vendor shows its secret only once the address has been entered there.
-        let asksVendor = setup.isSecretIssued && change.lacks(key)
-        if asksVendor { printOut(setup.instructions(secret: setup.secretTitle) + "\n") }
-        let generated = try change.obtain(key)
-        try change.require(noneOf: change.withNewSecrets().receiveProblems(), below: "receive.routes[\(route.index)]")
-        try createTopic(configuration)
-        let place = change.usesOwnFile(key) ? "the one in \(change.file(of: key))" : "the one that the route names"
-        return asksVendor ? "" : setup.instructions(secret: AddCommand.maySeeSecrets ? generated ?? place : place)
+        if existingInput == nil { declareFields(of: try change.load().settings.inputs[input]) }
+        let configuration = try change.validate()
+        if !configuration.settings.hasSourceOfOptOuts {
+            change.notes.append(
+                "No source reports opt-outs, so rfmd cannot tell who has unsubscribed. Before you start a campaign, "
+                    + "import that list with 'rfmd import --opt-outs FILE', or send opt-outs as events (docs/consent.md)."
+            )
+        }
+        let instructions = try route.map { try connect($0, configuration.settings.receive) } ?? topicInstructions
+        // Webhooks all go to one partition.
+        try createTopic(partitions: route == nil ? TopicPreparation.defaultPartitions : 1, configuration)
+        return (configuration, route == nil ? topic : name, instructions)
     }
 
-    // MARK: The configuration
+    // MARK: The input
 
-    private func addInput(to change: inout ConfigurationChange) {
+    /// Returns the index of the new input.
+    private func addInput() -> Int {
         let format = format ?? "native"
         var keys = ["topic: \(YAMLText.word(topic))", "format: \(format)"]
         // The intake accepts any key and any number of partitions.
@@ -116,7 +84,7 @@ struct SourceAddition {
         if change.settings.routesCustomers, let time = change.editor.scalar(at: ["inputs", "0", "click_dedup"]) {
             keys.append("click_dedup: \(time.quotedJSON)")
         }
-        if !Self.generalFormats.contains(format) && inputs.contains(where: { $0.formatName == format }) {
+        if BuiltInFormats.sellers.contains(format) && change.inputs.contains(where: { $0.formatName == format }) {
             // A payment provider's ids are unique across all of its accounts.
             let hasPrefix = !BuiltInFormats.paymentProviders.contains(format)
             keys += ["shop: \(name)"] + (hasPrefix ? ["prefix: \(name)-"] : [])
@@ -125,7 +93,11 @@ struct SourceAddition {
                     + (hasPrefix ? " Its ids get a prefix, because two shops may use the same numbers." : ""))
         }
         change.editor.append("{ \(keys.joined(separator: ", ")) }", to: ["inputs"])
-        guard BuiltInFormats.trackers.contains(format) else { return }
+        if BuiltInFormats.trackers.contains(format) { prepareForAnonymousIDs() }
+        return change.inputs.count
+    }
+
+    private func prepareForAnonymousIDs() {
         if change.settings.visitors == nil {
             change.editor.set(["visitors"], to: "{ keep: 30d }")
             change.notes.append("Anonymous ids are now visitors, and no customers, until they log in or buy.")
@@ -135,45 +107,77 @@ struct SourceAddition {
         }
     }
 
-    private func add(_ route: (index: Int, kind: ReceiveRoute.Kind), to change: inout ConfigurationChange) {
-        guard route.index == change.settings.receive.routes.count else {
-            return change.editor.set(["receive", "routes", String(route.index), "kind"], to: route.kind.rawValue)
+    /// Declares a consent, so that opt-outs can be recorded, and the address if the new input supplies it. A shop of
+    /// `rfmd serve` also gets the input's other usual fields. One that an earlier input supplies too is left alone, because
+    /// it can only be missing if the user has removed it.
+    private func declareFields(of input: InputSettings) {
+        func isNew(_ field: String) -> Bool {
+            change.settings.data != nil && input.supplies(field) && !change.inputs.contains { $0.supplies(field) }
         }
-        // A running receiver would need a restart for this, so only the first route brings it.
-        if route.index == 0 && change.settings.data == nil {
-            let isForUnits = invocation.installation(change.settings) == .units
-            change.setDefault(["receive", "spool"], to: WebhookSetup.spool(isForUnits ? nil : change.statePaths))
+        let attributes = PortraitSchema.usual.attributes.filter { attribute in
+            if attribute.type == .consent { return change.settings.schema.fields(of: .consent).isEmpty }
+            let field = MappingSettings.attributePrefix + attribute.name
+            return attribute.name == "email" ? input.supplies(field) : isNew(field)
         }
-        change.editor.append(
-            "{ path: /\(name), topic: \(YAMLText.word(topic)), kind: \(route.kind.rawValue) }",
-            to: ["receive", "routes"])
+        change.declare(
+            PortraitSchema(attributes: attributes, dimensions: PortraitSchema.usual.dimensions.filter(isNew)))
     }
 
-    /// Declares what a new input supplies and rfmd would otherwise drop, and returns the result.
-    private func complete(_ change: inout ConfigurationChange) throws -> Configuration {
-        let (input, declared) = (try change.load().settings.inputs[inputIndex], change.settings.schema)
-        if inputIndex == inputs.count {
-            // A shop of `rfmd serve` that started without an export gets what an export would have given it.
-            let takesAll = change.settings.data != nil && declared.isEmpty
-            let needed = ["email"] + (declared.fields(of: .consent).isEmpty ? ["marketing"] : [])
-            let attributes = PortraitSchema.usual.attributes.filter {
-                (takesAll || needed.contains($0.name)) && input.supplies(attribute: $0.name, $0.type)
+    // MARK: The route
+
+    private struct Route {
+        let index: Int
+        let entry: YAMLEditor.Path
+        let setup: WebhookSetup
+        let secret: ConfigurationChange.Secret
+    }
+
+    /// Finds or adds the route. Returns nil if the input gets no webhooks.
+    private func addRoute() throws -> Route? {
+        let existing = routes.firstIndex { $0.path.value == path && $0.topic.value == topic }
+        // Changing a setting gives no route to an input that something else fills.
+        let wantsRoute = existingInput == nil || invocation.value("name") != nil || invocation.all("set").isEmpty
+        let kindName =
+            invocation.value("signed") ?? existing.map { routes[$0].kind.value } ?? (wantsRoute ? change.kind : nil)
+        guard let kind = kindName.flatMap(ReceiveRoute.Kind.init) else { return nil }
+        let index = existing ?? routes.count
+        let entry = ["receive", "routes", String(index)]
+        if existing != nil {
+            change.editor.set(entry + ["kind"], to: kind.rawValue)
+        } else {
+            if routes.contains(where: { $0.path.value == path }) { throw conflict }
+            // A running receiver would need a restart for this, so only the first route brings it.
+            if routes.isEmpty && change.settings.data == nil {
+                change.setDefault(["receive", "spool"], to: WebhookSetup.spool(change.statePaths))
             }
-            let dimensions = PortraitSchema.usual.dimensions.filter { takesAll && input.supplies(field: $0) }
-            change.declare(PortraitSchema(attributes: attributes, dimensions: dimensions))
+            change.editor.append(
+                "{ path: \(path), topic: \(YAMLText.word(topic)), kind: \(kind.rawValue) }", to: ["receive", "routes"])
         }
-        let configuration = try change.load()
-        if !configuration.settings.hasSourceOfOptOuts {
-            change.notes.append(
-                "No source reports opt-outs, so rfmd cannot tell who has unsubscribed. Before you start a campaign, "
-                    + "import that list, or send opt-outs as events (docs/consent.md).")
-        }
-        return configuration
+        let setup = WebhookSetup(format: format, kind: kind)
+        let secret = ConfigurationChange.Secret(
+            path: entry + ["secrets"], fileName: "\(name).secret", title: setup.secretTitle,
+            generated: setup.isSecretIssued ? nil : kind.newSecret())
+        return Route(index: index, entry: entry, setup: setup, secret: secret)
+    }
+
+    /// Obtains and checks the route's secret. Returns the instructions for the vendor, unless it has printed them.
+    private func connect(_ route: Route, _ receive: ReceiveSettings) throws -> String {
+        var setup = route.setup
+        (setup.path, setup.listen) = (receive.routes[route.index].path.value, receive.listen.value)
+        // The vendor shows its secret only once the address has been entered there.
+        let asksVendor = setup.isSecretIssued && change.lacks(route.secret)
+        if asksVendor { printOut(setup.instructions(secret: setup.secretTitle) + "\n") }
+        let generated = try change.obtain(route.secret)
+        try change.tryNewSecrets(of: "receive.routes[\(route.index)]") { $0.receiveProblems() }
+        let place =
+            change.usesOwnFile(route.secret)
+            ? "the one in \(change.file(of: route.secret))" : "the one that the route names"
+        return asksVendor ? "" : setup.instructions(secret: AddCommand.maySeeSecrets ? generated ?? place : place)
     }
 
     // MARK: The topic
 
-    private func createTopic(_ configuration: Configuration) throws {
+    private func createTopic(partitions: Int32, _ configuration: Configuration) throws {
         if let log = configuration.localLog() {
             // The first start creates the log, with all of its inputs.
             if access(log.path, F_OK) != 0 { return }
@@ -188,8 +192,6 @@ struct SourceAddition {
             let admin = try client.admin()
             defer { admin.close() }
             if try admin.topics()[topic] != nil { return }
-            // Webhooks all go to one partition.
-            let partitions = route == nil ? TopicPreparation.defaultPartitions : 1
             try TopicSample.create(topic, partitions: partitions, ErasureRetention(configuration), admin)
         } catch {
             throw invocation.failure(
@@ -197,10 +199,9 @@ struct SourceAddition {
         }
     }
 
-    private func instructionsWithoutRoute(_ configuration: Configuration) -> String {
-        let format = configuration.settings.inputs[inputIndex].formatName
-        let command = ["add", "source", invocation.operands[1], "--signed", "bearer"]
-        let summary = BuiltInFormats.names.contains(format) ? BuiltInFormats.summary(format) + " " : ""
+    private var topicInstructions: String {
+        let command = ["add", "source", change.kind, "--signed", "bearer"]
+        let summary = BuiltInFormats.names.contains(change.kind) ? BuiltInFormats.summary(change.kind) + " " : ""
         return """
 
             \(TextTable.wrapped("\(summary)Write the records to the topic '\(topic)', for example with:", indent: 0))
@@ -209,30 +210,5 @@ struct SourceAddition {
               \(invocation.suggestedCommand(command, keeping: ["name", "topic", "config"]))
 
             """
-    }
-}
-
-extension InputSettings {
-    private var mappings: [MappingSettings] { [intake?.inlineMapping, intake?.format].compactMap(\.self) }
-
-    fileprivate func supplies(field name: String) -> Bool {
-        mappings.flatMap { [$0.fields] + $0.events.map(\.fields) }.contains { $0[name]?.isEmpty == false }
-    }
-
-    /// A feedback event can be an unsubscribe, which refuses every consent.
-    fileprivate func supplies(attribute name: String, _ type: PortraitSchema.AttributeType) -> Bool {
-        let isGeneral = ["native", "cloudevents"].contains(formatName)
-        return supplies(field: MappingSettings.attributePrefix + name)
-            || fields[MappingSettings.attributePrefix + name] != nil
-            || type == .consent && !isGeneral && mappings.flatMap(\.events).contains { $0.kind == "feedback" }
-    }
-}
-
-extension Settings {
-    /// An input of native events does not count: it could carry opt-outs, but every new shop has one that nobody uses.
-    var hasSourceOfOptOuts: Bool {
-        schema.attributes.contains { consent in
-            consent.type == .consent && inputs.contains { $0.supplies(attribute: consent.name, .consent) }
-        }
     }
 }

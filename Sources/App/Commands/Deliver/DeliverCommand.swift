@@ -116,15 +116,19 @@ struct DeliverCommand {
             "\(name) \(subcommand == "test" ? "can write to" : "will load all profiles into") \(destination.table).\n")
     }
 
+    static func checkTestAddress(_ invocation: Invocation, for kind: KindName) throws {
+        guard let address = invocation.value("to"), address.isEmpty || !kind.isMarketing else { return }
+        throw invocation.usageError(
+            kind.isMarketing ? "--to needs an address" : "leave out --to, which applies only to marketing systems")
+    }
+
     func test() throws {
         let name = invocation.operands[1]
         guard names.contains(name) else { throw unknownDestination(name) }
         let found = try configuration.destinations(named: name).first?.destination
         guard let destination = found else { throw unknownDestination(name) }
         let address = invocation.value("to")
-        if let address, address.isEmpty || !destination.kind.isMarketing {
-            throw invocation.usageError("--to needs an address, and applies only to marketing systems")
-        }
+        try Self.checkTestAddress(invocation, for: destination.kind)
         let written = configuration.settings.destinations.filter { $0.name.value == name }
         configuration.printAdvice(written.compactMap(configuration.identifierAdvice))
         if address == nil, let identifier = destination.identifier, identifier != destination.kind.identifiers.first {

@@ -22,6 +22,8 @@ struct ConfigurationDraft {
     /// What the topic holds. It is nil if no broker was contacted.
     var detection: FormatDetection?
     var isCompacted = false
+    /// Whether the route for a vendor's --format receives opt-outs.
+    var receivesOptOuts = false
     /// The attributes and dimensions found in the --export files, or nil if that option was not given.
     var exportedNames: PortraitSchema?
     /// The attributes, dimensions and actions found in the topic's records.
@@ -54,8 +56,6 @@ struct ConfigurationDraft {
     var webhookSetup: WebhookSetup? {
         chosenFormat.flatMap(ReceiveRoute.Kind.init).map { WebhookSetup(format: chosenFormat, kind: $0) }
     }
-
-    private var receivesOptOuts: Bool { [.shopify, .segment, .rudderstack].contains(webhookSetup?.kind) }
 
     // MARK: The file
 

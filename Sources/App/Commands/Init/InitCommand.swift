@@ -35,6 +35,8 @@ enum InitCommand {
             chosenCurrency: invocation.value("currency")?.uppercased(),
             chosenFormat: invocation.value("format"), schemaPath: installedSchema())
         let configuration = try load(draft, invocation)
+        draft.receivesOptOuts =
+            draft.webhookSetup != nil && configuration.settings.inputs[0].supplies(consent: "marketing")
         var createdTopic = false
         let file = try NewConfigurationFile(invocation.operands.first ?? NewConfigurationFile.defaultName)
         draft.state = file.state

@@ -10,7 +10,7 @@ extension Configuration {
         "woocommerce": ["stripe", "square"], "magento": ["stripe", "adyen", "adyen-captures"],
     ]
 
-    var overlapAdvice: [Located<String>] {
+    var overlapAdvice: [Advice] {
         let sellers = settings.inputs.enumerated().filter { suppliesSales($0.element) }
         return sellers.compactMap { index, input in
             let others = sellers.map(\.element).filter { $0.saleRole < input.saleRole && !$0.isGeneral }
@@ -18,8 +18,10 @@ extension Configuration {
                 return nil
             }
             let both = "'\(input.topic.value)' and '\(shop.topic.value)'"
-            func advice(_ key: String, _ text: String) -> Located<String> {
-                Located("\(text) (docs/several-sources.md)", location: input.topic.location, key: key)
+            func advice(_ key: String, _ text: String, settings: [(key: String, value: String)] = []) -> Advice {
+                Advice(
+                    text: "\(text) (docs/several-sources.md)", location: input.topic.location, key: key,
+                    settings: settings, input: input)
             }
             if input.overlap != nil || Configuration.provenPairs[shop.formatName]?.contains(input.formatName) == true {
                 if settings.identity != nil { return nil }
@@ -35,7 +37,8 @@ extension Configuration {
                 ? "both give it the same order id and customer id" : "one record names the other's order"
             return advice(
                 "inputs[\(index)].overlap",
-                "\(both) both supply orders, so a sale counts twice unless \(exception). \(remedy)")
+                "\(both) both supply orders, so a sale counts twice unless \(exception). \(remedy)",
+                settings: [("overlap", input.saleRole == .tracker ? "all" : "likely")])
         }
     }
 
@@ -53,6 +56,8 @@ extension Configuration {
 
     /// Returns false for an input without orders, and for a tracker whose purchases are skipped or read as clicks.
     private func suppliesSales(_ input: InputSettings) -> Bool {
+        let routes = settings.receive.routes.filter { $0.topic.value == input.topic.value }
+        if !routes.isEmpty && routes.allSatisfy({ $0.only == .clicks }) { return false }
         guard let events = sources.first(where: { $0.topic == input.topic.value })?.events else { return true }
         guard BuiltInFormats.trackers.contains(input.formatName) else {
             return events.contains { $0.kind == .order || $0.kind == .purchase }

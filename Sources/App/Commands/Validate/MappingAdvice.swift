@@ -2,15 +2,17 @@
 // is the set of configured paths to the record fields.
 import Codec
 import Import
+import Settings
 import TextIO
 
 struct MappingAdvice {
     let text: String
 
-    init(_ inspector: RecordInspector) {
+    init(_ inspector: RecordInspector, format: String) {
         text = [
             MappingAdvice.missingFieldsAdvice(inspector), MappingAdvice.statusAdvice(inspector),
-            MappingAdvice.unmappedFieldsAdvice(inspector),
+            // A vendor's format leaves fields out on purpose, such as the time at which an order was paid.
+            BuiltInFormats.sellers.contains(format) ? nil : MappingAdvice.unmappedFieldsAdvice(inspector),
         ].compactMap(\.self).joined()
     }
 

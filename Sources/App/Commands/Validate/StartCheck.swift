@@ -27,7 +27,8 @@ enum StartCheck {
         return names.contains { $0.hasSuffix(".snapshot") }
     }
 
-    static func run(_ configuration: Configuration) -> StartCheck {
+    /// With `createsInputs`, an input's topic may be missing, because the caller is about to create it.
+    static func run(_ configuration: Configuration, createsInputs: Bool = false) -> StartCheck {
         let kafka = configuration.settings.kafka
         if !kafka.unreadCredentials.isEmpty { return .unavailable("only the service can read the credentials") }
         if let log = configuration.localLog(), access(log.path, F_OK) != 0 { return .passed(warnings: []) }
@@ -38,7 +39,7 @@ enum StartCheck {
             return .unavailable(client.failure(error).text)
         }
         var preparation = TopicPreparation(configuration, admin)
-        preparation.createsTopics = false
+        (preparation.createsTopics, preparation.createsInputs) = (false, createsInputs)
         preparation.checkIdentity = { IdentityCheck.problem(existing: $0, configuration, client) }
         let lookup = TopicLookup(preparation)
         let deadline = TrustedClock.monotonic() + timeoutMilliseconds

@@ -55,7 +55,8 @@ struct ValidateCommand {
         for (location, key, message) in configuration.validationWarnings where !passed.contains(location) {
             printError("\(path):\(location.line):\(location.column): warning: \(key): \(message)\n")
         }
-        configuration.printAdvice(configuration.advice)
+        configuration.printAdvice(
+            configuration.advice + configuration.settings.destinations.compactMap(configuration.identifierAdvice))
         if sample == nil && topic == nil {
             let canDeliver = report(
                 configuration.destinationProblems(), note: "could not be checked, but the sender needs it")
@@ -274,7 +275,10 @@ struct ValidateCommand {
     /// Prints suggested changes to the configuration. If the records cannot be read directly, it shows where to enable
     /// the intake (the mapping and repartition stage).
     private func advise(_ inspector: RecordInspector) {
-        guard input.source == nil else { return printOut(MappingAdvice(inspector).text) }
+        let written = configuration.settings.inputs.first { $0.topic.value == input.topic }
+        guard input.source == nil else {
+            return printOut(MappingAdvice(inspector, format: written?.formatName ?? "").text)
+        }
         var reason: String?
         if let mismatch = inspector.firstKeyMismatch {
             reason =
@@ -285,9 +289,8 @@ struct ValidateCommand {
                 "\(count.counted("record")) cannot be read directly: \(need.explanation)."
         }
         if let reason {
-            let location = configuration.settings.inputs.first { $0.topic.value == input.topic }?.topic.location
             let text =
-                "\(reason) Such records need the intake. Add this line to the input (\(path):\(location?.line ?? 1)):"
+                "\(reason) Such records need the intake. Add this line to the input (\(path):\(written?.topic.location.line ?? 1)):"
             printOut("\n\(TextTable.wrapped(ShellText.escaped(text), indent: 0))\n\n    intake: true\n")
         } else if inspector.unknownKeys > 0 && configuration.settings.data == nil {
             let text =
