@@ -40,7 +40,7 @@ final class FeedbackDecoder {
         update.removeAll()
         do throws(Rejection) { try appendCampaign(kind, values) } catch { if kind != .unsubscribed { throw error } }
         if kind == .unsubscribed {
-            withUnsafeBytes(of: Int64(0)) { refusal in
+            withUnsafeBytes(of: ConsentStatement.Kind.refused.rawValue) { refusal in
                 for field in consentFields { update.appendPortraitValue(.integer, field: field, refusal) }
             }
         }

@@ -128,7 +128,7 @@ final class PortraitDecoder {
         defer { droppedValues = dropped }
         for source in attributes where source.type == .consent {
             _ = withText(of: source, values) {
-                if PortraitValue.integer($0, as: .consent) == 0 { names.append(schema.attributes[source.field].name) }
+                if ConsentStatement.Kind(text: $0) == .refused { names.append(schema.attributes[source.field].name) }
             }
         }
         return names
@@ -179,7 +179,9 @@ final class PortraitDecoder {
             }
             isPlaceholder = source.type == .date && knowsPlaceholders && PortraitValue.isPlaceholder(date: integer)
             if isPlaceholder { return }
-            if source.impliesGrants && isProfile && integer == 1 { integer = PortraitItem.impliedConsent }
+            if source.impliesGrants && isProfile && ConsentStatement.Kind(rawValue: integer) == .granted {
+                integer = ConsentStatement.Kind.implied.rawValue
+            }
             withUnsafeBytes(of: integer) { update.appendPortraitValue(.integer, field: source.field, $0) }
         }
         if (isNull || isPlaceholder) && isProfile { update.appendPortraitValue(.cleared, field: source.field) }

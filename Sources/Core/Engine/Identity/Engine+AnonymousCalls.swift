@@ -23,8 +23,8 @@ extension Engine {
         switch rules.schema.attributes[value.field].type {
         case .contact: return isOwnAddress && value.field != rules.addressField
         case .consent:
-            let isRefusal = value.kind == .integer && value.integer == 0
-            return isRefusal || isOwnAddress || address != .absent && rules.addressedConsents.contains(value.field)
+            return value.consent == .refused || isOwnAddress
+                || address != .absent && rules.addressedConsents.contains(value.field)
         default: return true
         }
     }

@@ -29,13 +29,13 @@ extension Engine {
             item.field = UInt8(field)
             guard Engine.isValid(item, rules), (item.textCode(schema) == nil) == named.text.isEmpty else { continue }
             switch item.kind {
-            case .statement: if let said = ConsentStatement(item) { add(said, field: field, ordinal) }
+            case .statement: if let said = ConsentStatement(item) { addStatement(said, field: field, ordinal) }
             case .anonymous: setMark(.anonymous, to: true, ordinal)
             case .attribute:
                 if rules.consentFields.contains(field), let said = ConsentStatement(item),
                     said.kind == .refused || !statements.contains(where: { $0.name == named.name })
                 {
-                    note(said, field: field, ordinal)
+                    addStatementUnlessPlain(said, field: field, ordinal)
                 }
                 uniteAttribute(item, text: named.text, ordinal, mergedAt: mergedAt)
             case .clicks: countClicks(item.value, action: field, at: min(item.time, now), ordinal, now: now)
@@ -79,8 +79,8 @@ extension Engine {
 
     /// Moves a refusal's time forward to the merge time, so that only consent granted after the merge overrides it.
     /// Granted consent is returned unchanged.
-    private static func redated(_ consent: PortraitItem, to time: Int64) -> PortraitItem {
-        guard consent.value == 0, time > consent.time else { return consent }
-        return PortraitItem(.attribute, field: Int(consent.field), time: min(time, Limits.latestTime))
+    private static func redated(_ item: PortraitItem, to time: Int64) -> PortraitItem {
+        guard item.consent == .refused, time > item.time else { return item }
+        return PortraitItem(.attribute, field: Int(item.field), time: min(time, Limits.latestTime))
     }
 }

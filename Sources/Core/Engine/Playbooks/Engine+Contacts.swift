@@ -82,13 +82,12 @@ extension Engine {
         var history = ContactHistory(entries: playbookStates[ordinal].entries)
         let items = portraits.items(ordinal)
         for field in rules.consentFields {
-            guard let item = items.index(of: .attribute, field: field).map({ items[$0] }),
-                item.value != PortraitItem.impliedConsent
-            else { continue }
+            guard let item = items.attribute(field), item.consent != .implied else { continue }
             let name = rules.schema.attributes[field].name
             let grants = statements(about: field, ordinal).filter { $0.kind == .granted && $0.time == item.time }
             history.statements.append(
-                .init(name, at: item.time, isRefusal: item.value == 0, address: grants.last?.address ?? .absent))
+                .init(
+                    name, at: item.time, isRefusal: item.consent == .refused, address: grants.last?.address ?? .absent))
         }
         return history
     }
@@ -96,8 +95,8 @@ extension Engine {
     private func adopt(_ statements: [ContactHistory.Statement], _ ordinal: Int) {
         for field in rules.consentFields {
             for statement in statements where statement.consent == rules.schema.attributes[field].name {
-                let kind: ConsentStatement.Kind = statement.isRefusal ? .refused : .granted
-                note(ConsentStatement(kind, address: statement.address, time: statement.time), field: field, ordinal)
+                let said = ConsentStatement(statement.kind, address: statement.address, time: statement.time)
+                addStatementUnlessPlain(said, field: field, ordinal)
                 uniteAttribute(statement.item(field: field), text: [], ordinal)
             }
         }

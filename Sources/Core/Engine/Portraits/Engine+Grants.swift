@@ -7,10 +7,8 @@ import Rules
 extension Engine {
     /// The digest of the customer's email address. If they have no such attribute, their id may be their address.
     func address(of ordinal: Int) -> AddressDigest {
-        let items = portraits.items(ordinal)
-        let index = rules.addressField.flatMap { items.index(of: .attribute, field: $0) }
-        return index.flatMap { items[$0].textCode(rules.schema) }.map { AddressDigest(of: portraits.texts[$0]) }
-            ?? table.withID(ordinal) { address(inID: $0) }
+        let code = rules.addressField.flatMap { portraits.items(ordinal).attribute($0)?.textCode(rules.schema) }
+        return code.map { AddressDigest(of: portraits.texts[$0]) } ?? table.withID(ordinal) { address(inID: $0) }
     }
 
     /// The digest of an id that is an email address, provided that the rules collect addresses.
@@ -18,42 +16,56 @@ extension Engine {
         rules.addressField != nil && id.contains(UInt8(ascii: "@")) ? AddressDigest(of: id) : .absent
     }
 
+    /// Returns what an event says by giving a consent the value `kind`.
+    func statement(_ kind: ConsentStatement.Kind, in input: EngineInput) -> ConsentStatement {
+        let update = PortraitUpdate(input.portrait)
+        var said = ConsentStatement(kind, address: update.address(in: rules.addressField), time: input.occurredAt)
+        switch kind {
+        case .granted where !input.isLiveProfile: said.kind = .implied
+        // An order or a backfill may repeat a state that is out of date, so it cannot undo a confirmation.
+        case .pending where !input.isLiveProfile: said.time = Limits.earliestTime
+        // An order update repeats the customer's present state, which may be newer than the order.
+        case .confirmed where !input.isImported: said.time = max(said.time, input.orderState?.pointee.updatedAt ?? .min)
+        default: break
+        }
+        if said.address == .absent && kind != .pending && rules.edition >= .third {
+            said.address = address(inID: input.customer)
+        }
+        return update.anonymousCall ?? .own == .own ? said : said.weakened
+    }
+
     /// Applies what an event says about a consent. Returns true if the attribute has changed.
     func setConsent(_ statement: ConsentStatement, field: Int, _ ordinal: Int) -> Bool {
-        note(statement, field: field, ordinal)
+        addStatementUnlessPlain(statement, field: field, ordinal)
         guard let new = statement.attribute(field: field) else { return false }
-        let items = portraits.items(ordinal)
-        let old = items.index(of: .attribute, field: field).map { items[$0] }
+        let old = portraits.items(ordinal).attribute(field)
         if let old, !new.replacesConsent(old) {
-            if new.value == 0 && old.value != 0 { remember(ordinal, after: new) }
+            if new.consent == .refused && old.consent != .refused { remember(ordinal, after: new) }
             return false
         }
         uniteAttribute(new, text: [], ordinal)
-        if new.value != PortraitItem.impliedConsent { remember(ordinal) }
+        if new.consent != .implied { remember(ordinal) }
         // A first implied grant changes the profile only if it counts, which the caller finds out.
-        let isFirstImplied = old == nil && new.value == PortraitItem.impliedConsent
+        let isFirstImplied = old == nil && new.consent == .implied
         if old?.value != new.value && !isFirstImplied { profileMarks?.insert(ordinal) }
         return old?.value != new.value
     }
 
     /// Stores a statement as an item, if the attribute alone cannot express it. Call it before the attribute changes,
     /// and call `settleGrants` afterwards.
-    func note(_ statement: ConsentStatement, field: Int, _ ordinal: Int) {
+    func addStatementUnlessPlain(_ statement: ConsentStatement, field: Int, _ ordinal: Int) {
         var statement = statement
         if statement.kind == .refused || !rules.addressedConsents.contains(field) { statement.address = .absent }
         let isPlain = statement.address == .absent && statement.kind != .pending && statement.kind != .confirmed
         if isPlain && portraits.items(ordinal).statements(about: field).isEmpty { return }
-        add(statement, field: field, ordinal)
+        addStatement(statement, field: field, ordinal)
     }
 
-    /// Stores a statement as an item.
-    func add(_ statement: ConsentStatement, field: Int, _ ordinal: Int) {
+    func addStatement(_ statement: ConsentStatement, field: Int, _ ordinal: Int) {
         guard rules.edition >= .third else { return }
         let items = portraits.items(ordinal)
         // Until now, the attribute has stood for itself. It came without an address, or from an earlier release.
-        if items.statements(about: field).isEmpty, let index = items.index(of: .attribute, field: field),
-            let earlier = ConsentStatement(items[index])
-        {
+        if items.statements(about: field).isEmpty, let earlier = items.attribute(field).flatMap(ConsentStatement.init) {
             keepLatest(earlier.item(field: field), ordinal)
         }
         keepLatest(statement.item(field: field), ordinal)
@@ -79,9 +91,8 @@ extension Engine {
         for field in rules.consentFields where !portraits.items(ordinal).statements(about: field).isEmpty {
             let address = address(of: ordinal)
             forgetSurplusAddresses(field: field, except: address, ordinal)
-            let items = portraits.items(ordinal)
             let isWithheld =
-                items.index(of: .attribute, field: field).map { items[$0].value != 0 } == true
+                [.granted, .implied].contains(portraits.items(ordinal).attribute(field)?.consent)
                 && !statements(about: field, ordinal).grant(for: rules.addressField == nil ? nil : address)
             setMark(.withheld, field: field, to: isWithheld, ordinal)
         }

@@ -72,7 +72,7 @@ extension Engine {
             case .date: return PortraitValue.isDate(value)
             case .number: return PortraitValue.numbers.contains(value)
             case .flag: return value == 0 || value == 1
-            case .consent: return (0...PortraitItem.impliedConsent).contains(value)
+            case .consent: return [.refused, .granted, .implied].contains(item.consent)
             }
         }
     }

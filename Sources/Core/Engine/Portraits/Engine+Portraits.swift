@@ -83,23 +83,10 @@ extension Engine {
             if type != .consent {
                 if type == .contact && value.kind == .text { givesContact = true }
                 if setAttribute(value, type, input, ordinal) { hasChanged = true }
-                continue
+            } else if let kind = value.consent {
+                // Many systems send null for unknown values, and that must not erase a refusal.
+                if setConsent(statement(kind, in: input), field: value.field, ordinal) { hasChanged = true }
             }
-            // Many systems send null for unknown values, and that must not erase a refusal.
-            guard value.kind == .integer, let kind = ConsentStatement.Kind(rawValue: value.integer) else { continue }
-            var said = ConsentStatement(kind, address: update.address(in: rules.addressField), time: input.occurredAt)
-            if kind == .granted && !input.isLiveProfile { said.kind = .implied }
-            // An order or a backfill may repeat a state that is out of date, so it cannot undo a confirmation.
-            if kind == .pending && !input.isLiveProfile { said.time = Limits.earliestTime }
-            // An order update repeats the customer's present state, which may be newer than the order.
-            if kind == .confirmed, !input.isImported, let updatedAt = input.orderState?.pointee.updatedAt {
-                said.time = max(said.time, updatedAt)
-            }
-            if call != nil && call != .own { said = said.weakened }
-            if said.address == .absent && kind != .pending && rules.edition >= .third {
-                said.address = address(inID: input.customer)
-            }
-            if setConsent(said, field: value.field, ordinal) { hasChanged = true }
         }
         if call == .own || call == nil && givesContact { setMark(.anonymous, to: call == .own, ordinal) }
         guard let before else { return hasChanged }

@@ -21,9 +21,11 @@ package struct ContactHistory: Equatable, Sendable {
                 && (time != old.time || isRefusal || address >= old.address)
         }
 
+        package var kind: ConsentStatement.Kind { isRefusal ? .refused : .granted }
+
         /// The statement as a customer's attribute.
         package func item(field: Int) -> PortraitItem {
-            PortraitItem(.attribute, field: field, value: isRefusal ? 0 : 1, time: time)
+            PortraitItem(.attribute, field: field, value: kind.rawValue, time: time)
         }
     }
 
@@ -162,7 +164,7 @@ extension PortraitItem {
     /// not depend on arrival order.
     package func replacesConsent(_ old: PortraitItem) -> Bool {
         func rank(_ item: PortraitItem) -> (Int, Int64, Int) {
-            (item.value == PortraitItem.impliedConsent ? 0 : 1, item.time, item.value == 0 ? 1 : 0)
+            (item.consent == .implied ? 0 : 1, item.time, item.consent == .refused ? 1 : 0)
         }
         return rank(self) >= rank(old)
     }
@@ -175,11 +177,11 @@ extension PortraitUpdate {
         compactMap { value in
             guard value.kind == .integer, value.field < schema.attributes.count,
                 schema.attributes[value.field].type == .consent,
-                value.integer == 0 || isLiveProfile && value.integer == 1
+                value.consent == .refused || isLiveProfile && value.consent == .granted
             else { return nil }
-            let isAddressed = value.integer == 1 && schema.addressedConsents.contains(value.field)
+            let isAddressed = value.consent == .granted && schema.addressedConsents.contains(value.field)
             return .init(
-                schema.attributes[value.field].name, at: time, isRefusal: value.integer == 0,
+                schema.attributes[value.field].name, at: time, isRefusal: value.consent == .refused,
                 address: isAddressed ? address(in: schema.addressField) : .absent)
         }
     }

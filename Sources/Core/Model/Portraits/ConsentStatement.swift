@@ -12,6 +12,12 @@ package struct ConsentStatement: Sendable {
         case pending
         /// A double opt-in that has been confirmed, which the source repeats in every record.
         case confirmed
+
+        /// Reads a trimmed word such as `true`, `unsubscribed` or `pending`.
+        package init?(text: UnsafeRawBufferPointer) {
+            guard let kind = PortraitValue.integer(text, as: .consent).flatMap(Kind.init) else { return nil }
+            self = kind
+        }
     }
 
     package var kind: Kind
@@ -37,8 +43,19 @@ package struct ConsentStatement: Sendable {
     /// The statement as the value of a consent attribute, or nil if it neither grants nor refuses.
     package func attribute(field: Int) -> PortraitItem? {
         if kind == .pending { return nil }
-        return PortraitItem(.attribute, field: field, value: min(kind.rawValue, Kind.implied.rawValue), time: time)
+        return PortraitItem(
+            .attribute, field: field, value: (kind == .confirmed ? .implied : kind).rawValue, time: time)
     }
+}
+
+extension PortraitItem {
+    /// The value of an attribute, read as a consent.
+    @inline(__always) package var consent: ConsentStatement.Kind? { ConsentStatement.Kind(rawValue: value) }
+}
+
+extension PortraitUpdate.Value {
+    /// The value of an attribute, read as a consent. It is nil if the event clears the attribute.
+    package var consent: ConsentStatement.Kind? { kind == .integer ? ConsentStatement.Kind(rawValue: integer) : nil }
 }
 
 extension Sequence<ConsentStatement> {

@@ -32,9 +32,6 @@ package struct PortraitItem: BitwiseCopyable, Sendable {
     /// The `value` of an attribute that a `profile` event has cleared. The item is kept, so that an older event that
     /// arrives late cannot restore the attribute.
     package static let cleared = Int64.min
-    /// The `value` of a consent that is implied rather than granted explicitly. Other consents are 0 (refused) or 1
-    /// (granted).
-    package static let impliedConsent: Int64 = 2
 
     /// The item's payload, whose meaning depends on `kind`. For a text or contact attribute, it is the code of the
     /// string.
@@ -82,13 +79,16 @@ extension UnsafeBufferPointer<PortraitItem> {
         return index < count && self[index].kind == kind && self[index].field == field ? index : nil
     }
 
+    /// Returns an attribute as it is stored, even if it has been cleared or is withheld.
+    @inline(__always)
+    package func attribute(_ field: Int) -> PortraitItem? { index(of: .attribute, field: field).map { self[$0] } }
+
     /// Returns an attribute's value, or nil if it is unknown.
     @inline(__always)
     package func value(ofAttribute field: Int) -> Int64? {
-        guard let value = index(of: .attribute, field: field).map({ self[$0].value }), value != PortraitItem.cleared
-        else { return nil }
-        let mayBeGrant = value == 1 || value == PortraitItem.impliedConsent
-        return mayBeGrant && index(of: .withheld, field: field) != nil ? nil : value
+        guard let item = attribute(field), item.value != PortraitItem.cleared else { return nil }
+        let mayBeGrant = item.consent == .granted || item.consent == .implied
+        return mayBeGrant && index(of: .withheld, field: field) != nil ? nil : item.value
     }
 
     /// Returns the indexes of the statements about one consent.

@@ -84,7 +84,9 @@ final class PortraitWriter {
     {
         for source in attribute.sources where read(source, isDate: attribute.type == .date) {
             if paths != nil { paths?.attributes[attribute.name] = describe(source) }
-            if isProfile && attribute.type == .consent && consent == 1 && !isExplicitGrant(source, attribute.name) {
+            if isProfile && attribute.type == .consent && consent == .granted
+                && !isExplicitGrant(source, attribute.name)
+            {
                 json.appendJSON("implied")
             } else {
                 appendText(to: json)
@@ -134,7 +136,7 @@ final class PortraitWriter {
     /// Returns the names of the consents that the current item refuses.
     func refusedConsents(_ rule: MappingRule) -> [String] {
         rule.portrait.attributes.compactMap {
-            $0.type == .consent && $0.sources.contains(where: { read($0) }) && consent == 0 ? $0.name : nil
+            $0.type == .consent && $0.sources.contains(where: { read($0) }) && consent == .refused ? $0.name : nil
         }
     }
 
@@ -142,7 +144,7 @@ final class PortraitWriter {
     /// has the address of that checkout beside the customer's present one.
     private func isGrantForAnotherAddress(_ attribute: PortraitRule.Entry, _ rule: MappingRule) -> Bool {
         guard attribute.type == .consent, case .at(_, let options)? = attribute.sources.first(where: { read($0) }),
-            consent == 1 || consent == PortraitItem.impliedConsent,
+            consent == .granted || consent == .implied,
             let grantee = fields.scalar(options.grantee).flatMap({ Array($0.bytes.trimmed).plainAddress }),
             rule.portrait.addresses.contains(where: { read($0) }), let own = text.array.plainAddress
         else { return false }
@@ -150,7 +152,7 @@ final class PortraitWriter {
     }
 
     /// The value in `text`, read as a consent.
-    private var consent: Int64? { PortraitValue.integer(text.bytes, as: .consent) }
+    private var consent: ConsentStatement.Kind? { ConsentStatement.Kind(text: text.bytes) }
 
     /// Returns true if the mapping itself says "granted", the grant is at a native path, or the row's previous state
     /// shows that the customer has just agreed.
@@ -162,7 +164,7 @@ final class PortraitWriter {
         guard hasPreviousRows, path.root == .item else { return false }
         let before = fields.scalar(
             ["record/before", "record/payload/before"].compactMap { try? RecordPath($0 + path.text) })
-        return before.flatMap { PortraitValue.integer($0.bytes.trimmed, as: .consent) } == 0
+        return before.flatMap { ConsentStatement.Kind(text: $0.bytes.trimmed) } == .refused
     }
 
     // MARK: Dimensions
