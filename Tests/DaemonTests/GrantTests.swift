@@ -200,9 +200,10 @@ import Testing
     private static let link = call("", user: true)
     private static let signUp = call(#""email":"\#(bea)","marketing":true"#)
     private static let ownSignUp = call(#""email":"ANN@b.org","marketing":true"#)
-    private static let purchase = call(
-        #""email":"\#(bea)","marketing":true"#,
-        type: #""type":"track","event":"Order Completed","properties":{"order_id":"o","total":5}"#)
+    private static let completed = #""type":"track","event":"Order Completed","properties":{"order_id":"o","total":5}"#
+    private static let purchase = call(#""email":"\#(bea)","marketing":true"#, type: completed)
+
+    private static func accountsOrder(_ traits: String) -> String { call(traits, user: true, type: completed) }
 
     /// An account that has agreed would lose its grant if its address changed.
     @Test(
@@ -229,8 +230,7 @@ import Testing
 
     @Test(arguments: ["", "visitors: { keep: 30d }"], ["marketing", "sms_offers"])
     func anAccountWithOlderOrdersTakesNoSignUp(visitors: String, consent: String) throws {
-        let order = Self.call(
-            "", user: true, type: #""type":"track","event":"Order Completed","properties":{"order_id":"o","total":5}"#)
+        let order = Self.accountsOrder("")
         let (elsewhere, signUp) = (
             order.replacing(#""anonymousId":"b","#, with: ""), Self.signUp.replacing("marketing", with: consent)
         )
@@ -239,6 +239,22 @@ import Testing
         }
         #expect(try result(elsewhere, signUp, Self.link) == "unknown")
         #expect(try result(signUp, order) == "granted")
+    }
+
+    @Test(arguments: ["", "visitors: { keep: 30d }"]) func anAccountWithOlderOrdersTakesNoSignUpByPhone(
+        visitors: String
+    ) throws {
+        let signUp = Self.call(#""phone":"+49 151 7654321","sms_offers":true"#)
+        let order = Self.accountsOrder(#""email":"\#(Self.ann)","phone":"+49 151 1234567""#)
+        func result(_ records: String...) throws -> String? {
+            try consents(
+                "rudderstack", records, settings: "identity: {}\n\(visitors)",
+                attributes: "email: contact, phone: contact",
+                consent: "sms_offers"
+            ).last
+        }
+        #expect(try result(order.replacing(#""anonymousId":"b","#, with: ""), signUp, Self.link) == "unknown")
+        #expect(try result(signUp, order.replacing("1234567", with: "7654321")) == "granted")
     }
 
     @Test(arguments: [(bea, "granted"), (ann, "refused")], ["", "visitors: { keep: 30d }"])

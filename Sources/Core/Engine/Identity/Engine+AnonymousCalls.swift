@@ -43,56 +43,67 @@ extension Engine {
         -> [MovedCustomer.NamedItem]
     {
         guard moved.contains(where: { $0.item.kind == .anonymous }) else { return moved }
-        let names = rules.schema.names(of: .attribute)
-        let email = moved.first { $0.item.kind == .attribute && $0.name == rules.addressField.map { names[$0] } }
-        let text = email?.text ?? []
-        let theirs: AddressDigest = text.isEmpty ? .absent : text.withUnsafeBytes(AddressDigest.init(of:))
-        let login = Login(own: own, theirs: theirs, signedUpAt: email?.item.time ?? .min, firstOrderAt: firstOrderAt)
-        return moved.flatMap { named -> [MovedCustomer.NamedItem] in
-            guard named.item.kind == .attribute || named.item.kind == .statement,
-                let field = names.firstIndex(of: named.name)
-            else { return named.item.kind == .anonymous ? [] : [named] }
-            var items = [named.item]
-            switch rules.schema.attributes[field].type {
-            case .contact where !login.isSamePerson || field == rules.addressField:
-                items = named.text.isEmpty ? [] : login.contact(givenAt: named.item.time)
-            case .consent where !login.isSamePerson:
-                let hasStatements = moved.contains { $0.item.kind == .statement && $0.name == named.name }
-                items = login.consent(
-                    named.item, isAddressed: rules.addressedConsents.contains(field), hasStatements: hasStatements)
-            default: break
-            }
-            return items.map { MovedCustomer.NamedItem(item: $0, name: named.name, text: named.text) }
+        let login = Login(moved, own: own, firstOrderAt: firstOrderAt, rules)
+        return moved.flatMap { named in
+            login.items(for: named).map { MovedCustomer.NamedItem(item: $0, name: named.name, text: named.text) }
         }
     }
 }
 
-/// The link of an anonymous id with the address `theirs` to an account with the address `own`.
+/// The link of an anonymous id to an account. It decides what the account gets of the anonymous id's portrait.
 private struct Login {
-    let own: AddressDigest
-    let theirs: AddressDigest
-    /// When the anonymous id gave its address.
-    let signedUpAt: Int64
-    let firstOrderAt: Int64
+    private let moved: [MovedCustomer.NamedItem]
+    private let rules: Ruleset
+    /// The account's address.
+    private let own: AddressDigest
+    /// The anonymous id's address.
+    private let theirs: AddressDigest
+    /// True if the account had ordered before the sign-up, and so is not that of a visitor who has registered since.
+    private let hasOlderOrder: Bool
 
-    var isSamePerson: Bool { own != .absent && own == theirs }
+    init(_ moved: [MovedCustomer.NamedItem], own: AddressDigest, firstOrderAt: Int64, _ rules: Ruleset) {
+        let attributes = rules.schema.attributes
+        func contact(_ field: Int) -> MovedCustomer.NamedItem? {
+            moved.first { $0.item.kind == .attribute && $0.name == attributes[field].name && !$0.text.isEmpty }
+        }
+        let email = rules.addressField.flatMap(contact)
+        let signedUpAt =
+            email?.item.time ?? rules.schema.fields(of: .contact).compactMap(contact).map(\.item.time).max()
+        (self.moved, self.rules, self.own) = (moved, rules, own)
+        theirs = email?.text.withUnsafeBytes(AddressDigest.init(of:)) ?? .absent
+        hasOlderOrder = firstOrderAt < signedUpAt ?? .min
+    }
 
-    /// Returns true if the account may be that of a visitor who gave a contact at this time, and has registered since.
-    private func mayHaveRegistered(after time: Int64) -> Bool { own == .absent && time <= firstOrderAt }
+    private var isSamePerson: Bool { own != .absent && own == theirs }
 
-    /// Returns the item, if any, with which a contact of the anonymous id fills a gap of the account.
-    func contact(givenAt time: Int64) -> [PortraitItem] {
-        // The earliest time lets the account's own value win, even one that has not arrived yet.
-        isSamePerson || mayHaveRegistered(after: time) ? [PortraitItem(.attribute, time: Limits.earliestTime)] : []
+    /// Returns the items that the account gets in place of one item of the anonymous id.
+    func items(for named: MovedCustomer.NamedItem) -> [PortraitItem] {
+        if named.item.kind == .anonymous { return [] }
+        guard named.item.kind == .attribute || named.item.kind == .statement,
+            let field = rules.schema.attributes.firstIndex(where: { $0.name == named.name })
+        else { return [named.item] }
+        return switch rules.schema.attributes[field].type {
+        case .contact where !isSamePerson || field == rules.addressField: contact(named)
+        case .consent where !isSamePerson: consent(named, isAddressed: rules.addressedConsents.contains(field))
+        default: [named.item]
+        }
+    }
+
+    /// A contact only fills a gap. The earliest time lets the account's own value win, even one that has not arrived yet.
+    private func contact(_ named: MovedCustomer.NamedItem) -> [PortraitItem] {
+        let fillsGap = !named.text.isEmpty && (isSamePerson || own == .absent && !hasOlderOrder)
+        return fillsGap ? [PortraitItem(.attribute, time: Limits.earliestTime)] : []
     }
 
     /// Returns what the account gets of a consent attribute or a statement, if the two may be different people.
-    func consent(_ item: PortraitItem, isAddressed: Bool, hasStatements: Bool) -> [PortraitItem] {
-        guard var statement = ConsentStatement(item) else { return [] }
+    private func consent(_ named: MovedCustomer.NamedItem, isAddressed: Bool) -> [PortraitItem] {
+        guard var statement = ConsentStatement(named.item) else { return [] }
+        let isAttribute = named.item.kind == .attribute
         // A refusal in force is in the attribute. One that was lifted is of no concern to the account.
-        if statement.kind == .refused { return item.kind == .attribute ? [item] : [] }
-        if item.kind == .attribute && hasStatements { return [] }
-        if !isAddressed && theirs != .absent && !mayHaveRegistered(after: signedUpAt) { return [] }
+        if statement.kind == .refused { return isAttribute ? [named.item] : [] }
+        if isAttribute && moved.contains(where: { $0.item.kind == .statement && $0.name == named.name }) { return [] }
+        // No address limits a grant for another channel, so it would count for the account's own phone number.
+        if !isAddressed && (hasOlderOrder || own != .absent && theirs != .absent) { return [] }
         if isAddressed && statement.address == .absent { statement.address = theirs }
         return [statement.weakened.item(field: 0), statement.weakened.attribute(field: 0)].compactMap { $0 }
     }
