@@ -100,8 +100,8 @@ import Testing
             [Self.profile(Self.ann, nil, also), Self.profile(nil, "true", id: Self.ann)],
         ]
         for records in stories {
-            let consent = try consents("native", records + [Self.profile(Self.work)]).last
-            withKnownIssue("the engine sees only the surviving id") { #expect(consent == "unknown") }
+            let moves = [Self.profile(Self.work), Self.profile(Self.ann)]
+            #expect(try consents("native", records + moves).suffix(3) == ["granted", "unknown", "granted"])
         }
     }
 

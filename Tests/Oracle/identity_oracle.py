@@ -64,6 +64,9 @@ class IdentityOracle(PlaybookOracle):
         event = super().read(line)
         if isinstance(event, Event):
             event.named_id, event.also = event.customer_id, record.get("also", [])
+            if "identity" in self.config.given and self.kinds.get("email") == "contact":
+                names = [name for name in [event.named_id, *event.also] if not self.people.is_ignored(name)]
+                event.named_address = next(filter(None, map(address_of, names)), None)
             event.contacts = [value for name, value in event.attributes.items() if self.kinds[name] == "contact"]
             if record.get("anonymous") and {"contact", "consent"} & {self.kinds[name] for name in event.attributes}:
                 event.call = "own"

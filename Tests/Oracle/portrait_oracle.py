@@ -19,6 +19,8 @@ class PortraitEvent(Event):
     is_visit = False
     # The plain spelling of its `email`.
     address = None
+    # With `identity`, the first address among the ids in its record.
+    named_address = None
     # For an anonymous call with contacts or consents: "own", "alias" or "stranger".
     call = None
 
@@ -110,7 +112,10 @@ class PortraitOracle(Oracle):
             own.address = getattr(event, "address", None)
             if value == portrait.PENDING:
                 own.value, own.opt_in = None, value
-            elif value is IMPLIED or value == portrait.CONFIRMED:
+                continue
+            if name == portrait.CONSENT_BY_EMAIL:
+                own.address = own.address or getattr(event, "named_address", None)
+            if value is IMPLIED or value == portrait.CONFIRMED:
                 own.value, own.is_backfill, own.opt_in = True, True, None if value is IMPLIED else value
             if value == portrait.CONFIRMED and event.kind == "order" and not event.backfill:
                 own.time = max(own.time, event.updated_at or own.time)

@@ -136,7 +136,7 @@ struct FormatTrial {
                     case .text, .integer: attributes.insert(value.field)
                     case .dimension: dimensions.insert(value.field)
                     case .action: actions.insert(value.field)
-                    case .cleared, .campaign, .arm, .anonymousCall: break
+                    case .cleared, .campaign, .arm, .anonymousCall, .namedAddress: break
                     }
                 }
             }

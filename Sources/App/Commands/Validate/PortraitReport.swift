@@ -22,7 +22,7 @@ struct PortraitReport {
                 lines.append(.init(name: attribute.name, value: text, path: paths.attributes[attribute.name] ?? ""))
             case .dimension: dimensions[value.field].append(String(decoding: value.bytes, as: UTF8.self))
             case .action: lines.append(.init(name: "action", value: schema.actions[value.field], path: paths.action))
-            case .campaign, .arm, .anonymousCall: continue
+            case .campaign, .arm, .anonymousCall, .namedAddress: continue
             }
         }
         for (name, values) in zip(schema.dimensions, dimensions) where !values.isEmpty {

@@ -25,8 +25,8 @@ final class PortraitDecoder {
     private let knowsPlaceholders: Bool
     /// The greatest value of a consent. Earlier editions do not know the words for a double opt-in.
     private let lastConsent: ConsentStatement.Kind
-    /// The slot of the intake's `AnonymousCall`.
-    private let callSlot: Int?
+    /// The slots of the members that only the intake writes.
+    private let intakeSlots: (call: Int, namedAddress: Int)?
     private var attributes: [Source] = []
     private var dimensions: [Source] = []
     /// The slots of all attributes, in raw memory. Most records have no attributes, and this list lets the decoder
@@ -46,7 +46,8 @@ final class PortraitDecoder {
         self.schema = schema
         knowsPlaceholders = edition >= .second
         lastConsent = edition >= .third ? .confirmed : .implied
-        callSlot = edition >= .third ? PortraitDecoder.lookup("/" + AnonymousCall.key, false, plan).slot : nil
+        func slot(_ key: String) -> Int { PortraitDecoder.lookup("/" + key, false, plan).slot }
+        intakeSlots = edition >= .third ? (slot(AnonymousCall.key), slot(PortraitUpdate.namedAddressKey)) : nil
         func source(_ field: Int, _ written: Mapping.Source?, allowsWildcard: Bool = false) -> Source? {
             switch written {
             case nil: return nil
@@ -98,13 +99,7 @@ final class PortraitDecoder {
     func decode(_ kind: Mapping.Kind, _ values: UnsafePointer<csj_value>) -> UnsafeRawBufferPointer {
         update.removeAll()
         if hasConstantAttribute || attributeSlots.contains(where: { values[$0].type != CSJ_ABSENT.rawValue }) {
-            if let callSlot, values[callSlot].type > CSJ_NULL.rawValue, values[callSlot].type != CSJ_CONTAINER.rawValue,
-                let call = AnonymousCall.allCases.first(where: {
-                    RecordDecoder.text(values[callSlot]).elementsEqual($0.name.utf8)
-                })
-            {
-                update.appendPortraitValue(.anonymousCall, field: call.rawValue)
-            }
+            readIntakeMembers(values)
             for index in attributes.indices { readAttribute(attributes[index], isProfile: kind == .profile, values) }
         }
         if kind == .purchase || kind == .order {
@@ -119,6 +114,23 @@ final class PortraitDecoder {
             }
         }
         return update.bytes
+    }
+
+    private func readIntakeMembers(_ values: UnsafePointer<csj_value>) {
+        func text(_ slot: Int?) -> UnsafeRawBufferPointer? {
+            guard let slot, values[slot].type > CSJ_NULL.rawValue, values[slot].type != CSJ_CONTAINER.rawValue else {
+                return nil
+            }
+            return RecordDecoder.text(values[slot])
+        }
+        if let name = text(intakeSlots?.call),
+            let call = AnonymousCall.allCases.first(where: { name.elementsEqual($0.name.utf8) })
+        {
+            update.appendPortraitValue(.anonymousCall, field: call.rawValue)
+        }
+        if let address = text(intakeSlots?.namedAddress), schema.addressField != nil {
+            appendText(.namedAddress, 0, address)
+        }
     }
 
     /// Returns the names of the consents that the record refuses.

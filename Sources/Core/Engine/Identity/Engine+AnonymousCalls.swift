@@ -14,17 +14,17 @@ extension ConsentStatement {
 extension Engine {
     /// Returns true if an attribute counts for the account although the call came from an anonymous alias, and gave
     /// `address`. A grant for another address is harmless, because it counts only if the account moves there.
-    func accepts(_ value: PortraitUpdate.Value, from call: AnonymousCall, address: AddressDigest, _ ordinal: Int)
+    func accepts(_ value: PortraitUpdate.Value, from call: AnonymousCall, address: AddressDigest?, _ ordinal: Int)
         -> Bool
     {
         if call == .own { return true }
-        let isOwnAddress = address != .absent && address == self.address(of: ordinal)
+        let isOwnAddress = address == self.address(of: ordinal)
         if call == .stranger && !isOwnAddress { return false }
         switch rules.schema.attributes[value.field].type {
         case .contact: return isOwnAddress && value.field != rules.addressField
         case .consent:
             return value.consent == .refused || isOwnAddress
-                || address != .absent && rules.addressedConsents.contains(value.field)
+                || address != nil && rules.addressedConsents.contains(value.field)
         default: return true
         }
     }

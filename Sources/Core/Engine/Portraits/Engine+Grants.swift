@@ -19,7 +19,12 @@ extension Engine {
     /// Returns what an event says by giving a consent the value `kind`.
     func statement(_ kind: ConsentStatement.Kind, in input: EngineInput) -> ConsentStatement {
         let update = PortraitUpdate(input.portrait)
-        var said = ConsentStatement(kind, address: update.address(in: rules.addressField), time: input.occurredAt)
+        var address = update.address(in: rules.addressField)
+        // An id stands in for a missing address. A `pending` without one is about every address.
+        if address == nil && kind != .pending && rules.edition >= .third {
+            address = update.namedAddress ?? self.address(inID: input.customer)
+        }
+        var said = ConsentStatement(kind, address: address ?? .absent, time: input.occurredAt)
         switch kind {
         case .granted where !input.isLiveProfile: said.kind = .implied
         // An order or a backfill may repeat a state that is out of date, so it cannot undo a confirmation.
@@ -28,10 +33,7 @@ extension Engine {
         case .confirmed where !input.isImported: said.time = max(said.time, input.orderState?.pointee.updatedAt ?? .min)
         default: break
         }
-        if said.address == .absent && kind != .pending && rules.edition >= .third {
-            said.address = address(inID: input.customer)
-        }
-        return update.anonymousCall ?? .own == .own ? said : said.weakened
+        return [.alias, .stranger].contains(update.anonymousCall) ? said.weakened : said
     }
 
     /// Applies what an event says about a consent. Returns true if the attribute has changed.

@@ -38,7 +38,7 @@ extension Engine {
                     addValue(value.bytes, dimension: dimension, to: order, ordinal)
                 }
                 hasChanged = true
-            case .text, .integer, .cleared, .campaign, .arm, .anonymousCall: continue
+            case .text, .integer, .cleared, .campaign, .arm, .anonymousCall, .namedAddress: continue
             case .action:
                 guard input.kind == .click, outcome != .duplicate, value.field < rules.schema.actions.count else {
                     continue

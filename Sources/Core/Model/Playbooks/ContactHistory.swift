@@ -180,9 +180,10 @@ extension PortraitUpdate {
                 value.consent == .refused || isLiveProfile && value.consent == .granted
             else { return nil }
             let isAddressed = value.consent == .granted && schema.addressedConsents.contains(value.field)
+            let given = address(in: schema.addressField) ?? namedAddress
             return .init(
                 schema.attributes[value.field].name, at: time, isRefusal: value.consent == .refused,
-                address: isAddressed ? address(in: schema.addressField) : .absent)
+                address: isAddressed ? given ?? .absent : .absent)
         }
     }
 }

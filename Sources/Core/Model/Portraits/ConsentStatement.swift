@@ -119,7 +119,9 @@ extension PortraitUpdate {
     }
 
     /// Returns the address that the event gives in `field`, which is the schema's `addressField`.
-    package func address(in field: Int?) -> AddressDigest {
-        first { $0.kind == .text && $0.field == field }.map { AddressDigest(of: $0.bytes) } ?? .absent
+    package func address(in field: Int?) -> AddressDigest? {
+        first { $0.kind == .text && $0.field == field }.map { AddressDigest(of: $0.bytes) }
     }
+
+    package var namedAddress: AddressDigest? { first { $0.kind == .namedAddress }.map { AddressDigest(of: $0.bytes) } }
 }

@@ -16,7 +16,12 @@ package struct PortraitUpdate: Sequence, IteratorProtocol {
         case campaign, arm
         /// It has no bytes, and its field is the raw value of an `AnonymousCall`.
         case anonymousCall
+        /// The first email address among the ids that the record named, which the intake may have replaced since.
+        case namedAddress
     }
+
+    /// The member in which the intake writes the `namedAddress`. No dimension can have this name.
+    package static let namedAddressKey = "named-address"
 
     package struct Value {
         package var kind: Kind

@@ -136,6 +136,15 @@ extension RecordMapper {
         return json.array
     }
 
+    /// Writes the first email address among the event's ids, because a shard sees only the id that survives.
+    func appendNamedAddress(of pending: PendingEvent, to json: ByteBuffer) {
+        guard mapping.identity != nil else { return }
+        let ids = [Array(fields.bytes(pending.customer))] + pending.event.also
+        guard let address = ids.lazy.compactMap(\.plainAddress).first else { return }
+        json.append(text: ",\"\(PortraitUpdate.namedAddressKey)\":")
+        address.withUnsafeBytes(json.appendJSON)
+    }
+
     /// Returns true if a record that is about to be rejected names an erased customer. Such a record must be skipped,
     /// because its dead letter would store the id again.
     func namesErasedCustomer(_ rule: MappingRule) -> Bool {

@@ -42,9 +42,8 @@ final class PortraitWriter {
     }
 
     /// Appends the portrait data of the event that `fields` is reading. Each JSON member is preceded by a comma.
-    /// Returns true if the data includes a contact or a consent.
-    func write(_ rule: MappingRule, to json: ByteBuffer) -> Bool {
-        var (isFirst, isPersonal) = (true, false)
+    func write(_ rule: MappingRule, to json: ByteBuffer) -> (hasContact: Bool, hasConsent: Bool) {
+        var (isFirst, hasContact, hasConsent) = (true, false, false)
         for attribute in rule.portrait.attributes where !fields.view.record.isLimitedToClicks {
             if isGrantForAnotherAddress(attribute, rule) { continue }
             let start = json.count
@@ -55,7 +54,8 @@ final class PortraitWriter {
             let clears = rule.kind == .profile && !(rule.isOptional && attribute.type == .consent)
             if appendAttribute(attribute, isProfile: rule.kind == .profile, clears: clears, to: json) {
                 isFirst = false
-                if attribute.type == .contact || attribute.type == .consent { isPersonal = true }
+                if attribute.type == .contact { hasContact = true }
+                if attribute.type == .consent { hasConsent = true }
             } else {
                 json.truncate(to: start)
             }
@@ -63,7 +63,7 @@ final class PortraitWriter {
         if !isFirst { json.append(UInt8(ascii: "}")) }
         for dimension in rule.portrait.dimensions { appendDimension(dimension, to: json) }
         appendAction(rule.portrait.action, to: json)
-        return isPersonal
+        return (hasContact, hasConsent)
     }
 
     private func appendKey(_ name: String, to json: ByteBuffer) {

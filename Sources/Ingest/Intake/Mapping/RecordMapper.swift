@@ -172,10 +172,12 @@ package final class RecordMapper {
             jsonWithPortraits.append(contentsOf: UnsafeRawBufferPointer(rebasing: json.bytes[event.json.dropLast()]))
             fields.item = event.item
             writer.paths = recordsExplanations ? PortraitPaths() : nil
-            if let rule = event.portraitRule, writer.write(rule, to: jsonWithPortraits),
-                isAnonymous(event.customer, by: rule.anonymousCall, rule)
-            {
-                pendingEvents[index].event.call = .own
+            if let rule = event.portraitRule {
+                let (hasContact, hasConsent) = writer.write(rule, to: jsonWithPortraits)
+                if hasConsent { appendNamedAddress(of: event, to: jsonWithPortraits) }
+                if hasContact || hasConsent, isAnonymous(event.customer, by: rule.anonymousCall, rule) {
+                    pendingEvents[index].event.call = .own
+                }
             }
             jsonWithPortraits.append(text: pendingEvents[index].event.call?.ending ?? "}")
             pendingEvents[index].json = start..<jsonWithPortraits.count
