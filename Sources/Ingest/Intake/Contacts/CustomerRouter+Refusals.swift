@@ -5,54 +5,54 @@ import Codec
 import Model
 
 extension CustomerRouter {
-    /// Shares what an event says about consents, and gives its customer the refusals of its addresses. Call it after
-    /// the event's links, and before the event is passed on. Returns true for a stranger's call, which is an anonymous
-    /// one that gives only addresses which the account does not use.
-    func shareConsents(of event: RecordMapper.Event, receivedAt: Int64, now: Int64, _ emit: (Output) -> Void) -> Bool {
-        guard identity != nil, case (var said, let contacts)? = consents?.read(event, receivedAt: receivedAt, now: now)
-        else {
-            return false
+    /// Passes what an event says about consents on to its addresses, and gives its customer the refusals of those
+    /// addresses. It also marks a stranger's call. Call it after the event's links, and before the event is passed on.
+    func routeConsents(of event: inout RecordMapper.Event, receivedAt: Int64, now: Int64, _ emit: (Output) -> Void) {
+        guard identity != nil, let (said, contacts) = consents?.read(event, receivedAt: receivedAt, now: now) else {
+            return
         }
         let namedID = Array(event.customer)
-        let person = aliases.survivor(of: namedID)
-        let given = addresses(in: event, contacts)
-        let isFromAlias = event.call != nil && person != namedID
-        if isFromAlias {
-            said = said.refusals
+        let (person, given) = (aliases.survivor(of: namedID), addresses(in: event, contacts))
+        if event.call != nil && person != namedID {
+            // An anonymous call from a linked browser lifts no refusal, and gives the account no address.
             let used = addingAddresses(of: person, to: [])
-            if !given.isEmpty && !used.isEmpty && !given.contains(where: used.contains) {
-                for address in given { share(said, with: address, from: person, event, emit) }
-                return true
+            guard !given.isEmpty && !used.isEmpty && !given.contains(where: used.contains) else {
+                return apply(said.refusals, toAddressesOf: namedID, given, event, emit)
             }
+            event.call = .stranger
+            for address in given { apply(said.refusals, toAddress: address, from: person, event, emit) }
+            return
         }
-        var addresses = given
         // An anonymous click makes no entry in the book, because nothing would ever remove it. A visitor who signs up
         // with an address needs one, or a later refusal by that address would miss the customer they become.
         let isAnonymousClick = event.kind == .click && (event.isAnonymous || event.also.contains(namedID))
-        let isOwner = !isStaff(namedID) && !isAnonymousClick && !isFromAlias
-        if isOwner {
-            for address in addresses where aliases.survivor(of: address) != person { noteUse(of: address, by: person) }
+        if isStaff(namedID) || isAnonymousClick { return apply(said, toAddressesOf: namedID, given, event, emit) }
+        for address in given where aliases.survivor(of: address) != person { noteUse(of: address, by: person) }
+        apply(said, toAddressesOf: namedID, given, event, emit)
+        var inherited = said
+        inherited.add(refusals(of: said.isEmpty ? given : addingAddresses(of: namedID, to: given)))
+        inherited.statements.removeAll(where: said.statements.contains)
+        apply(inherited, toCustomer: person, event, emit)
+    }
+
+    /// Applies a person's own statements to the addresses that the event has `given`, and to those that they use.
+    private func apply(
+        _ said: ContactHistory, toAddressesOf id: [UInt8], _ given: [[UInt8]], _ event: RecordMapper.Event,
+        _ emit: (Output) -> Void
+    ) {
+        if said.isEmpty { return }
+        let person = aliases.survivor(of: id)
+        // A grant that names its address lifts no refusal of the person's other addresses.
+        let general = ContactHistory(statements: said.statements.filter { $0.address == .absent })
+        for address in addingAddresses(of: id, to: given) where identity != nil {
+            apply(given.contains(address) ? said : general, toAddress: address, from: person, event, emit)
         }
-        if !said.isEmpty {
-            addresses = addingAddresses(of: namedID, to: addresses)
-            // A grant that names its address lifts no refusal of the person's other addresses.
-            let general = ContactHistory(statements: said.statements.filter { $0.address == .absent })
-            for address in addresses {
-                share(given.contains(address) ? said : general, with: address, from: person, event, emit)
-            }
-            spread(said, from: person, except: person, event, emit)
-        }
-        guard isOwner else { return false }
-        var history = said
-        history.add(refusals(of: addresses))
-        history.statements.removeAll(where: said.statements.contains)
-        send(history, to: person, event, emit)
-        return false
+        apply(said, toID: person, except: person, event, emit)
     }
 
     /// Gives the survivor the refusals of a merged id and its addresses. Its shard has them only if it was a customer.
     func passRefusals(of id: [UInt8], to survivor: [UInt8], _ event: RecordMapper.Event, _ emit: (Output) -> Void) {
-        send(refusals(of: [id] + (book[id]?.addresses ?? [])), to: survivor, event, emit)
+        apply(refusals(of: [id] + (book[id]?.addresses ?? [])), toCustomer: survivor, event, emit)
     }
 
     /// Keeps the refusals in an event that is dropped because its id was erased. The person may return or have returned,
@@ -61,12 +61,8 @@ extension CustomerRouter {
         guard let (said, contacts) = consents?.read(event, receivedAt: receivedAt, now: now), !said.refusals.isEmpty
         else { return }
         let namedID = Array(event.customer)
-        let person = aliases.survivor(of: namedID)
-        for address in addingAddresses(of: namedID, to: addresses(in: event, contacts)) where identity != nil {
-            share(said.refusals, with: address, from: person, event, emit)
-        }
-        spread(said.refusals, from: person, except: person, event, emit)
-        deliver(said.refusals, to: person, event, emit)
+        apply(said.refusals, toAddressesOf: namedID, addresses(in: event, contacts), event, emit)
+        sendToShard(said.refusals, of: aliases.survivor(of: namedID), event, emit)
     }
 
     /// Returns the plain spelling if the event is an unsubscribe that spells an address in a new way. Under its own
@@ -89,7 +85,7 @@ extension CustomerRouter {
     /// Returns true for an erased id, which must not be written to a topic again.
     private func isGone(_ id: [UInt8]) -> Bool { erased[id].map { $0.returnedAt == nil } ?? false }
 
-    func note(_ history: ContactHistory, for id: [UInt8]) {
+    func addToLedger(_ history: ContactHistory, for id: [UInt8]) {
         let record = id.withUnsafeBytes { ledger.add(history, for: $0, writer: ContactLedger.intakeWriter) }
         if let record { changes.contactRecords.append(record) }
     }
@@ -128,13 +124,13 @@ extension CustomerRouter {
 
     /// Records statements for an address, and sends them to its other users. A grant reaches them only if the address
     /// itself is the event's customer, because one account cannot agree for another.
-    private func share(
-        _ said: ContactHistory, with address: [UInt8], from person: [UInt8], _ event: RecordMapper.Event,
+    private func apply(
+        _ said: ContactHistory, toAddress address: [UInt8], from person: [UInt8], _ event: RecordMapper.Event,
         _ emit: (Output) -> Void
     ) {
         // A crowd gets no repeats, or thousands of accounts with one made-up address would all write to each other.
         let refused = book.isCrowded(address) ? ledger[address]?.refusals.statements.map(\.consent) ?? [] : []
-        note(said, for: address)
+        addToLedger(said, for: address)
         var news = said
         if Array(event.customer).plainAddress != address {
             news.statements.removeAll { !$0.isRefusal || refused.contains($0.consent) }
@@ -144,7 +140,9 @@ extension CustomerRouter {
         where !statement.isRefusal && consents?.readsAddresses == true {
             news.statements[index].address = address.withUnsafeBytes(AddressDigest.init(of:))
         }
-        for user in users(of: address) where user != person { send(news, to: user, except: person, event, emit) }
+        for user in users(of: address) where user != person {
+            apply(news, toCustomer: user, except: person, event, emit)
+        }
     }
 
     private func users(of address: [UInt8]) -> [[UInt8]] {
@@ -152,26 +150,26 @@ extension CustomerRouter {
         return ([address] + book.users(of: address)).map(aliases.survivor).filter { seen.insert($0).inserted }
     }
 
-    /// Gives statements to a customer. `author` is the customer whose own event carries them.
-    private func send(
-        _ history: ContactHistory, to id: [UInt8], except author: [UInt8]? = nil, _ event: RecordMapper.Event,
+    /// Applies statements to a customer's id and to their state in the shard. `author` is the customer whose own event carries them.
+    private func apply(
+        _ history: ContactHistory, toCustomer id: [UInt8], except author: [UInt8]? = nil, _ event: RecordMapper.Event,
         _ emit: (Output) -> Void
     ) {
         if history.isEmpty || isGone(id) { return }
-        spread(history, from: id, except: author ?? id, event, emit)
-        deliver(history, to: id, event, emit)
+        apply(history, toID: id, except: author ?? id, event, emit)
+        sendToShard(history, of: id, event, emit)
     }
 
     /// Records statements for an id. If the id is an address, that address now refuses too, so a refusal that is new to
     /// it goes on to its users. A new customer under another spelling would get it from the ledger in any case.
-    private func spread(
-        _ history: ContactHistory, from id: [UInt8], except author: [UInt8], _ event: RecordMapper.Event,
+    private func apply(
+        _ history: ContactHistory, toID id: [UInt8], except author: [UInt8], _ event: RecordMapper.Event,
         _ emit: (Output) -> Void
     ) {
         var waiting = [(history, id)]
         while let (history, id) = waiting.popLast() {
             let before = refusals(of: [id]).statements
-            note(history, for: id)
+            addToLedger(history, for: id)
             guard identity != nil, let address = usableAddresses([id]).first else { continue }
             var news = refusals(of: [id])
             news.statements.removeAll { new in
@@ -186,10 +184,10 @@ extension CustomerRouter {
     }
 
     /// Gives statements to one customer, and to nobody else.
-    func deliver(_ history: ContactHistory, to id: [UInt8], _ event: RecordMapper.Event, _ emit: (Output) -> Void) {
+    func sendToShard(_ history: ContactHistory, of id: [UInt8], _ event: RecordMapper.Event, _ emit: (Output) -> Void) {
         if history.isEmpty || isGone(id) { return }
         // The shard notes this too, but the router would see that only after a restart.
-        note(history, for: id)
+        addToLedger(history, for: id)
         emit(control(history, for: id, event))
     }
 

@@ -131,11 +131,11 @@ package final class CustomerRouter {
         }
         if let address = plainAddress(ofUnsubscribe: event) {
             // A shard may know this spelling from before the router first ran.
-            deliver(refusals(in: event, receivedAt: receivedAt, now: now), to: Array(event.customer), event, emit)
+            sendToShard(refusals(in: event, receivedAt: receivedAt, now: now), of: Array(event.customer), event, emit)
             address.withUnsafeBytes {
                 var respelled = event
                 respelled.customer = $0
-                _ = shareConsents(of: respelled, receivedAt: receivedAt, now: now, emit)
+                routeConsents(of: &respelled, receivedAt: receivedAt, now: now, emit)
             }
             return emit(.event(event, survivor: aliases.survivor(of: address)))
         }
@@ -156,11 +156,9 @@ package final class CustomerRouter {
         let namedID = Array(event.customer)
         for id in event.weakerIDs { link(id, to: namedID, event, at: time, now: now, emit) }
         var event = event
-        if shareConsents(of: event, receivedAt: receivedAt, now: now, emit) {
-            // A stranger's unsubscribe has now reached their address, and says nothing about the account.
-            if event.kind == .feedback { return }
-            event.call = .stranger
-        }
+        routeConsents(of: &event, receivedAt: receivedAt, now: now, emit)
+        // A stranger's unsubscribe has now reached their address, and says nothing about the account.
+        if event.call == .stranger && event.kind == .feedback { return }
         let survivor = aliases.survivor(of: namedID)
         removeFromFormerOwner(event, at: time, newOwner: survivor, emit)
         // If no attribute is declared, a profile update is read only to link its ids, and is not passed on.
@@ -454,7 +452,7 @@ package final class CustomerRouter {
                 isNew = isNew || record.announcesUnknown
                 changes.erasedIDs.append(id)
                 setBookEntry(nil, for: id)
-                note(kept, for: id)
+                addToLedger(kept, for: id)
                 if id.plainAddress == id { addresses.append(id) }
                 // Send the record even for a repeated request, because the shard's state may have been restored from a
                 // backup.
