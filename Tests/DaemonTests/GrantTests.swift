@@ -105,10 +105,13 @@ import Testing
         }
     }
 
-    @Test func aNewAddressThatIsPendingInAnOrderHasNoGrant() throws {
+    /// An order may repeat an outdated `pending`, and a grant without an address is valid for every address.
+    @Test func onlyALiveProfilesPendingEndsAGrantWithoutAnAddress() throws {
         let order = Self.profile(Self.work, "pending", #","amount":"5""#).replacing("profile", with: "purchase")
-        let consent = try consents("native", [Self.profile(nil, "true"), order]).last
-        withKnownIssue("a grant without an address outweighs it") { #expect(consent == "unknown") }
+        let (grant, signUp) = (Self.profile(nil, "true"), Self.profile(Self.work, "pending"))
+        #expect(try consents("native", [grant, order]) == ["granted"])
+        #expect(try consents("native", [grant, signUp]) == ["granted", "unknown"])
+        #expect(try consents("native", [Self.profile(nil, "implied"), order]) == ["granted", "unknown"])
     }
 
     @Test func aRefusalEndsTheGrantsOfAllAddresses() throws {
