@@ -270,13 +270,20 @@ import Testing
         #expect(try consents(of: "8", "rudderstack", records, settings: settings).last != story.1)
     }
 
+    /// Both faults leave somebody without a message, and send none to anybody who has not agreed (decision 0079).
     @Test func aStrangersStatementsStayWithTheStranger() throws {
         let refusal = Self.call(#""email":"\#(Self.bea)","marketing":false"#)
         let ann = try consents("rudderstack", [Self.agreedAccount, refusal, Self.link]).last
         withKnownIssue("a link merges every refusal") { #expect(ann == "granted") }
         let registration = Self.login.replacing(Self.ann, with: Self.bea).replacing(#""7""#, with: #""8""#)
         let bea = try consents(of: "8", "rudderstack", [Self.login, Self.signUp, registration]).last
-        withKnownIssue("a grant is kept with the browser's account") { #expect(bea == "granted") }
+        withKnownIssue("a stranger's grant is dropped") { #expect(bea == "granted") }
+    }
+
+    /// If the account had the digest of Bea's address, which her erasure would not remove, it would gain her grant here.
+    @Test func anAccountKeepsNothingOfAStrangersSignUp() throws {
+        let move = Self.account.replacing(Self.ann, with: Self.bea)
+        #expect(try consents("rudderstack", [Self.login, Self.signUp, move]) == ["unknown"])
     }
 
     @Test func aStrangersGrantIsIgnoredEvenIfAddressesAreNotCollected() throws {
