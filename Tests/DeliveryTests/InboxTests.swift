@@ -152,7 +152,7 @@ extension SenderSimulation {
         #expect(try simulation.sent == [1, 1] && simulation.states() == ["done": 1, "skipped": 1])
     }
 
-    @Test(arguments: [(503, true), (429, true), (502, false)])
+    @Test(arguments: [(429, true), (401, true), (500, false), (503, false), (502, false)])
     func aWithdrawnActionCountsOnlyIfItMayHaveArrived(code: Int, isOtherSent: Bool) throws {
         let simulation = try Shop(cap: .init(times: 1, period: 7 * day)).destination()
         simulation.respond = { _ in status(code) }

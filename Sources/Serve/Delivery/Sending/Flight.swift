@@ -1,4 +1,5 @@
 // What the sender remembers about a request between its start and its response.
+import HTTPClient
 
 struct Flight {
     var claims: [Claim]
@@ -8,11 +9,13 @@ struct Flight {
     /// The contact details in the request, which the receiver may quote in its response.
     var contacts: [Secret]
 
-    /// Returns the messages that the receiver has certainly not accepted.
-    func turnedDown(by verdict: Verdict) -> [Claim] {
-        switch verdict {
-        case .done(let refused): claims.indices.filter { refused[$0] != nil }.map { claims[$0] }
-        case .unknown: []
+    /// Returns the messages that the receiver certainly does not have. It may have all others, so their actions are
+    /// withdrawn there, and count for their inboxes. A server can fail or redirect after it has acted on a request.
+    func turnedDown(_ outcome: WebPool.Outcome, _ verdict: Verdict) -> [Claim] {
+        switch (outcome, verdict) {
+        case (_, .done(let refused)): claims.indices.filter { refused[$0] != nil }.map { claims[$0] }
+        case (_, .unknown): []
+        case (.response(let response), _) where response.status >= 500 || (300..<400).contains(response.status): []
         default: claims
         }
     }

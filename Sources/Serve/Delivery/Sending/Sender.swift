@@ -393,13 +393,9 @@ final class Sender {
                     try queue.set(.notBefore, to: Int64(pace.notBefore))
                 }
             }
-            switch outcome {
-            case .notSent, .forbidden: try queue.forgetRequest(with: flight.claims)
-            case .response(let response) where (400..<500).contains(response.status):
-                try queue.forgetRequest(with: flight.claims)
-            case .response, .unanswered: break
-            }
-            try queue.releaseInboxes(of: flight.turnedDown(by: verdict))
+            let turnedDown = flight.turnedDown(outcome, verdict)
+            try queue.forgetRequest(with: turnedDown)
+            try queue.releaseInboxes(of: turnedDown)
             try handle(verdict, flight)
             // Store the outcomes at once, because a crash would leave these messages in doubt although their outcome is
             // known.
