@@ -175,6 +175,17 @@ extension SenderSimulation {
         #expect(try other.sent == [2] && down.states() == ["skipped": 1])
     }
 
+    /// The first destination never runs again, as if it had been removed.
+    @Test func noActionWaitsForTheRetryOfOneThatMayHaveArrived() throws {
+        let shop = try Shop()
+        let (silent, other) = (try shop.destination("silent"), try shop.destination("other"))
+        silent.respond = { _ in (.unanswered("timeout"), 10) }
+        try silent.due(1)
+        try silent.run(for: 200)
+        try other.send(2)
+        #expect(try silent.states() == ["waiting": 1] && other.states() == ["skipped": 1])
+    }
+
     @Test func anActionInDoubtCountsAndCanBeRetried() throws {
         let simulation = try Shop().destination("erp", .braze)
         let accept = simulation.respond

@@ -13,7 +13,7 @@ struct InboxUse {
     var expiresAt: Int64
     /// False if the receiver has turned down every request with the action.
     var mayHaveArrived = false
-    /// Whether the action is in flight or will be tried again.
+    /// Whether a request that is in flight, or a later one, can still change `mayHaveArrived`.
     var isOpen = false
 }
 
@@ -33,7 +33,7 @@ extension DeliveryQueue {
     /// The SQL that migrates a queue file from format 3 to format 4.
     static let inboxSchema = """
         CREATE TABLE inboxes (inbox INTEGER, trial TEXT, playbook TEXT, customer BLOB, decided_at INTEGER,
-            kept_until INTEGER, requests INTEGER, PRIMARY KEY (inbox, trial)) WITHOUT ROWID;
+            kept_until INTEGER, requests INTEGER, is_final INTEGER, PRIMARY KEY (inbox, trial)) WITHOUT ROWID;
         CREATE INDEX inbox_expiry ON inboxes (kept_until);
         ALTER TABLE delivered ADD COLUMN skipped_again DEFAULT 0;
         ALTER TABLE delivered ADD COLUMN skipped_cap DEFAULT 0;
@@ -41,15 +41,20 @@ extension DeliveryQueue {
 
     /// Undoes `InboxGuard.reserve` for actions that were not sent after all, or that the receiver has turned down.
     func releaseInboxes(of claims: [Claim]) throws(DatabaseFailure) {
+        try updateInboxes(of: claims, set: "requests = requests - 1")
+    }
+
+    /// Records that these actions may have arrived, so that no other action waits for their retries.
+    func keepInboxes(of claims: [Claim]) throws(DatabaseFailure) { try updateInboxes(of: claims, set: "is_final = 1") }
+
+    private func updateInboxes(of claims: [Claim], set change: String) throws(DatabaseFailure) {
         guard claims.contains(where: { $0.inbox != nil }) else { return }
         try writing { database, _ throws(DatabaseFailure) in
             for claim in claims {
                 guard let inbox = claim.inbox else { continue }
                 try database.run(
-                    """
-                    UPDATE inboxes SET requests = requests - 1
-                    WHERE inbox = ? AND trial = (SELECT trial FROM actions WHERE number = ?)
-                    """, .number(inbox.digest), .number(claim.number))
+                    "UPDATE inboxes SET \(change) WHERE inbox = ? AND trial = (SELECT trial FROM actions WHERE number = ?)",
+                    .number(inbox.digest), .number(claim.number))
             }
         }
     }
@@ -77,7 +82,7 @@ extension Database {
     func uses(of inbox: Inbox) throws(DatabaseFailure) -> [InboxUse] {
         try rows(
             """
-            SELECT trial, i.playbook, i.customer, decided_at, expires_at, i.requests > 0, state < 3
+            SELECT trial, i.playbook, i.customer, decided_at, expires_at, i.requests > 0, state < 3 AND NOT is_final
             FROM inboxes i LEFT JOIN actions USING (trial) LEFT JOIN messages USING (number) WHERE inbox = ?
             """, .number(inbox.digest)
         ) { row in
@@ -90,7 +95,7 @@ extension Database {
     /// Records that a request with the action is about to start.
     func add(_ use: InboxUse, to inbox: Inbox, keptUntil: Int64) throws(DatabaseFailure) {
         try run(
-            "INSERT INTO inboxes VALUES (?, ?, ?, ?, ?, ?, 1) ON CONFLICT DO UPDATE SET requests = requests + 1",
+            "INSERT INTO inboxes VALUES (?, ?, ?, ?, ?, ?, 1, 0) ON CONFLICT DO UPDATE SET requests = requests + 1",
             .number(inbox.digest), .text(use.trial), .text(use.playbook), .bytes(use.customer), .number(use.decidedAt),
             .number(keptUntil))
     }

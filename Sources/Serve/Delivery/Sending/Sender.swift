@@ -396,6 +396,7 @@ final class Sender {
             let turnedDown = flight.turnedDown(outcome, verdict)
             try queue.forgetRequest(with: turnedDown)
             try queue.releaseInboxes(of: turnedDown)
+            if turnedDown.isEmpty && verdict != .done() { try queue.keepInboxes(of: flight.claims) }
             try handle(verdict, flight)
             // Store the outcomes at once, because a crash would leave these messages in doubt although their outcome is
             // known.
