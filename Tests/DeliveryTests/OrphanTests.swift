@@ -4,6 +4,7 @@ import Foundation
 import HTTPClient
 import History
 import Model
+import Synchronization
 import TestSupport
 import Testing
 import Worker
@@ -97,6 +98,20 @@ private final class ActionsTopic: AssignedSource, @unchecked Sendable {
             report: { if case .topicReplaced(let partition) = $0 { replaced.append(partition) } }
         ).step(running: [:])
         #expect(replaced == [ActionsTopic.partition])
+    }
+
+    @Test func itForgetsTheInboxesThatNoActionDependsOn() throws {
+        // The topic reports that it has been read up to the time 0.
+        try old.queue.run("INSERT INTO inboxes (inbox, trial, kept_until) VALUES (1, 'over', -1), (2, 'needed', 1)")
+        let elapsed = Mutex<Int64>(0)
+        let feed = try OrphanFeed(
+            "old", old.queue, actionsTopic: "actions", statesRoutes: false, topic.ports,
+            clock: TrustedClock(interval: { elapsed.withLock { $0 } }), report: { _ in })
+        for _ in 1...2 {
+            try feed.step(running: [:])
+            elapsed.withLock { $0 += 10_000 }
+        }
+        #expect(try old.queue.rows("SELECT trial FROM inboxes") { $0.text(0) } == ["needed"])
     }
 
     @Test func itGivesUpAnActionThatAnotherDestinationHas() throws {
