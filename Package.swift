@@ -235,8 +235,8 @@ let package = Package(
         tests(
             "IntakeTests",
             [
-                "Config", "Offline", "Commands", "Intake", "Settings", "Worker", "Engine", "Codec", "Model",
-                "TestSupport",
+                "Config", "Offline", "Commands", "Intake", "Settings", "Worker", "Engine", "Codec", "Model", "Import",
+                "LocalLog", "Options", "TestSupport",
             ]),
         tests("ImportTests", ["Import", "Intake", "Codec", "Model", "TestSupport"]),
         tests("AnalysisTests", ["Analysis", "Codec", "Engine", "Rules", "Model", "TestSupport"]),

@@ -16,6 +16,8 @@ struct SeveralSources {
         var json: String
     }
 
+    typealias Customer = (id: String, orders: Int, spend: Int)
+
     struct Result {
         /// Each customer's id, orders and spend in cents.
         var customers: [String] = []
@@ -136,8 +138,8 @@ struct SeveralSources {
         }
     }
 
-    private static func customers(_ engine: Engine) -> [(id: String, orders: Int, spend: Int)] {
-        var found: [(id: String, orders: Int, spend: Int)] = []
+    static func customers(_ engine: Engine) -> [Customer] {
+        var found: [Customer] = []
         for ordinal in CustomerReader(engine).sortedByID() {
             CustomerReader(engine).withCustomer(ordinal) {
                 found.append((String(decoding: $0.id, as: UTF8.self), Int($0.ordersTotal), Int($0.spendTotal)))
