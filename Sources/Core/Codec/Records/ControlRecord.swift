@@ -30,9 +30,13 @@ package struct ControlRecord: Equatable, Sendable {
         case ordersMissing
         /// Tells a shard that orders are no longer missing after `time`.
         case ordersComplete
+        /// Tells a shard that, although orders may be missing, an import has brought those up to `time`.
+        case ordersImported
+
+        package var isAboutOrders: Bool { self == .ordersMissing || self == .ordersComplete || self == .ordersImported }
 
         /// Whether the record goes to every shard.
-        package var isBroadcast: Bool { self == .eraseSpellings || self == .ordersMissing || self == .ordersComplete }
+        package var isBroadcast: Bool { self == .eraseSpellings || isAboutOrders }
     }
 
     package var kind: Kind

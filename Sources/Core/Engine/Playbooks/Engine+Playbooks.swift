@@ -161,7 +161,7 @@ private struct PlaybookPass {
 
     /// Returns true if orders may be missing, and one of them could show that the customer was not silent after all.
     private func awaitsMissingOrders(_ wait: PlaybookState.Step, _ playbook: Playbook) -> Bool {
-        guard engine.orderOutages.contain(now) else { return false }
+        guard engine.orderOutages.hold(dueAt: wait.since + playbook.source.wait, at: now) else { return false }
         switch playbook.trigger {
         case .once: return false
         case .warning: return true

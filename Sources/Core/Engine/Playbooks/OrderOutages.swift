@@ -4,43 +4,53 @@ import Model
 
 /// A timer may fire some slices after it was due, so the engine needs the periods and not only the present state.
 struct OrderOutages {
-    /// In ms, the latest last. A period that has not ended lasts until `Int64.max`.
-    private var periods: [ClosedRange<Int64>] = []
+    /// The times are in ms. A period that has not ended lasts until `Int64.max`.
+    private struct Period {
+        var start: Int64
+        var end = Int64.max
+        /// An import has brought the orders up to this time, so an action that was due by then need not wait.
+        var importedUntil = Int64.min
+    }
+
+    /// The latest is last.
+    private var periods: [Period] = []
     private static let maxPeriods = 32
 
     init() {}
 
     var isEmpty: Bool { periods.isEmpty }
-    private var isOpen: Bool { periods.last?.upperBound == .max }
+    private var isOpen: Bool { periods.last?.end == .max }
 
-    func contain(_ time: Int64) -> Bool { periods.contains { $0.contains(time) } }
-
-    mutating func begin(at time: Int64) {
-        if !isOpen { periods = periods.suffix(OrderOutages.maxPeriods - 1) + [time ... .max] }
+    func hold(dueAt: Int64, at time: Int64) -> Bool {
+        periods.contains { $0.start <= time && time <= $0.end && dueAt > $0.importedUntil }
     }
 
-    mutating func end(at time: Int64) {
-        guard isOpen, let start = periods.popLast()?.lowerBound else { return }
-        periods.append(start...max(start, time))
+    mutating func begin(at time: Int64, importedUntil: Int64 = .min) {
+        if isOpen { return }
+        periods = periods.suffix(OrderOutages.maxPeriods - 1) + [Period(start: time, importedUntil: importedUntil)]
+    }
+
+    /// Returns the last ms of the period, or nil if none was open. A period that has not begun yet becomes empty.
+    @discardableResult
+    mutating func end(at time: Int64) -> Int64? {
+        guard isOpen, let start = periods.last?.start else { return nil }
+        periods[periods.count - 1].end = max(start - 1, time)
+        return max(start - 1, time)
     }
 
     // MARK: Encoding (docs/development/formats/snapshot.md)
 
     func append(to buffer: ByteBuffer) {
-        for period in periods {
-            buffer.append(period.lowerBound)
-            buffer.append(period.upperBound)
-        }
+        for period in periods { for time in [period.start, period.end, period.importedUntil] { buffer.append(time) } }
     }
 
     /// Reads all remaining bytes.
     init(_ reader: inout ByteReader) throws(ByteReader.CorruptDataError) {
         repeat {
-            let (start, end) = (try reader.read(Int64.self), try reader.read(Int64.self))
-            guard start <= end, !isOpen, periods.count < OrderOutages.maxPeriods else {
-                throw .init(offset: reader.offset)
-            }
-            periods.append(start...end)
+            let period = Period(start: try reader.read(), end: try reader.read(), importedUntil: try reader.read())
+            guard period.start > .min, period.start - 1 <= period.end, !isOpen, periods.count < OrderOutages.maxPeriods
+            else { throw .init(offset: reader.offset) }
+            periods.append(period)
         } while reader.remaining > 0
     }
 }
@@ -50,5 +60,11 @@ extension Engine {
     package func noteOrders(areMissing: Bool, at time: Int64) {
         let now = clock ?? Limits.earliestTime
         if areMissing { orderOutages.begin(at: max(time, now + 1)) } else { orderOutages.end(at: max(time, now)) }
+    }
+
+    /// Notes that an import has brought the missing orders up to `time`. This does not change the past either.
+    package func noteImport(until time: Int64) {
+        guard let end = orderOutages.end(at: clock ?? Limits.earliestTime) else { return }
+        orderOutages.begin(at: end + 1, importedUntil: time)
     }
 }

@@ -32,8 +32,12 @@ extension RecordApplier {
     /// appends their state to `handovers`.
     package func apply(_ record: ControlRecord, _ context: RecordContext, mute: Mute) -> Disposition {
         if record.kind == .filler { return .control }
-        if record.kind == .ordersMissing || record.kind == .ordersComplete {
-            engine.noteOrders(areMissing: record.kind == .ordersMissing, at: record.time ?? .min)
+        if record.kind.isAboutOrders {
+            if record.kind == .ordersImported {
+                engine.noteImport(until: record.time ?? .min)
+            } else {
+                engine.noteOrders(areMissing: record.kind == .ordersMissing, at: record.time ?? .min)
+            }
             return .control
         }
         guard let customer = context.key, (1...Limits.customerIDBytes).contains(customer.count) else {
@@ -73,7 +77,7 @@ extension RecordApplier {
                     wasSentBefore: context.wasSentBefore)
             }
             if !isIntact { return .rejected(Rejection(.wrongField, expected: "the state of a merged customer")) }
-        case .state, .filler, .ordersMissing, .ordersComplete: return .skipped
+        case .state, .filler, .ordersMissing, .ordersComplete, .ordersImported: return .skipped
         }
         return .control
     }

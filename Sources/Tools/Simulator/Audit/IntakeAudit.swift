@@ -116,7 +116,7 @@ struct IntakeAudit {
             let log = world.cluster.log(TopicPartition(topic: World.outputs.events, partition: index))
             var last: [TopicPartition: Int64] = [:]
             for (offset, entry) in log.committed() {
-                if ControlRecord(entry.value).map(SilenceAudit.isAnnouncement) == true { continue }
+                if ControlRecord(entry.value)?.kind.isAboutOrders == true { continue }
                 let location = "\(log.partition), offset \(offset)"
                 guard let source = sourceRecords[entry.sourceTimestamp],
                     case .event(let customer) = expectedOutput(of: source.entry)
@@ -237,7 +237,9 @@ struct IntakeAudit {
             let log = world.cluster.log(TopicPartition(topic: World.outputs.events, partition: index))
             // Besides events, the intake writes control records. These kinds may carry the intake's own timestamp
             // instead of a source record's, so they cannot be matched to a source record.
-            let ownKinds: [ControlRecord.Kind?] = [.join, .filler, .leave, .ordersMissing, .ordersComplete]
+            let ownKinds: [ControlRecord.Kind?] = [
+                .join, .filler, .leave, .ordersMissing, .ordersComplete, .ordersImported,
+            ]
             let fromSources = log.committed().filter { !ownKinds.contains(ControlRecord($0.entry.value)?.kind) }
             let events = fromSources.compactMap { offset, entry in
                 sourceRecords[entry.sourceTimestamp].map { (offset, $0) }

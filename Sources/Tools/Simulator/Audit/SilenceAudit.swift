@@ -3,18 +3,14 @@ import Codec
 import Worker
 
 enum SilenceAudit {
-    static func isAnnouncement(_ record: ControlRecord) -> Bool {
-        record.kind == .ordersMissing || record.kind == .ordersComplete
-    }
-
     /// Checks that all shards were told the same, and that the intake's successor would know what that was last.
     static func run(_ world: World) throws(Violation) {
         let told = (0..<world.options.shards).map { index in
             world.cluster.log(TopicPartition(topic: World.outputs.events, partition: index)).committed()
-                .compactMap { ControlRecord($0.entry.value) }.filter(isAnnouncement)
+                .compactMap { ControlRecord($0.entry.value) }.filter(\.kind.isAboutOrders)
         }
         guard told.allSatisfy({ $0 == told[0] }) else { throw Violation("the shards disagree on missing orders") }
-        guard let latest = told[0].last else { return }
+        guard let latest = told[0].last(where: { $0.kind != .ordersImported }) else { return }
         guard world.options.waitsForOrders else { throw Violation("actions wait for orders without the setting") }
         world.statistics.outages += told[0].count { $0.kind == .ordersMissing }
         let stored = world.cluster.log(World.intakeStatePartition).committed().last {
