@@ -27,7 +27,7 @@ import Testing
             options.usesWallClock = configuration.version.clockMode == .wall
             let identity = try IntakeIdentity(options, state, ErasedList(), isRebuild: false)
             mapper = IntakeMapper(
-                options, state.owners, nil, .murmur2, identity: identity, watch: SourceWatch(topics: [], now: 0))
+                options, state.owners, nil, .murmur2, identity: identity, watch: SourceWatch(options.watch, now: 0))
             shop = configuration.sources[0].shop
         }
 

@@ -49,7 +49,7 @@ private struct Input {
         let state = IntakeState()
         let identity = try IntakeIdentity(options, state, erased, isRebuild: false)
         let mapper = IntakeMapper(
-            options, state.owners, nil, .murmur2, identity: identity, watch: SourceWatch(topics: [], now: 0))
+            options, state.owners, nil, .murmur2, identity: identity, watch: SourceWatch(options.watch, now: 0))
         let clock = IntakeMapper.ClockReading(TrustedClock(sources: { (real: start + 20_000, monotonic: 0) }))
         var (batch, offsets) = (IntakeBatch(), [Int64(0), 0])
         identity?.router.sourceOffsets = { ["shop": offsets] }

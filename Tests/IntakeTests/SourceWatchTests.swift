@@ -1,7 +1,9 @@
 // Tests when a source counts as quiet, on made-up rhythms and on a real shop's year of orders.
 import Codec
+import Config
 import Intake
 import Model
+import Settings
 import TestSupport
 import Testing
 
@@ -11,10 +13,8 @@ private func time(_ text: String) -> Int64 { CivilTime.parse(text + ":00Z")! }
 
 /// A watch of the sources `shop` and `tracker` that holds actions.
 private func makeWatch(records: [String: String] = [:]) -> SourceWatch {
-    let watch = SourceWatch(
-        topics: ["shop", "tracker"], secondary: ["tracker"], records: records, now: time("2030-01-01T00:00"))
-    watch.holdsActions = true
-    return watch
+    let options = SourceWatch.Options(topics: ["shop", "tracker"], secondary: ["tracker"], holdsActions: true)
+    return SourceWatch(options, records: records, now: time("2030-01-01T00:00"))
 }
 
 extension SourceWatch {
@@ -75,6 +75,46 @@ extension SourceWatch {
         #expect(watch.problems(at: time("2026-02-02T12:02")) == [])
     }
 
+    @Test func eachImportSaysHowFarItReachesOnceItHasSettled() {
+        let (watch, orders) = (makeWatch(), officeHours(weeks: 5))
+        func send(_ orders: ArraySlice<Int64>, at now: Int64) {
+            for time in orders { watch.note(.order, at: time, from: nil, arrivedAt: now) }
+        }
+        send(orders.prefix(20 * 48), at: time("2026-01-31T12:00"))
+        watch.catchUp(to: time("2026-02-02T15:00"))
+        #expect(watch.takeAnnouncements() == ["ordersMissing 2026-02-02T11:55", "ordersImported 2026-01-30T16:50"])
+
+        // Monday's and Tuesday's orders arrive on Wednesday afternoon, when the shop is overdue again.
+        send(orders.prefix(22 * 48), at: time("2026-02-04T15:01"))
+        #expect(watch.problems(at: time("2026-02-04T15:09")) == ["orders of *"])
+        #expect(watch.takeAnnouncements() == [])
+        watch.catchUp(to: time("2026-02-04T15:10"))
+        watch.catchUp(to: time("2026-02-04T16:00"))
+        #expect(watch.takeAnnouncements() == ["ordersImported 2026-02-03T16:50"])
+    }
+
+    @Test func importReleasesNothingWhileASourceIsBroken() {
+        let watch = makeWatch()
+        watch.deliver(officeHours(weeks: 4))
+        watch.note(.order, at: time("2026-02-02T10:00"), from: nil, arrivedAt: time("2026-02-02T15:00"))
+        watch.catchUp(to: time("2026-02-03T15:00"))
+        #expect(watch.takeAnnouncements() == ["ordersMissing 2026-02-02T11:55"])
+    }
+
+    @Test(arguments: [false, true]) func actionsWaitForASpoolAfterTheBrokersWereAway(hasSpool: Bool) {
+        let (watch, left, back) = (makeWatch(), time("2026-01-05T10:01"), time("2026-01-05T10:21"))
+        watch.options.hasSpool = hasSpool
+        watch.catchUp(to: left)
+        watch.noteWatermark(left, now: left + 5_000)
+        #expect(watch.takeAnnouncements() == [])
+        watch.noteWatermark(left, now: back)
+        watch.deliver([back])
+        watch.catchUp(to: back)
+        #expect(watch.takeAnnouncements() == (hasSpool ? ["ordersMissing 2026-01-05T10:00"] : []))
+        watch.noteWatermark(back, now: back + 500)
+        #expect(watch.takeAnnouncements() == (hasSpool ? ["ordersComplete 2026-01-05T10:30"] : []))
+    }
+
     @Test func updatesOfOldOrdersDoNotEndTheSilence() {
         let (watch, now) = (makeWatch(), time("2026-02-02T15:00"))
         watch.deliver(officeHours(weeks: 4))
@@ -104,6 +144,24 @@ extension SourceWatch {
         #expect(watch.takeAnnouncements() == [])
     }
 
+    @Test func fortnightlyBillingRaisesNothingUntilItsThirdMissedRun() {
+        let watch = makeWatch()
+        for run in (0..<8).map({ time("2026-01-05T06:00") + $0 * 14 * day }) {
+            watch.deliver((0..<24).map { run + $0 * 10 * minute }, from: "tracker")
+        }
+        #expect(watch.takeAnnouncements() == [])
+        #expect(watch.problems(at: time("2026-05-26T00:00")) == ["orders of tracker"])
+    }
+
+    @Test func aFewSignUpsDoNotMakeTheBillingWeekTypical() {
+        let watch = makeWatch()
+        let runs = (1...5).flatMap { month in (0..<24).map { time("2026-0\(month)-01T06:00") + $0 * 10 * minute } }
+        // Somebody signs up every nine days.
+        let signUps = (0..<14).map { time("2026-01-05T12:00") + $0 * 9 * day }
+        watch.deliver((runs + signUps).sorted(), from: "tracker")
+        #expect(watch.takeAnnouncements() == [])
+    }
+
     @Test func missingClicksAreAProblemButHoldNothing() {
         let watch = makeWatch()
         watch.deliver(officeHours(weeks: 2), .click, from: "tracker")
@@ -113,7 +171,7 @@ extension SourceWatch {
 
     @Test func withoutTheSettingTheShardsAreToldNothing() {
         let watch = makeWatch()
-        watch.holdsActions = false
+        watch.options.holdsActions = false
         watch.deliver(officeHours(weeks: 2))
         #expect(watch.problems(at: time("2026-01-19T12:00")) == ["orders of shop"])
         #expect(watch.takeAnnouncements() == [])
@@ -142,6 +200,53 @@ extension SourceWatch {
         ahead.deliver([time("2040-01-01T00:00")])
         ahead.save(to: &records)
         #expect(makeWatch(records: records).status.allSatisfy { $0.latest == nil })
+    }
+}
+
+/// Tests which records of a tracker count as its orders, and which inputs are watched.
+@Suite struct WatchedRecordTests {
+    private func configuration(_ text: String) throws(SettingsProblems) -> Configuration {
+        try Configuration.load(text: Array(text.utf8), file: "test", origin: .operatorFile, isForKafka: false)
+    }
+
+    /// Returns the problem of a tracker that has sent this batch three times.
+    private func problem(after calls: String..., isLimited: Bool = false) throws -> Flow.Problem? {
+        let configuration = try configuration("inputs: [{ topic: shop, format: segment, intake: true }]")
+        let mapper = RecordMapper(try #require(configuration.sources.first), owners: TestOwners())
+        let watch = SourceWatch(configuration.watchOptions, now: 0)
+        for _ in 0..<3 {
+            let record = #"{"batch":[\#(calls.joined(separator: ","))]}"#
+            let outcome = mapper.texts(record, headers: isLimited ? [("rfm-only", "clicks")] : []).outcome
+            watch.note(outcome, of: mapper, from: watch["shop"], arrivedAt: nil)
+        }
+        return watch.status[0].problem
+    }
+
+    @Test func aRejectedBatchIsAnOrderIfAnyOfItsCallsWas() throws {
+        let order =
+            #"{"type":"track","event":"Order Completed","userId":"7","messageId":"o","timestamp":"2025-09-01T10:00:00Z","properties":{"order_id":"1","total":5}}"#
+        let brokenClick = #"{"type":"track","event":"Product Viewed","userId":"7","messageId":"c","timestamp":"soon"}"#
+        #expect(try problem(after: order, brokenClick) == .unreadable)
+        #expect(try problem(after: order, brokenClick, isLimited: true) == nil)
+        #expect(try problem(after: brokenClick) == nil)
+    }
+
+    @Test(arguments: [
+        ("{ topic: a }", ["a"]), ("{ topic: a, intake: false }", ["a"]),
+        ("{ topic: a }, { topic: b, format: stripe }", ["a"]),
+        ("{ topic: a, intake: false }, { topic: b, format: stripe }", []), ("{ topic: a, intake: true }", []),
+    ])
+    func waitingForOrdersNamesEachInputThatItWouldMiss(inputs: String, missed: [String]) {
+        var messages: [String] = []
+        do { _ = try configuration("contact: { wait_for_orders: true }\ninputs: [\(inputs)]") } catch {
+            messages = error.problems.map(\.message)
+        }
+        #expect(messages.map { String($0.split(separator: "'")[1]) } == missed)
+    }
+
+    @Test func anInputThatShardsReadDirectlyIsWatched() throws {
+        let watched = try configuration("inputs: [{ topic: orders }]").watchOptions.topics
+        withKnownIssue("only the intake sees all records of a source") { #expect(watched == ["orders"]) }
     }
 }
 

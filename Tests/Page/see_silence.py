@@ -5,7 +5,7 @@ from visit import Place, Visit
 
 LATEST = "2031-03-04T12:00:00.000Z"
 ALERT = {
-    "id": "orders_stopped", "severity": "high", "since": None, "value": 5, "usual": None, "unit": "count",
+    "id": "orders_stopped", "severity": "high", "since": None, "value": 5, "usual": None, "unit": "hours",
     "view": "operations", "where": None, "moved": None, "input": "webhooks.woocommerce", "last_delivery": LATEST}
 INPUT = {
     "topic": "webhooks.woocommerce", "last_order": LATEST, "last_click": None,

@@ -6,7 +6,7 @@ import time
 
 from ledger import Destination
 from processes import request
-from served_shop import Shop, expect, expect_words
+from served_shop import WELCOME, Shop, expect, expect_words
 
 HOUR, DAY = 3600, 86_400
 # A Monday. The shop sells every ten minutes, round the clock.
@@ -22,6 +22,22 @@ def purchase(customer: str, seconds: int) -> dict:
     return {
         "type": "purchase", "event_id": name, "order_id": name, "customer_id": customer, "amount": "10.00",
         "occurred_at": instant(seconds)}
+
+
+def click(seconds: int) -> dict:
+    return {"type": "click", "event_id": str(seconds), "customer_id": "browser", "occurred_at": instant(seconds)}
+
+
+def start_with_win_back(shop: Shop) -> None:
+    shop.start(
+        time={"zone": "UTC", "clock": "event"}, contact={"wait_for_orders": True}, partitions=1, destinations=[],
+        warnings=[{"name": "silent", "when": "since_order > 10d"}],
+        playbooks=[{"name": "win_back", "trigger": {"warning": "silent"}, "holdout": "0%"}])
+
+
+def actions(shop: Shop) -> list[tuple[str, str]]:
+    lines = shop.rfmd("topic read rfm.actions").splitlines()
+    return [(event["subject"], event["time"]) for event in map(json.loads, filter(lambda x: x[:1] == "{", lines))]
 
 
 def append(shop: Shop, events: list[dict]) -> None:
@@ -50,6 +66,7 @@ def test_a_quiet_shop_is_a_problem_until_it_is_accepted(shop: Shop) -> None:
         contact={"wait_for_orders": True}, cockpit=shop.settings["cockpit"] | {"alerts": True},
         destinations=[shop.destination("chat", chat, events=["alerts"])])
     expect(problems(shop), [])
+    assert "shop.events" not in shop.rfmd("status"), "an input that nobody has used is listed"
     shop.rfmd(f"import {shop.folder}/orders.csv --send")
     complaint = f"the shop has delivered no order since {instant(now - 6 * HOUR)[:16]}"
     shop.wait_for("the problem in the status", lambda: complaint in "".join(problems(shop)))
@@ -60,10 +77,11 @@ def test_a_quiet_shop_is_a_problem_until_it_is_accepted(shop: Shop) -> None:
     shop.launch()
     shop.await_ready()
     shop.wait_for("the problem in the status", lambda: problems(shop))
-    expect_words(shop.rfmd("status"), complaint, "wait for the missing orders", "rfmd resume --silence-is-real")
+    expect_words(
+        shop.rfmd("status"), complaint, "wait for the missing orders", "import a newer export", "rfmd resume --silence-is-real")
     shop.wait_for("the alert", lambda: chat.bodies)
     alert = json.loads(next(iter(chat.bodies)))["data"]
-    expect((alert["alert"], alert["input"], alert["value"]), ("orders_stopped", None, 6))
+    expect((alert["alert"], alert["input"], alert["value"], alert["unit"]), ("orders_stopped", None, 6, "hours"))
 
     expect_words(shop.rfmd("resume --silence-is-real --yes"), complaint, "The silence is accepted")
     shop.wait_for("a status without problems", lambda: "actions" not in shop.rfmd("status") and not problems(shop))
@@ -83,7 +101,8 @@ def test_operations_shows_the_latest_order_and_what_was_refused(shop: Shop) -> N
         expect(shop.post(purchase("ann", START + number) | {"amount": None}), 200)
     shop.wait_for("the problem on Overview", lambda: source_alerts(shop) == [("orders_unreadable", "shop.events")])
     expect(source()["refused"], [{"reason": "forged", "count": 1}, {"reason": "missing_field", "count": 3}])
-    expect_words(shop.rfmd("status"), "should hold orders", "refused 1 forged, 3 missing_field")
+    expect_words(
+        shop.rfmd("status"), "should hold orders", "refused 1: the signature or token", "refused 3: missing_field")
     shop.await_log("code=source_stopped")
 
     began = instant(time.time())
@@ -94,21 +113,66 @@ def test_operations_shows_the_latest_order_and_what_was_refused(shop: Shop) -> N
     assert began <= source()["last_order"][:19] + "Z" <= instant(time.time()), source()
 
 
+def test_the_cockpit_needs_no_address_of_the_daemon(shop: Shop) -> None:
+    del shop.settings["http"]
+    shop.configure()
+    shop.launch()
+    shop.await_log(WELCOME)
+    append(shop, [purchase("ann", START + number) | {"amount": None} for number in range(3)])
+    shop.wait_for("the problem on Overview", lambda: source_alerts(shop) == [("orders_unreadable", "shop.events")])
+    expect([each["topic"] for each in cockpit(shop, "operations")["sources"]["inputs"]], ["shop.events"])
+
+
+def test_a_shop_that_only_imports_gets_the_win_backs_that_its_file_confirms(shop: Shop) -> None:
+    """Of three overdue customers, one has ordered, and one became due only after the second file's last order."""
+    first, second = START + 14 * DAY, START + 16 * DAY
+
+    def send(orders: list[tuple[str, int]]) -> None:
+        rows = [f"{name}-{at},{name},{instant(at)},10.00\n" for name, at in orders]
+        (shop.folder / "orders.csv").write_text("order_id,customer_id,date,amount\n" + "".join(rows))
+        shop.wait_for("an idle intake", lambda: "lag 0 records" in shop.rfmd("status"))
+        shop.rfmd(f"import {shop.folder}/orders.csv --send")
+        shop.wait_for("the import", lambda: sum(count for count, _ in shop.totals().values()) == len(orders))
+
+    start_with_win_back(shop)
+    orders = [("regular", at) for at in range(START, first, 600)]
+    orders += [("buyer", first - 9 * DAY), ("gone", first - 9 * DAY), ("later", second - 10 * DAY + HOUR)]
+    send(sorted(orders, key=lambda order: order[1]))
+    append(shop, [click(second + DAY)])
+    shop.wait_for("the warnings", lambda: shop.rfmd("topic read rfm.churn-warnings").count('"silent"') >= 3)
+
+    send(orders + [("buyer", first + HOUR)] + [("regular", at) for at in range(first, second, 600)])
+    append(shop, [click(second + DAY + 600), click(second + DAY + 2 * HOUR)])
+    shop.wait_for("the win-back", lambda: actions(shop))
+    shop.kill()
+    shop.launch()
+    shop.await_ready()
+    append(shop, [click(second + 2 * DAY), purchase("regular", second + 2 * DAY), click(second + 3 * DAY)])
+    shop.wait_for("the second win-back", lambda: len(actions(shop)) > 1)
+    expect([(name, due > instant(second + 2 * DAY)) for name, due in actions(shop)], [("gone", False), ("later", True)])
+
+
+def recount_during_a_hold(shop: Shop) -> None:
+    """ServeTests knows that the last step fails."""
+    start_with_win_back(shop)
+    unreadable = [purchase("bo", START + n) | {"amount": None} for n in range(3)]
+    append(shop, [purchase("ann", START), *unreadable, click(START + 11 * DAY)])
+    shop.wait_for("the warning", lambda: '"silent"' in shop.rfmd("topic read rfm.churn-warnings"))
+    shop.stop()
+    before, _ = shop.rfmd("recount --keep-orders").split("deleted:", 1)
+    expect_words(before, "actions are waiting for missing orders, and a recount drops them")
+
+    shop.launch()
+    shop.await_ready()
+    append(shop, [purchase("bo", START + 12 * DAY), click(START + 23 * DAY)])
+    shop.wait_for("a later win-back", lambda: "bo" in dict(actions(shop)))
+    assert "ann" in dict(actions(shop)), "the recount has dropped a waiting win-back"
+
+
 def test_a_buyer_whose_order_is_missing_gets_no_win_back(shop: Shop) -> None:
     """Both customers become overdue during the outage. Only one of them has in fact ordered."""
     outage = START + 14 * DAY
-
-    def click(seconds: int) -> dict:
-        return {"type": "click", "event_id": str(seconds), "customer_id": "browser", "occurred_at": instant(seconds)}
-
-    def actions() -> list[tuple[str, str]]:
-        lines = shop.rfmd("topic read rfm.actions").splitlines()
-        return [(event["subject"], event["time"]) for event in map(json.loads, filter(lambda x: x[:1] == "{", lines))]
-
-    shop.start(
-        time={"zone": "UTC", "clock": "event"}, contact={"wait_for_orders": True}, partitions=1, destinations=[],
-        warnings=[{"name": "silent", "when": "since_order > 10d"}],
-        playbooks=[{"name": "win_back", "trigger": {"warning": "silent"}, "holdout": "0%"}])
+    start_with_win_back(shop)
     orders = [purchase("regular", at) for at in range(START, outage, 600)]
     orders += [purchase(name, outage - 9 * DAY) for name in ("buyer", "gone")]
     append(shop, [*sorted(orders, key=lambda order: order["occurred_at"]), click(outage + DAY + 12 * HOUR)])
@@ -120,7 +184,7 @@ def test_a_buyer_whose_order_is_missing_gets_no_win_back(shop: Shop) -> None:
     resumed = outage + 2 * DAY
     late = [purchase("regular", resumed), purchase("buyer", outage + HOUR), purchase("regular", resumed + 2 * HOUR)]
     append(shop, [click(resumed - HOUR), *late])
-    shop.wait_for("the win-back", actions)
-    [(customer, due)] = actions()
+    shop.wait_for("the win-back", lambda: actions(shop))
+    [(customer, due)] = actions(shop)
     expect(customer, "gone")
     assert instant(resumed + 600) < due < instant(resumed + 600 + HOUR), due

@@ -20,6 +20,14 @@ import Testing
     @Test func addConnectsARunningShopWithoutRefusingAWebhook() throws { try run("adding") }
     @Test func oneInboxGetsACampaignOnce() throws { try run("inboxes") }
 
+    @Test func recountWarnsOfWaitingActionsAndKeepsThem() throws {
+        try withKnownIssue("a recount forgets all waits") {
+            try run("silence.recount_during_a_hold")
+        } matching: {
+            $0.comments.contains { $0.rawValue.contains("AssertionError: the recount has dropped") }
+        }
+    }
+
     /// The schedules only wait, so the other scenarios run meanwhile.
     @Test func serveSetsUpAndSupervisesAShop() throws { try run("schedules", "first_start", "supervision", "silence") }
 }

@@ -13,9 +13,9 @@ struct IntakeTopic {
 
     /// Returns what the intake knew about its sources at its last commit.
     func sourceWatch(_ configuration: Configuration) throws(TransportFailure) -> SourceWatch {
-        let hasTopic = try client.topics()[name] != nil
-        let records = hasTopic ? try IntakeStateSearch.watchRecords(in: name, client.reader()) : [:]
-        return configuration.sourceWatch(records: records)
+        var records = WatchRecords()
+        if try client.topics()[name] != nil { try records.update(from: name, client.reader()) }
+        return SourceWatch(configuration.watchOptions, records: records.values, now: TrustedClock().now())
     }
 
     func write(_ records: [IntakeStateRecord]) throws(TransportFailure) {

@@ -5,6 +5,7 @@ import Codec
 import Config
 import Daemon
 import Glibc
+import Intake
 import Model
 import Offline
 import Options
@@ -21,6 +22,9 @@ struct RecountCommand {
     private var acceptsLoss: Bool { invocation.flags.contains("accept-loss") }
     private var keepsOrders: Bool { invocation.flags.contains("keep-orders") }
     private var isFromScratch: Bool { invocation.flags.contains("from-scratch") }
+    private var mayHavePlaybooks: Bool {
+        !configuration.version.playbooks.isEmpty || configuration.settings.cockpit.allowsEditing
+    }
     private var deletion: StateDeletion { StateDeletion(configuration: configuration, client: client) }
 
     static func run(_ invocation: Invocation) throws {
@@ -61,6 +65,7 @@ struct RecountCommand {
         let isResumed = hasKeptFile && !isFromScratch
         try client.ask(deletion.awaitEmptyGroup())
         if inputs.hasState && !hasBegun { try requireChoiceAboutImports() }
+        if !hasBegun { try confirmLossOfHeldActions() }
         let kept = isResumed ? nil : TemporaryPath(keptPath)
         let restore = isResumed ? try planRestore() : try saveAndPlan(inputs, hasBegun: hasBegun)
         // Nothing has changed so far. Kafka refuses to delete a group that has members, which protects a daemon that
@@ -107,6 +112,17 @@ struct RecountCommand {
                 + "or --accept-loss to delete them and import them again")
     }
 
+    /// A recount forgets all waits. While orders may be missing, these are the win-backs of the whole outage.
+    private func confirmLossOfHeldActions() throws {
+        guard configuration.settings.contact.waitsForOrders != nil, mayHavePlaybooks,
+            try IntakeTopic(name: outputs.intake, client: client).sourceWatch(configuration).areActionsHeld
+        else { return }
+        printError(
+            "warning: actions are waiting for missing orders, and a recount drops them, so those customers get no win-back. "
+                + "To keep them, first start rfmd, do what 'rfmd status' says, and recount once they have gone out.\n")
+        if Prompt()?.agrees("Recount now?") == false { throw invocation.failure("nothing was changed") }
+    }
+
     private func printOutlook(correctsSubscribers: Bool) {
         printOut(
             "On its next start, rfmd rebuilds the state from the inputs without emitting events for past records.\n")
@@ -115,7 +131,7 @@ struct RecountCommand {
                 ? "It then emits one event for each rung, warning, tag or pending downgrade that differs from the last one published.\n"
                 : "Subscribers get no corrections, and grace periods are computed anew: load all customers again (rfmd deliver sync).\n"
         )
-        if !configuration.version.playbooks.isEmpty || configuration.settings.cockpit.allowsEditing {
+        if mayHavePlaybooks {
             printOut(
                 "Playbooks lose their waits\(correctsSubscribers ? "" : " and open actions"). Refusals, caps and 'again' still apply, or else actions pause until 'rfmd resume' (docs/consent.md).\n"
             )

@@ -68,8 +68,7 @@ final class ReplayCommand {
         replayer.onRejection = { [unowned self] in reportRejection($0, $1) }
         replayer.isCancelled = { [output] in output.failure != nil }
         guard configuration.settings.contact.waitsForOrders != nil else { return }
-        replayer.watch = configuration.sourceWatch()
-        replayer.watch?.holdsActions = true
+        replayer.watch = SourceWatch(configuration.watchOptions, now: TrustedClock().now())
         replayer.onMissingOrders = { [unowned self] time, flows in
             let reasons = flows.filter { $0.kind == .orders }.compactMap(\.complaint).joined(separator: "; ")
             warn("orders_missing", fields: "\"from\":\"\(CivilTime.text(time))\",", "actions wait, because \(reasons)")

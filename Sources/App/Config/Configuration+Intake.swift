@@ -86,17 +86,19 @@ extension Configuration {
     }
 
     /// The topics of the payment providers and trackers, if another input is a shop's.
-    package var secondaryTopics: Set<String> {
+    private var secondaryTopics: Set<String> {
         guard settings.inputs.contains(where: { $0.intake != nil && $0.saleRole == .shop && !$0.isGeneral }) else {
             return []
         }
         return Set(settings.inputs.filter { $0.saleRole != .shop }.map(\.topic.value))
     }
 
-    /// Returns a watch of the sources that continues from the intake's `records`.
-    package func sourceWatch(records: [String: String] = [:]) -> SourceWatch {
-        SourceWatch(
-            topics: inputSources.map(\.topic), secondary: secondaryTopics, records: records, now: TrustedClock().now())
+    package var watchOptions: SourceWatch.Options {
+        var options = SourceWatch.Options(
+            topics: inputSources.map(\.topic), secondary: secondaryTopics,
+            holdsActions: settings.contact.waitsForOrders != nil)
+        options.hasSpool = settings.receive.spool != nil && settings.data == nil && version.clockMode == .wall
+        return options
     }
 
     /// The topics that shards read directly, without the intake.

@@ -25,11 +25,7 @@ struct PlaybookCheck {
                     "unsubscribes cannot be recorded without a consent attribute: \(advice)")
             }
         }
-        if let location = settings.contact.waitsForOrders, settings.inputs.allSatisfy({ $0.intake == nil }) {
-            problems.add(
-                location, "contact.wait_for_orders",
-                "only the intake notices that orders have stopped: set intake: true on the inputs that carry orders")
-        }
+        if let location = settings.contact.waitsForOrders { checkOrdersAreWatched(location) }
         for playbook in settings.playbooks {
             if let trigger = playbook.trigger { check(trigger) }
             check(playbook.consent, is: "consent", among: consents)
@@ -47,6 +43,18 @@ struct PlaybookCheck {
                     at: limit,
                     "expected an amount above 0 with at most \(exponent) decimal places, such as 500")
             }
+        }
+    }
+
+    /// Moving an input to the intake cannot be undone, so the setting does not do that by itself.
+    private func checkOrdersAreWatched(_ location: FileLocation) {
+        let hasIntake = settings.inputs.contains { $0.intake != nil }
+        for input in settings.inputs where input.intake == nil && !(hasIntake && input.declinesIntake) {
+            problems.add(
+                location, "contact.wait_for_orders",
+                "only the intake notices that orders have stopped, and '\(input.topic.value)' bypasses it: "
+                    + "set intake: true on that input (docs/tasks/operate-the-intake.md)"
+                    + (hasIntake ? ", or intake: false if it carries no orders" : ""))
         }
     }
 

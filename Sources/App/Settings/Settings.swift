@@ -106,6 +106,8 @@ package struct InputSettings: Sendable {
     package var intake: IntakeSettings?
     /// True if the input passes the intake, but would be a valid direct input without `identity` and `erasure`.
     package var hasDirectMapping = false
+    /// Whether the input says `intake: false`, and does not merely bypass the intake by default.
+    package var declinesIntake = false
     /// The source of the value that identifies a record's kind.
     package var kindSelector: FieldSource?
     /// The record values that identify each kind of event, keyed by the name of the kind, such as `purchase`.

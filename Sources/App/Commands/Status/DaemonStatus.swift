@@ -7,6 +7,7 @@ import Cockpit
 import Codec
 import Config
 import Daemon
+import Delivery
 import Intake
 import Model
 import TextIO
@@ -187,23 +188,26 @@ struct DaemonStatus {
     }
 
     private func sourceRows(_ sources: SourcesReport) -> [[String]] {
-        let held =
+        var rows =
             sources.areActionsHeld ? [["actions", "those that silence triggered wait for the missing orders"]] : []
-        let topics = sources.flows.filter(\.isSourceOrders).map(\.topic)
-        return held + sources.gapAdvice.map { ["outage", $0] }
-            + topics.map { topic in
-                let deliveries = sources.flows.filter { $0.topic == topic }.compactMap { flow in
-                    flow.latest.map {
-                        "the latest \(flow.kind.noun) \(DaemonStatus.formatDuration(nowSeconds - Double($0) / 1_000)) ago"
-                    }
+        rows += sources.gapAdvice.map { ["outage", $0] }
+        for topic in sources.flows.filter(\.isSourceOrders).map(\.topic) {
+            let deliveries = sources.flows.filter { $0.topic == topic }.compactMap { flow in
+                flow.latest.map {
+                    "the latest \(flow.kind.noun) \(DaemonStatus.formatDuration(nowSeconds - Double($0) / 1_000)) ago"
                 }
-                let refusals = sources.refusals.filter { $0.topic == topic }.map { "\($0.count) \($0.reason)" }
-                return [
-                    "source",
-                    "\(topic): " + (deliveries.isEmpty ? "no live order yet" : deliveries.joined(separator: ", "))
-                        + (refusals.isEmpty ? "" : "; refused \(refusals.joined(separator: ", "))"),
-                ]
             }
+            let refusals = sources.refusals.filter { $0.topic == topic }
+            // Every shop of `rfmd serve` has this input, and most never use it.
+            if topic == ShopSetup.input && deliveries.isEmpty && refusals.isEmpty { continue }
+            let summary = deliveries.isEmpty ? "no live order yet" : deliveries.joined(separator: ", ")
+            rows.append(["source", "\(topic): \(summary)"])
+            for (_, reason, count) in refusals {
+                let explanation = ReceiveRoute.Refusal(rawValue: reason)?.advice ?? reason
+                rows.append(["", "refused \(count): \(explanation)"])
+            }
+        }
+        return rows
     }
 
     private var fitRows: [[String]] {

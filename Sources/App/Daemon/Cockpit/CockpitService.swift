@@ -20,6 +20,7 @@ package final class CockpitService {
     private var stores: CockpitStores
     private let cockpit: Cockpit
     private let monitor: DaemonMonitor
+    private let sources: SourcesFeed
     /// The HTTP listeners, or nil if a `PageServer` serves the cockpit.
     private let listeners: CockpitListeners?
     private let starter: FollowerStarter
@@ -55,10 +56,11 @@ package final class CockpitService {
         options.source = source
         options.commands = commands
         options.daemonReport = { monitor.report }
-        options.sources = { monitor.sources }
         options.senderStatus = senderStatus
         let fits = fits
         let client = configuration.brokers(instance: "\(configuration.instance)-cockpit")
+        sources = SourcesFeed(configuration, client)
+        options.sources = { [sources] in sources.report }
         let live = LiveConfiguration(configuration)
         editor = settings.allowsEditing ? CockpitEditor(live, fits, client, logger) : nil
         options.editor = editor
@@ -135,6 +137,7 @@ package final class CockpitService {
 
     func apply(_ configuration: Configuration) {
         startAlerts(configuration)
+        sources.apply(configuration)
         if editor == nil { stores.campaigns?.apply(configuration.campaigns) }
         let live = LiveConfiguration(configuration)
         if live.editing != nil { editor?.loaded.withLock { $0 = live } }
@@ -180,6 +183,7 @@ package final class CockpitService {
 
     package func stop() {
         alerts?.requestStop()
+        sources.requestStop()
         feed?.stop()
         for feed in trialFeeds { feed.stop() }
         fitWatcher?.requestStop()

@@ -13,7 +13,6 @@ package final class DaemonMonitor: Sendable {
         /// The daemon's record count at the previous sample.
         var records: Double?
         var sampledAt: Int64 = .min / 2
-        var sources: (report: SourcesReport?, fetchedAt: Int64) = (nil, .min / 2)
         /// The latest settings, which say whether there is a receiver.
         var settings: Settings?
     }
@@ -24,8 +23,6 @@ package final class DaemonMonitor: Sendable {
     private let state = Mutex(State())
     /// The sampling interval in milliseconds.
     private static let sampleIntervalMilliseconds: Int64 = 60_000
-    /// How long the state of the sources is reused, in milliseconds.
-    private static let sourcesLifetime: Int64 = 5_000
 
     /// Monitors the daemon at `http.listen`, and the receiver.
     convenience init(_ settings: Settings) {
@@ -44,15 +41,6 @@ package final class DaemonMonitor: Sendable {
     }
 
     func apply(_ settings: Settings) { state.withLock { $0.settings = settings } }
-
-    /// The state of the sources without their refusals, or nil if the daemon does not report it.
-    var sources: SourcesReport? {
-        let (known, now) = (state.withLock { $0.sources }, TrustedClock.monotonic())
-        if now < known.fetchedAt + DaemonMonitor.sourcesLifetime { return known.report }
-        let report = (try? fetch("/metrics")).flatMap { SourcesReport(daemon: ScrapedMetrics($0)) }
-        state.withLock { $0.sources = (report, now) }
-        return report
-    }
 
     var report: DaemonReport {
         var report = DaemonReport()

@@ -161,8 +161,7 @@ package final class Service: Sendable {
             allowsRebuild: environment.allowsRebuild)
         (options.identity, options.erasure) = (configuration.identity, configuration.erasure)
         options.rules = configuration.version
-        options.secondaryTopics = configuration.secondaryTopics
-        options.waitsForOrders = configuration.settings.contact.waitsForOrders != nil
+        options.watch = configuration.watchOptions
         options.usesWallClock = configuration.version.clockMode == .wall
         options.commitMilliseconds = max(Limits.commitMilliseconds, 2 * client.transactionTimeoutMilliseconds)
         return options

@@ -65,6 +65,7 @@ extension SettingsLoader {
             input.hasDirectMapping = direct.problems.list.isEmpty && !intake.inlineMapping.selectsAmongElements
             return input
         }
+        input.declinesIntake = section.node("intake") != nil
         readDirectMapping(&section, schema, into: &input)
         readDeduplication(&section, into: &input)
         section.finish()

@@ -32,6 +32,9 @@ extension RecordMapper {
         case notAClick
     }
 
+    /// One item of a record as its source sent it, before any sales are joined. It has a time only if it is an event.
+    typealias Content = (kind: SourceMapping.Kind, isBackfill: Bool, time: Int64?)
+
     package enum Outcome {
         /// The results are in `events`.
         case events

@@ -10,8 +10,8 @@ package final class RecordMapper {
     package internal(set) var events: [Event] = []
     /// The refusals of consent that `events` does not carry. The caller must pass them on, whatever the outcome.
     package internal(set) var refusals: [Event] = []
-    /// The kind of the last rule that the most recently read record matched, even if the record was then rejected.
-    private(set) var matchedKind: SourceMapping.Kind?
+    /// What the most recently read record held, whatever became of it. It is empty if no rule has matched.
+    private(set) var contents: [Content] = []
     let refusalBytes = ByteBuffer()
     let hasConsents: Bool
     let direct: DirectReader?
@@ -86,7 +86,9 @@ package final class RecordMapper {
     }
 
     package func read(_ record: SourceRecord) -> Outcome {
-        (refusals, matchedKind) = ([], record.isLimitedToClicks ? .click : nil)
+        refusals = []
+        contents.removeAll(keepingCapacity: true)
+        if record.isLimitedToClicks { contents.append((.click, false, nil)) }
         let outcome = readEvents(record)
         if hasConsents && !record.isLimitedToClicks { findRefusals() }
         return outcome
@@ -125,6 +127,9 @@ package final class RecordMapper {
                 do throws(Rejection) {
                     let skipped = try readEvent(position, of: items.count)
                     reason = reason ?? skipped
+                    if skipped == nil, let event = pendingEvents.last?.event {
+                        contents[contents.count - 1] = (event.kind, event.isBackfill, event.time)
+                    }
                 } catch {
                     if items.count == 1 { throw error }
                     let position = "event \(position + 1) of the record"
@@ -240,7 +245,8 @@ package final class RecordMapper {
     /// Maps the current item. Returns the reason if it was skipped, or nil if it produced an event.
     private func readEvent(_ index: Int, of count: Int) throws(Rejection) -> SkipReason? {
         guard let rule = matchingRule else { return .noMatchingRule }
-        if !view.record.isLimitedToClicks { matchedKind = rule.rejection == nil ? rule.kind : .order }
+        contents.append(
+            (view.record.isLimitedToClicks ? .click : rule.rejection == nil ? rule.kind : .order, false, nil))
         if rule.kind == .skip && rule.rejection == nil { return .skipRule }
         if rule.kind != .click && view.record.isLimitedToClicks { return .notAClick }
         if matches(anyOf: mapping.testConditions) { return .test }

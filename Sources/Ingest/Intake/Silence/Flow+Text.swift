@@ -26,9 +26,10 @@ extension Flow.Status {
     package var remedy: String {
         let missed = "import the orders that it does not send again"
         if problem == .unreadable { return "'rfmd dlq list' shows why; mend the source, and \(missed)" }
-        let check = topic == Flow.wholeShop ? "connect the shop with 'rfmd add source' or check" : "check"
-        let repair = kind == .orders ? ", and \(missed)" : ""
-        return
-            "\(check) that it still sends its webhooks\(repair); if the shop is closed, run 'rfmd resume --silence-is-real'"
+        let repair =
+            topic == Flow.wholeShop
+            ? "import a newer export, and check the shop's webhooks or set them up with 'rfmd add source'"
+            : "check that it still sends its webhooks" + (kind == .orders ? ", and \(missed)" : "")
+        return "\(repair); if the shop is closed, run 'rfmd resume --silence-is-real'"
     }
 }

@@ -58,8 +58,11 @@ package struct Rhythm: Equatable, Sendable {
         let span = last - slots[0]
         guard slots.count >= Rhythm.missedSlots, span >= Rhythm.minSpan else { return nil }
         // A source that delivers once a night or once a month sets few slots, but is punctual.
-        let longestGap = zip(slots.dropFirst(), slots).map(-).max() ?? 0
+        let gaps = zip(slots.dropFirst(), slots).map(-)
+        let longestGap = gaps.max() ?? 0
         let byGaps = span < 2 * Rhythm.slotsPerWeek ? nil : max(earliest, last + Rhythm.gapFactor * longestGap + 1)
+        // One that bills once a fortnight has no weekly rhythm.
+        if 2 * gaps.filter({ $0 > Rhythm.slotsPerWeek }).reduce(0, +) >= span { return byGaps }
         // Each week, repeated, predicts when the last of the missed slots would have passed. More than half must agree.
         let predictions = typicalWeeks(before: last).map { offsets in
             let (repeats, index) = (Rhythm.missedSlots - 1).quotientAndRemainder(dividingBy: offsets.count)
@@ -70,16 +73,15 @@ package struct Rhythm: Equatable, Sendable {
     }
 
     /// Returns the set slots of each week that can be compared with, counted from the time of the week of `last`.
-    /// There are none if the source does not deliver in most weeks.
     private func typicalWeeks(before last: Int64) -> [[Int64]] {
         var all = (1...Rhythm.weeks).map { week in
             (1...Rhythm.slotsPerWeek).filter { self[last - week * Rhythm.slotsPerWeek + $0] }
         }
         while all[all.count - 1].isEmpty { all.removeLast() }
-        if 2 * all.count(where: \.isEmpty) >= all.count { return [] }
-        // In a week with far fewer arrivals than the latest one, the source was not connected.
-        var weeks = all.filter { $0.count * 8 > all[0].count }
-        // One with far fewer than most had holidays or an outage.
+        // While the oldest weeks have far fewer arrivals than the latest one, the source was not connected.
+        var weeks = all
+        while weeks[weeks.count - 1].count * 8 <= all[0].count { weeks.removeLast() }
+        // A week with far fewer than most had holidays or an outage.
         let median = weeks.map(\.count).sorted()[weeks.count / 2]
         weeks.removeAll { $0.count * 3 <= median }
         // The source's first week is incomplete.

@@ -7,6 +7,21 @@ package final class SourceWatch {
     /// A key and a value in the intake's state.
     package typealias Record = (key: String, value: String)
 
+    /// What the configuration says about the sources.
+    package struct Options: Sendable {
+        package var topics: [String]
+        /// The payment providers and trackers that stand beside a shop.
+        package var secondary: Set<String>
+        /// Whether the shards are told that orders may be missing (`contact.wait_for_orders`).
+        package var holdsActions: Bool
+        /// Whether a receiver may keep webhooks on its disk while the brokers are away.
+        package var hasSpool = false
+
+        package init(topics: [String] = [], secondary: Set<String> = [], holdsActions: Bool = false) {
+            (self.topics, self.secondary, self.holdsActions) = (topics, secondary, holdsActions)
+        }
+    }
+
     package struct Source {
         fileprivate let orders: Flow
         fileprivate let clicks: Flow
@@ -14,8 +29,8 @@ package final class SourceWatch {
         fileprivate let isSecondary: Bool
     }
 
-    /// Whether the shards are told that orders may be missing (`contact.wait_for_orders`).
-    package var holdsActions = false
+    /// A reload may change them, but the sources stay as they were at the start.
+    package var options: Options
     /// What the shards have been told last. Nil if they have never been told anything.
     private var isHolding: Bool?
     /// The control records for all shards, which must precede the events of the record that caused them.
@@ -29,26 +44,34 @@ package final class SourceWatch {
     private var isUnsaved = false
     /// The slot in which the flows have to be judged again.
     private var nextJudgement = Int64.min
+    /// True while the brokers may have been away, so that orders may still be in a spool.
+    private var awaitsSpool = false
+    /// The slot in which the latest backfill arrived, and the time up to which the shards know that it has brought orders.
+    private var imported: (slot: Int64, announcedUntil: Int64?) = (0, nil)
 
     /// An order that arrives later than this, in ms, is history. It says when the shop sells, but not that it still does.
     private static let maxDelay = 2 * CivilTime.millisecondsPerDay
+    /// The brokers may have been away once the sources have not been read to their end for this long, in ms.
+    private static let maxWatermarkAge: Int64 = 30_000
+    /// Missed orders arrive one by one, so the shards rely on them only at the start of this many slots later.
+    private static let settlingSlots: Int64 = 2
     private static let ownKey = "clock"
 
     /// `records` are those that earlier watches have returned from `takeRecords`. `now` is the wall time in ms.
-    package init(topics: [String], secondary: Set<String> = [], records: [String: String] = [:], now: Int64) {
-        let sources = topics.map {
-            (
-                $0,
-                Source(
-                    orders: Flow(.orders, of: $0), clicks: Flow(.clicks, of: $0), isSecondary: secondary.contains($0))
-            )
+    package init(_ options: Options, records: [String: String] = [:], now: Int64) {
+        self.options = options
+        let sources = options.topics.map {
+            Source(
+                orders: Flow(.orders, of: $0), clicks: Flow(.clicks, of: $0),
+                isSecondary: options.secondary.contains($0))
         }
-        self.sources = Dictionary(uniqueKeysWithValues: sources)
-        flows = sources.flatMap { [$1.orders, $1.clicks] } + [wholeShop]
+        self.sources = Dictionary(uniqueKeysWithValues: zip(options.topics, sources))
+        flows = sources.flatMap { [$0.orders, $0.clicks] } + [wholeShop]
         let limit = now + SourceWatch.maxDelay
         for flow in flows { flow.load(records, limit: limit) }
         let words = records[SourceWatch.ownKey]?.split(separator: " ").map { Int64($0) ?? 0 } ?? []
         slot = words.first.map { (0...Rhythm.slot(at: limit)).contains($0) ? $0 : Rhythm.slot(at: now) } ?? 0
+        imported.slot = slot
         // A recount or a restore may have replaced the shards' state, so they are told again.
         if words.count > 1 { announce(isHolding: words[1] == 1, since: slot) }
         for flow in flows { _ = flow.judge(in: slot) }
@@ -65,6 +88,13 @@ package final class SourceWatch {
         advance(to: time ?? 0)
     }
 
+    /// Notes when every source was last read to its end. It must precede the records that are read at `now`, because the
+    /// first of a spool's records would otherwise make the timers fire that the others cancel.
+    package func noteWatermark(_ readUntil: Int64?, now: Int64) {
+        let isOld = options.hasSpool && now - (readUntil ?? now) > SourceWatch.maxWatermarkAge
+        if exchange(&awaitsSpool, with: isOld) != isOld { judge() }
+    }
+
     @inline(__always)
     private func advance(to time: Int64) {
         if Rhythm.slot(at: time) > slot { (slot, isUnsaved) = (Rhythm.slot(at: time), true) }
@@ -75,24 +105,21 @@ package final class SourceWatch {
     /// when it occurs.
     package func note(_ outcome: RecordMapper.Outcome, of mapper: RecordMapper, from source: Source?, arrivedAt: Int64?)
     {
-        switch outcome {
-        case .events:
-            for event in mapper.events {
-                guard let time = event.time else { continue }
-                note(event.kind, at: time, from: event.isBackfill ? nil : source, arrivedAt: arrivedAt)
+        guard case .rejected = outcome else {
+            for case (let kind, let isBackfill, let time?) in mapper.contents {
+                note(kind, at: time, from: isBackfill ? nil : source, arrivedAt: arrivedAt)
             }
-        case .skipped(.leftToShop):
-            if let arrivedAt { note(.order, at: arrivedAt, from: source, arrivedAt: arrivedAt) }
-        case .rejected:
-            guard let source else { return }
-            // A record that cannot even be parsed was meant to be an order if the source sends orders and no clicks.
-            let sendsOnlyOrders = source.orders.rhythm.latest != nil && source.clicks.rhythm.latest == nil
-            guard mapper.matchedKind.map({ $0 == .purchase || $0 == .order }) ?? sendsOnlyOrders else { return }
-            if let arrivedAt { advance(to: arrivedAt) }
-            source.orders.addRejected()
-            judge()
-        case .skipped, .waiting: break
+            return
         }
+        guard let source else { return }
+        // A record that cannot even be parsed was meant to be an order if the source sends orders and no clicks.
+        let sendsOnlyOrders = source.orders.rhythm.latest != nil && source.clicks.rhythm.latest == nil
+        guard mapper.contents.isEmpty ? sendsOnlyOrders : mapper.contents.contains(where: \.kind.isOrder) else {
+            return
+        }
+        if let arrivedAt { advance(to: arrivedAt) }
+        source.orders.addRejected()
+        judge()
     }
 
     /// Notes one event. `source` is nil if the event is backfill.
@@ -103,7 +130,8 @@ package final class SourceWatch {
         let isHistory = source == nil || arrivedAt - occurredAt > SourceWatch.maxDelay
         let time = isHistory ? min(occurredAt, arrivedAt) : arrivedAt
         var hasChanged = kind == .click && source?.clicks.add(time, isLive: !isHistory) == true
-        if kind == .purchase || kind == .order {
+        if kind.isOrder {
+            if source == nil { imported.slot = max(slot, Rhythm.slot(at: arrivedAt)) }
             hasChanged = source?.isSecondary != true && wholeShop.add(time, isLive: !isHistory)
             if source?.orders.add(time, isLive: !isHistory) == true { hasChanged = true }
         }
@@ -117,16 +145,32 @@ package final class SourceWatch {
         let overdue = flows.map { $0.judge(in: slot) }
         nextJudgement = overdue.filter { $0 > slot }.min() ?? .max
         let missing = zip(flows, overdue).filter { flow, _ in flow.kind == .orders && problem(of: flow) != nil }
-        let mustHold = holdsActions && !missing.isEmpty
-        guard mustHold != (isHolding ?? false) else { return }
-        announce(isHolding: mustHold, since: missing.map { min($1, slot + 1) }.min() ?? slot)
-        isUnsaved = true
+        let mustHold = options.holdsActions && (awaitsSpool || !missing.isEmpty)
+        if mustHold != areActionsHeld {
+            announce(isHolding: mustHold, since: awaitsSpool ? slot : missing.map { min($1, slot + 1) }.min() ?? slot)
+            isUnsaved = true
+        }
+        if mustHold && !awaitsSpool && missing.allSatisfy({ $0.0 === wholeShop }) { announceImport() }
     }
 
-    /// A hold lasts into the next slot, because the orders that a vendor has kept back arrive one by one.
+    /// Tells the shards if the shop's latest order has come from an import. A shop that only imports is quiet again by
+    /// the time that its file arrives, so its actions would otherwise wait for ever.
+    private func announceImport() {
+        guard let latest = wholeShop.rhythm.latest, latest != imported.announcedUntil,
+            sources.values.allSatisfy({ $0.isSecondary || $0.orders.rhythm.latest ?? .min < latest })
+        else { return }
+        let settledSlot = imported.slot + SourceWatch.settlingSlots
+        guard slot >= settledSlot else {
+            nextJudgement = min(nextJudgement, settledSlot)
+            return
+        }
+        imported.announcedUntil = latest
+        announcements.append(ControlRecord(.ordersImported, time: latest))
+    }
+
     private func announce(isHolding: Bool, since start: Int64) {
-        self.isHolding = isHolding
-        let time = (isHolding ? start : slot + 2) * Rhythm.slotMilliseconds
+        (self.isHolding, imported.announcedUntil) = (isHolding, nil)
+        let time = (isHolding ? start : slot + SourceWatch.settlingSlots) * Rhythm.slotMilliseconds
         announcements.append(ControlRecord(isHolding ? .ordersMissing : .ordersComplete, time: time))
     }
 
@@ -164,4 +208,8 @@ package final class SourceWatch {
         }
         return records
     }
+}
+
+extension SourceMapping.Kind {
+    fileprivate var isOrder: Bool { self == .purchase || self == .order }
 }

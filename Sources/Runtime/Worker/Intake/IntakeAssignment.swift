@@ -80,7 +80,9 @@ final class IntakeAssignment {
             var (state, erased) = try IntakeAssignment.load(options, reader, member, now: ports.clock.now())
             try IntakeAssignment.check(state, options, reader, pause)
             var partitionedInputs = options.directInputs
-            if state.partitioner == nil && (options.identity != nil || options.erasure != nil) {
+            if state.partitioner == nil
+                && (options.identity != nil || options.erasure != nil || options.watch.holdsActions)
+            {
                 partitionedInputs += try IntakeAssignment.formerDirectInputs(options, ports, member, reader)
             }
             let detected = try PartitionerDetector(reader, progress: member.pollWhileBusy, pause: pause).partitioner(
@@ -93,10 +95,7 @@ final class IntakeAssignment {
             committer.stop()
             throw error
         }
-        let watch = SourceWatch(
-            topics: options.sources.map(\.topic).filter { $0 != options.topics.requests },
-            secondary: options.secondaryTopics,
-            records: state.watchRecords, now: ports.clock.now())
+        let watch = SourceWatch(options.watch, records: state.watchRecords, now: ports.clock.now())
         mapper = IntakeMapper(options, state.owners, ports.schemas?(), partitioner, identity: identity, watch: watch)
         previousCounts = control.statusStore.status.intake ?? IntakeStatus()
         committedCounts = previousCounts
@@ -326,6 +325,7 @@ final class IntakeAssignment {
             batch.stateRecords += [.format(1), .group(options.group)]
             needsPreamble = false
         }
+        mapper.watch.noteWatermark(readUntil, now: now.wallTime)
         // Compute the read-until time before mapping more records, so that it covers only committed events.
         addReadUntil(records.caughtUpAt(member.source).map { min($0, partitionsCountedAt) }, &batch)
         var changed = batch.stateRecords.isEmpty ? [] : records.skipTransactionMarkers()

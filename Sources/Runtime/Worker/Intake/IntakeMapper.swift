@@ -39,7 +39,7 @@ final class IntakeMapper {
         _ partitioner: KeyPartitioner, identity: IntakeIdentity? = nil, watch: SourceWatch
     ) {
         self.watch = watch
-        watch.holdsActions = options.waitsForOrders
+        watch.options = options.watch
         let mappers = options.sources.map { ($0.topic, RecordMapper($0, owners: owners, schemas: schemas)) }
         self.mappers = Dictionary(uniqueKeysWithValues: mappers)
         (partitions, maxFuture, self.partitioner) = (options.partitions, options.maxFuture, partitioner)

@@ -26,10 +26,7 @@ package struct IntakeOptions: Sendable {
     package var erasure: ErasurePolicy?
     /// The shards' rules, which declare the consents.
     package var rules: Version?
-    /// Whether the shards are told while orders may be missing.
-    package var waitsForOrders = false
-    /// The payment providers and trackers that stand beside a shop.
-    package var secondaryTopics: Set<String> = []
+    package var watch = SourceWatch.Options()
     /// The time limit for committing a transaction, in ms.
     package var commitMilliseconds = Limits.commitMilliseconds
 

@@ -46,24 +46,34 @@ package enum IntakeStateSearch {
         return aliases.values.sorted { $0.id.lexicographicallyPrecedes($1.id) }
     }
 
-    /// Returns the records from which a `SourceWatch` continues.
-    package static func watchRecords(in topic: String, _ reader: any LogReader) throws(TransportFailure) -> [String:
-        String]
-    {
-        var records: [String: String] = [:]
-        try forEachRecord(in: topic, reader) { if case .watch(let key, let value) = $0 { records[key] = value } }
-        return records
-    }
-
-    private static func forEachRecord(in topic: String, _ reader: any LogReader, _ body: (IntakeStateRecord) -> Void)
-        throws(TransportFailure)
-    {
+    /// Returns the offset from which a later call can continue.
+    @discardableResult
+    fileprivate static func forEachRecord(
+        in topic: String, from offset: Int64 = 0, _ reader: any LogReader, _ body: (IntakeStateRecord) -> Void
+    ) throws(TransportFailure) -> Int64 {
         let partition = TopicPartition(topic: topic, partition: 0)
         let range = try reader.range(of: partition)
+        // An offset beyond the end belongs to a topic that a recount or a restore has replaced.
         try reader.read(
-            partition, from: range.first, end: range.end, progress: {},
+            partition, from: offset > range.end ? range.first : max(offset, range.first), end: range.end, progress: {},
             body: { record in
                 if let key = record.key, let found = IntakeStateRecord(key: key, value: record.value) { body(found) }
             })
+        return range.end
+    }
+}
+
+/// A copy of the records from which a `SourceWatch` continues.
+package struct WatchRecords: Sendable {
+    package private(set) var values: [String: String] = [:]
+    private var offset: Int64 = 0
+
+    package init() {}
+
+    /// Reads what the intake has stored since the last call.
+    package mutating func update(from topic: String, _ reader: any LogReader) throws(TransportFailure) {
+        offset = try IntakeStateSearch.forEachRecord(in: topic, from: offset, reader) {
+            if case .watch(let key, let value) = $0 { values[key] = value }
+        }
     }
 }

@@ -213,7 +213,7 @@ extension Cockpit {
                 followers.flatMap(\.shards).compactMap(\.lagMilliseconds).max().map { Double($0) / 1_000 })
             json.string("problem", shards.problem)
             report.write(to: json)
-            if let sources = report.sources {
+            if let sources = report.sources ?? options.sources() {
                 json.object("sources") { sources.write(to: json, now: options.now()) }
             } else {
                 json.string("sources", nil)

@@ -68,7 +68,7 @@ struct Alerts {
             json.string("since", since.map(dayText))
             write("value", value)
             write("usual", baseline)
-            json.string("unit", isShare ? "share" : "count")
+            json.string("unit", isShare ? "share" : isAboutSource ? "hours" : "count")
         }
     }
 

@@ -21,7 +21,9 @@ enum SimulatedIntake {
             (options.identity, options.erasure) = (world.options.identityPolicy, world.options.erasurePolicy)
         }
         if world.options.hasRestores { options.rules = version }
-        options.waitsForOrders = world.options.waitsForOrders
+        options.watch = .init(
+            topics: options.sources.map(\.topic).filter { $0 != World.outputs.requests },
+            holdsActions: world.options.waitsForOrders)
         options.usesWallClock = version.clockMode == .wall
         options.commitMilliseconds = world.options.bounds.commitMilliseconds
         return IntakeStage(
