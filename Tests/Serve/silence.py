@@ -68,7 +68,7 @@ def test_a_quiet_shop_is_a_problem_until_it_is_accepted(shop: Shop) -> None:
     expect(problems(shop), [])
     assert "shop.events" not in shop.rfmd("status"), "an input that nobody has used is listed"
     shop.rfmd(f"import {shop.folder}/orders.csv --send")
-    complaint = f"the shop has delivered no order since {instant(now - 6 * HOUR)[:16]}"
+    complaint = f"rfmd knows of no order in the shop since {instant(now - 6 * HOUR)[:16]}"
     shop.wait_for("the problem in the status", lambda: complaint in "".join(problems(shop)))
     shop.wait_for("the problem on Overview", lambda: source_alerts(shop) == [("orders_stopped", None)])
 
@@ -78,7 +78,8 @@ def test_a_quiet_shop_is_a_problem_until_it_is_accepted(shop: Shop) -> None:
     shop.await_ready()
     shop.wait_for("the problem in the status", lambda: problems(shop))
     expect_words(
-        shop.rfmd("status"), complaint, "wait for the missing orders", "import a newer export", "rfmd resume --silence-is-real")
+        shop.rfmd("status"), complaint, "wait for the missing orders", "import a newer export",
+        "rfmd resume --silence-is-real")
     shop.wait_for("the alert", lambda: chat.bodies)
     alert = json.loads(next(iter(chat.bodies)))["data"]
     expect((alert["alert"], alert["input"], alert["value"], alert["unit"]), ("orders_stopped", None, 6, "hours"))

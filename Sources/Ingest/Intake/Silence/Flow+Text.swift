@@ -9,7 +9,7 @@ extension Flow.Status {
         case nil: return nil
         case .unreadable: return "the latest records of '\(topic)' should hold orders, but none of them could be read"
         case .quiet where topic == Flow.wholeShop:
-            return "the shop has delivered no order\(since), which is unusually long for it"
+            return "rfmd knows of no order in the shop\(since), which is unusually long for it"
         case .quiet: return "'\(topic)' has delivered no \(kind.noun)\(since), which is unusually long for this source"
         }
     }

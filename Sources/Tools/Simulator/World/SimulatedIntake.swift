@@ -24,6 +24,7 @@ enum SimulatedIntake {
         options.watch = .init(
             topics: options.sources.map(\.topic).filter { $0 != World.outputs.requests },
             holdsActions: world.options.waitsForOrders)
+        options.watch.hasSpool = version.clockMode == .wall
         options.usesWallClock = version.clockMode == .wall
         options.commitMilliseconds = world.options.bounds.commitMilliseconds
         return IntakeStage(
