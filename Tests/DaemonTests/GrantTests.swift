@@ -286,6 +286,19 @@ import Testing
         #expect(try consents("rudderstack", [Self.login, Self.signUp, move]) == ["unknown"])
     }
 
+    @Test(
+        arguments: [(bea, nil, "unknown"), (bea, bea, "unknown"), (ann, ann, "granted")],
+        ["", "visitors: { keep: 30d }"])
+    func anAnonymousOrderLinksOnlyTheAccountsAddress(story: (String, String?, String), visitors: String) throws {
+        let (guest, email, expected) = story
+        let order = Self.profile(email, id: "b", #","anonymous":true,"also":["\#(guest)"],"amount":"5""#)
+        let records = [
+            Self.profile(Self.ann, nil, #","also":["b"]"#), Self.profile(guest, "true", id: guest),
+            order.replacing("profile", with: "purchase"),
+        ]
+        #expect(try consents("native", records, settings: "identity: {}\n\(visitors)").last == expected)
+    }
+
     @Test func aStrangersGrantIsIgnoredEvenIfAddressesAreNotCollected() throws {
         #expect(try consents("segment", [Self.login, Self.signUp], attributes: "name: contact") == ["unknown"])
     }

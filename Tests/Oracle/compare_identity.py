@@ -53,6 +53,7 @@ REQUIRED_CASES = [
     *(f"anonymous id joins an account with {case}" for case in ("no address", "the same address", "another address")),
     "new address ends a grant", "former address brings its grant back", "pending opt-in ends a grant",
     "confirmed opt-in", "unsubscribe in a new spelling", "staff give a refused address",
+    "no link: address in an anonymous call",
     *(f"new visitor: {kind}" for kind in ("click", "profile", "order", "pending")),
     "visitor who logs in", "visitor who becomes a customer", "forgotten visitor", "visit of a customer"]
 

@@ -48,6 +48,13 @@ class ConsentOracle(IdentityOracle):
             self.reached["unsubscribe in a new spelling"] += event.customer_id != name
         return event
 
+    def _link(self, weaker: str, survivor: str, event: Event) -> bool:
+        is_from_alias = getattr(event, "call", None) and event.named_id != survivor
+        if is_from_alias and address_of(weaker) and address_of(weaker) not in self._used_by(survivor):
+            self.reached["no link: address in an anonymous call"] += 1
+            return False
+        return super()._link(weaker, survivor, event)
+
     def _receive(self, event: Event, number: int) -> None:
         stated = self._explicit(event)
         if getattr(event, "call", None) and event.named_id != event.customer_id:

@@ -68,7 +68,8 @@ class IdentityOracle(PlaybookOracle):
                 names = [name for name in [event.named_id, *event.also] if not self.people.is_ignored(name)]
                 event.named_address = next(filter(None, map(address_of, names)), None)
             event.contacts = [value for name, value in event.attributes.items() if self.kinds[name] == "contact"]
-            if record.get("anonymous") and {"contact", "consent"} & {self.kinds[name] for name in event.attributes}:
+            is_personal = {"contact", "consent"} & {self.kinds[name] for name in event.attributes}
+            if record.get("anonymous") and (is_personal or any(map(address_of, event.also))):
                 event.call = "own"
             if record.get("anonymous") and self.people.has_visitors and event.kind in ("click", "profile"):
                 event.is_visit, event.also = True, []

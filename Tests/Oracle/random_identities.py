@@ -247,6 +247,8 @@ class IdentityWorkload:
             self._click(customer_id=cookie, anonymous=True)
             send = self.random.choice([self._profile, self._profile, self._purchase])
             send(customer_id=cookie, anonymous=True, attributes=attributes)
+        if not self.for_daemon:
+            self._purchase(customer_id=cookie, anonymous=True, also=[f"{cookie}@guest.example"], attributes={})
 
     def _by_address(self) -> None:
         self._advance_clock()

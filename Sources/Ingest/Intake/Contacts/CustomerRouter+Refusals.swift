@@ -50,6 +50,15 @@ extension CustomerRouter {
         apply(said, toID: person, except: person, event, emit)
     }
 
+    /// Returns true if an anonymous call in a linked browser lists an address that the account does not use. A link
+    /// would give the account the contacts and grants of whoever has that address.
+    func isAddressOfStranger(_ id: [UInt8], in event: RecordMapper.Event) -> Bool {
+        guard event.call != nil, aliases[Array(event.customer)] != nil, let address = id.plainAddress else {
+            return false
+        }
+        return !addingAddresses(of: Array(event.customer), to: []).contains(address)
+    }
+
     /// Gives the survivor the refusals of a merged id and its addresses. Its shard has them only if it was a customer.
     func passRefusals(of id: [UInt8], to survivor: [UInt8], _ event: RecordMapper.Event, _ emit: (Output) -> Void) {
         apply(refusals(of: [id] + (book[id]?.addresses ?? [])), toCustomer: survivor, event, emit)

@@ -154,7 +154,9 @@ package final class CustomerRouter {
             return emit(.event(event, survivor: nil))
         }
         let namedID = Array(event.customer)
-        for id in event.weakerIDs { link(id, to: namedID, event, at: time, now: now, emit) }
+        for id in event.weakerIDs where !isAddressOfStranger(id, in: event) {
+            link(id, to: namedID, event, at: time, now: now, emit)
+        }
         var event = event
         routeConsents(of: &event, receivedAt: receivedAt, now: now, emit)
         // A stranger's unsubscribe has now reached their address, and says nothing about the account.

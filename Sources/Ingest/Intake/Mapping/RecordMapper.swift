@@ -180,7 +180,9 @@ package final class RecordMapper {
             if let rule = event.portraitRule {
                 let (hasContact, hasConsent) = writer.write(rule, to: jsonWithPortraits)
                 if hasConsent { appendNamedAddress(of: event, to: jsonWithPortraits) }
-                if hasContact || hasConsent, isAnonymous(event.customer, by: rule.anonymousCall, rule) {
+                if hasContact || hasConsent || event.event.also.contains(where: { $0.plainAddress != nil }),
+                    isAnonymous(event.customer, by: rule.anonymousCall, rule)
+                {
                     pendingEvents[index].event.call = .own
                 }
             }
