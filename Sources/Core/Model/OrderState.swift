@@ -8,6 +8,11 @@ public struct OrderState: BitwiseCopyable, Equatable, Sendable {
     /// The refunded amount that still has to be deducted from the order's amount, or nil if the record does not include
     /// one. It is in minor units of the same currency as the record's amount.
     public var returned: Int64?
+    /// True if `returned` may lack some of the refund events. The record's amount is then the one before all refunds.
+    public var isLowerBound = false
+
+    /// What precedes the digits of such a `returned` amount in an event.
+    public static let lowerBoundPrefix = ">="
 
     @inlinable
     public init(isVoided: Bool, updatedAt: Int64? = nil, returned: Int64? = nil) {

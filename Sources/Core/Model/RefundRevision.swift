@@ -4,8 +4,9 @@ package enum RefundRevision {
     /// The time of a refund in ms, and whether its amount is 0.
     package typealias Refund = (time: Int64, isZero: Bool)
 
-    /// Exactly one of the two amounts must be 0, and `new` must be the later one. The amount 0 wins a tie.
+    /// One of the two amounts must be 0, and `new` must be the later one. The amount 0 wins a tie. A repeated 0 counts
+    /// too, so that a record from between the two cannot undo it.
     package static func replaces(_ old: Refund, with new: Refund) -> Bool {
-        old.isZero != new.isZero && (new.time > old.time || new.time == old.time && new.isZero)
+        new.time == old.time ? new.isZero && !old.isZero : new.time > old.time && (old.isZero || new.isZero)
     }
 }

@@ -38,10 +38,16 @@ extension RecordDecoder {
         return try minorUnits(amount, ofRefund: isRefund, isMinor: mapping.amountsAreInMinorUnits)
     }
 
-    /// Returns the refunded amount of an order update, or nil if the record has none. Call it after `amount`. The
-    /// result is in minor units of the currency in which the order was paid.
-    func refundedAmount() throws(Rejection) -> Int64? {
-        guard let (text, isNumber) = try scalar(.returned) else { return nil }
+    /// Reads the refunded amount of an order update, if the record has one. Call it after `amount`. The result is in
+    /// minor units of the currency in which the order was paid.
+    func readRefundedAmount() throws(Rejection) {
+        (writableOrderState.pointee.returned, writableOrderState.pointee.isLowerBound) = (nil, false)
+        guard var (text, isNumber) = try scalar(.returned) else { return }
+        let prefix = OrderState.lowerBoundPrefix.utf8
+        if edition >= .third && text.starts(with: prefix) {
+            (text, isNumber) = (UnsafeRawBufferPointer(rebasing: text.dropFirst(prefix.count)), false)
+            writableOrderState.pointee.isLowerBound = true
+        }
         var refundedAmount = try decimal(text, isNumber, .returned)
         refundedAmount.coefficient = abs(refundedAmount.coefficient)
         let (amountIsForeign, amountPaid) = (event.pointee.isForeignCurrency, paid.pointee)
@@ -50,7 +56,7 @@ extension RecordDecoder {
             refundedAmount, ofRefund: false, isMinor: mapping.amountsAreInMinorUnits, .returned)
         let units = event.pointee.isForeignCurrency ? paid.pointee.units : Limits.amountMinorUnits
         (writableEvent.pointee.isForeignCurrency, writablePaid.pointee) = (amountIsForeign, amountPaid)
-        return amountIsForeign ? units : baseAmount
+        writableOrderState.pointee.returned = amountIsForeign ? units : baseAmount
     }
 
     @inline(__always)

@@ -12,6 +12,6 @@ extension RecordDecoder {
             event.pointee.event.elementsEqual(Array(event.pointee.order) + "@\(exportedAt)".utf8)
         else { return }
         writableOrderState.pointee.updatedAt = event.pointee.occurredAt
-        writableOrderState.pointee.returned = nil
+        (writableOrderState.pointee.returned, writableOrderState.pointee.isLowerBound) = (nil, false)
     }
 }

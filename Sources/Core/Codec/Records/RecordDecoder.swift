@@ -244,7 +244,7 @@ package final class RecordDecoder {
             writableEvent.pointee.amount = kind.concernsOrder ? try amount(ofRefund: kind == .refund) : nil
             if kind == .order {
                 writableOrderState.pointee.updatedAt = try time(.updatedAt)
-                writableOrderState.pointee.returned = try refundedAmount()
+                try readRefundedAmount()
             }
             writableEvent.pointee.portrait = portraits?.decode(kind, values) ?? .init(start: nil, count: 0)
             return .event

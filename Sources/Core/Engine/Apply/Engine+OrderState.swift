@@ -10,107 +10,81 @@ extension Engine {
     ) -> Outcome {
         guard let state = input.orderState?.pointee else { preconditionFailure("an order update has no order state") }
         let key = orderKey(input)
-        let latestEntry = find(.latest, of: key, row)?.pointee
-        let latest = latestEntry?.time
+        let latest = find(.latest, of: key, row)?.pointee
         // An update without a timestamp counts as the newest, because its record is the most recent one read.
-        let updatedAt = state.updatedAt ?? max(horizon.now, latest ?? .min)
-        let isOlder = updatedAt < latest ?? .min
-        var order = entry(.order, key: key, time: input.occurredAt, value: 0)
+        let time = state.updatedAt ?? max(horizon.now, latest?.time ?? .min)
         let existing = find(.order, key, row)
-        if let existing {
-            existing.pointee.markRead(at: horizon.now)
-            if isOlder && latestEntry?.flags.contains(.exportTime) != true { return .duplicate }
-            order = existing.pointee
-            order.move(to: input.occurredAt, zone: rules.constants.zone)
-        } else {
-            if isLikelyRolledUp(input, ordinal, row) { return .duplicate }
-            order.markRead(at: horizon.now)
-        }
+        existing?.pointee.markRead(at: horizon.now)
+        if existing == nil && isLikelyRolledUp(input, ordinal, row) { return .duplicate }
+        let isOlder = existing != nil && time < latest?.time ?? .min
+        if isOlder && latest?.flags.contains(.exportTime) != true { return .duplicate }
 
         let rate = rateIndex(input.paid).map { (index: $0, rate: paidRates[$0]) }
         let previousPaid = find(.paid, key, row)?.pointee
+        let previousSum = previousPaid?.value ?? existing?.pointee.sum ?? 0
         let conversion = CurrencyConversion(
             from: existing == nil ? rate?.rate : previousPaid.map { paidRates[$0.rateIndex] }, to: rate?.rate,
             places: rules.currencyExponent)
-        let stated = state.returned.map { returned in
+        // Only amounts in one currency can be compared. An undated update is never simultaneous with another.
+        let isComparable =
+            rules.edition >= .third && conversion.from?.currency == conversion.to?.currency && state.updatedAt != nil
+        let stored = isComparable ? existing.map { storedVersion(of: $0.pointee, sum: previousSum, latest, row) } : nil
+        if isOlder && stored == nil { return .duplicate }
+
+        // Work out what this update would leave of the order, because `OrderVersion` decides by that.
+        var marks = marks(input, state)
+        var version = OrderVersion(time: time, order: state.isVoided ? .voided : [], marks: marks, sum: 0)
+        version.returned = state.returned.map { returned in
             // Without a rate, the order is stored in the base currency. It may still have been paid in a foreign
             // currency, if the table of rates is full, and `returned` must then be converted.
             rate == nil ? input.paid?.pointee.rate.toBase(returned, places: conversion.places) ?? returned : returned
         }
-        // Only amounts in one currency can be compared. An undated update is never simultaneous with another.
-        let isComparable =
-            rules.edition >= .third && conversion.from?.currency == conversion.to?.currency && state.updatedAt != nil
-        let stored = isComparable ? existing.map { storedVersion(of: $0.pointee, latestEntry, previousPaid, row) } : nil
-        if isOlder && stored == nil { return .duplicate }
-        var version = OrderVersion(
-            time: updatedAt, order: state.isVoided ? .voided : [], marks: marks(input, state), returned: stated, sum: 0)
-        // A total that has replaced an export's also includes the refunds that the export had, so it keeps that time.
-        let until = max(updatedAt, latest ?? .min, find(.hasReturned, of: key, row)?.pointee.time ?? .min)
-        var returned = stated
-        if let stored, stored.time == updatedAt, !version.correctsImport(stored) {
-            returned = stated.map { max($0, stored.returned ?? 0) }
+        // Stored amounts are converted only if the currency changes, so a duplicate changes nothing here.
+        let previous = convertRefunds(of: key, conversion, row)
+        let total = (stored.map(version.total(replacing:)) ?? version.returned).map { units in
+            // A total that has replaced an export's also includes the export's refunds, so it keeps that time.
+            RefundTotal.Stated(
+                until: max(time, latest?.time ?? .min, previous?.until ?? .min), units: units,
+                isLowerBound: state.isLowerBound)
         }
-        var refunds = RefundTotal(returned.map { (until, $0) } ?? previouslyReturned(key, row, conversion))
-        if existing == nil {
-            // `legacyRefunds` are pending refunds that an earlier release stored without their event times. Any
-            // `returned` amount is assumed to include them.
-            let legacyRefunds = recordDeductions(takePendingRefunds(for: key, at: rate?.rate, row), key, row)
-            for refund in legacyRefunds {
-                refunds.add(refund.deducted, at: refunds.until == .min ? .max : refunds.until)
-            }
-        }
-        forEachRefund(of: key, row) { refund in
-            if refund.pointee.flags.intersection([.hasAmount, .inactive]) == .hasAmount {
-                refund.pointee.deducted = refund.pointee.deducted.map(conversion.units)
-            } else if existing == nil {
-                // If the order is new, a refund without a stored amount was pending and has been counted above.
-                return
-            }
-            refunds.add(refund.pointee, settledUntil: returned == nil ? .min : updatedAt)
-        }
+        // An export may lack the refunds that have waited for their order.
+        let certainUntil = input.isImported && existing == nil ? nil : time
+        let coverage = total?.coverage(after: previous, certainUntil: certainUntil) ?? .unchanged
+        let refunds =
+            existing == nil
+            ? matchPendingRefunds(total ?? previous, coverage, of: key, at: rate?.rate, row)
+            : refundTotal(total ?? previous, coverage, of: key, row)
 
         var remaining = (rate == nil ? input.amount ?? 0 : input.paid?.pointee.units ?? 0) - refunds.units
         if refunds.isAmountUnknown {
             // Earlier releases did not store the amount of each refund. Cap the remainder at its previous value.
-            let net = latest == nil && order.flags.contains(.voided) ? 0 : max(0, previousPaid?.value ?? order.sum)
+            let net = latest == nil && existing?.pointee.flags.contains(.voided) == true ? 0 : max(0, previousSum)
             remaining = min(remaining, conversion.units(net))
         }
-        // The amounts stored above were converted only if the currency changed, so a duplicate has changed nothing.
         version.sum = refunds.isFullRefund ? 0 : remaining
         if let stored, !version.replaces(stored) { return .duplicate }
+
+        let wasNeverPaid = existing == nil || find(.failed, of: key, row) != nil
+        if state.isFailure && !refunds.hasRefund && wasNeverPaid && rules.edition >= .second { marks.insert(.failed) }
+        let keepsLiveReduction = existing == nil ? refunds.hasDoubtfulRefund : stored.map(version.confirmsLiveReduction)
+        if keepsLiveReduction == true { marks.remove(.imported) }
+
         let paid = rate.map { Entry(paid: remaining.clampedToOrderLimit, rateIndex: $0.index, order: key) }
-        let hasFailed =
-            state.isFailure && !refunds.hasRefund && rules.edition >= .second
-            && (existing == nil || find(.failed, of: key, row) != nil)
-        order.flags.subtract(Entry.orderFlags)
-        if refunds.hasRefund || state.isVoided { order.flags.insert(.refunded) }
-        if refunds.isFullRefund || state.isVoided { order.flags.insert(.voided) }
+        var order = existing?.pointee ?? entry(.order, key: key, time: input.occurredAt, value: 0)
+        order.move(to: input.occurredAt, zone: rules.constants.zone)
+        if existing == nil { order.markRead(at: horizon.now) }
+        order.setFlags(refunds, isGone: state.isVoided)
         order.sum = paid == nil ? remaining : input.amount ?? 0
         if let paid, refunds.hasRefund { convert(&order, paid) }
-
-        if let existing {
-            store.summary(of: row)?.clear()
-            existing.pointee = order
-        } else {
-            append(order, row)
-        }
+        if existing != nil { store.summary(of: row)?.clear() }
+        if let existing { existing.pointee = order } else { append(order, row) }
         upsert(paid, of: key, row)
-        if hasFailed { version.marks.insert(.failed) }
-        if let stored, version.confirmsLiveReduction(stored) { version.marks.remove(.imported) }
-        if rules.edition >= .third {
-            if returned != nil { settleRefunds(until: updatedAt, of: key, row) }
-            setLiveTime(input.isImported ? liveTime(of: key, row) : nil, of: key, row)
-        }
-        upsert(updatedAt, until == updatedAt ? returned : nil, version.marks, of: key, row)
-        if let returned, until != updatedAt { setSeparateTotal(returned, until: until, of: key, row) }
+        cover(coverage, of: key, row)
+        if rules.edition >= .third { setLiveTime(input.isImported ? liveTime(of: key, row) : nil, of: key, row) }
+        upsert(time, total, marks, of: key, row)
         // When the memory budget is nearly used up, an order is kept only if a rule's time window needs it.
         if horizon.isExpired(order) { prune(ordinal, row, horizon) }
         return .accepted
-    }
-
-    /// Notes that a new total includes the refunds up to `time`, even those that an earlier export may have lacked.
-    private func settleRefunds(until time: Int64, of order: UInt64, _ row: UnsafeMutablePointer<CustomerRow>) {
-        forEachRefund(of: order, row) { if $0.pointee.time <= time { $0.pointee.flags.remove(.followsExport) } }
     }
 
     /// Returns those of `Entry.updateMarks` that follow from the record alone.
@@ -121,14 +95,28 @@ extension Engine {
         return marks
     }
 
-    private func storedVersion(
-        of order: Entry, _ latest: Entry?, _ paid: Entry?, _ row: UnsafeMutablePointer<CustomerRow>
-    ) -> OrderVersion {
-        let returned = find(.hasReturned, of: order.key, row)?.pointee
-        return OrderVersion(
-            time: latest?.time, order: order.flags, marks: latest?.flags ?? [],
-            returned: returned?.time ?? .min >= latest?.time ?? .min ? returned?.value : nil,
-            sum: paid?.value ?? order.sum, liveTime: liveTime(of: order.key, row))
+    private func storedVersion(of order: Entry, sum: Int64, _ latest: Entry?, _ row: UnsafeMutablePointer<CustomerRow>)
+        -> OrderVersion
+    {
+        OrderVersion(
+            time: latest?.time, order: order.flags, marks: latest?.flags ?? [], sum: sum,
+            total: statedTotal(of: order.key, row), liveTime: liveTime(of: order.key, row))
+    }
+
+    /// Applies the refunds that have waited for a new order, and adds them to the total that it states.
+    private func matchPendingRefunds(
+        _ stated: RefundTotal.Stated?, _ coverage: RefundTotal.Coverage, of order: UInt64, at rate: ExchangeRate?,
+        _ row: UnsafeMutablePointer<CustomerRow>
+    ) -> RefundTotal {
+        var total = RefundTotal(stated)
+        // An earlier release stored these without their amounts and event times. Any total is assumed to include them.
+        for refund in recordDeductions(takePendingRefunds(for: order, at: rate, row), order, row) {
+            total.add(refund.deducted, at: stated?.until ?? .max)
+        }
+        forEachRefund(of: order, row) {
+            if $0.pointee.flags.contains(.hasAmount) { total.add(coverage.applied(to: $0.pointee)) }
+        }
+        return total
     }
 
     /// Converts from an order's previous currency to its current one. A nil rate means the base currency.
@@ -145,17 +133,23 @@ extension Engine {
         }
     }
 
-    /// Returns the `returned` amount of an earlier order update, and that update's time. Also converts the stored
-    /// amount to the order's new currency.
-    private func previouslyReturned(
-        _ order: UInt64, _ row: UnsafeMutablePointer<CustomerRow>, _ conversion: CurrencyConversion
+    /// Restates an order's stored refunds and its refunded total in the order's new currency, and returns that total.
+    private func convertRefunds(
+        of order: UInt64, _ conversion: CurrencyConversion, _ row: UnsafeMutablePointer<CustomerRow>
     ) -> RefundTotal.Stated? {
-        guard let returnedState = find(.hasReturned, of: order, row) else { return nil }
-        returnedState.pointee.value = conversion.units(returnedState.pointee.value)
-        return (returnedState.pointee.time, returnedState.pointee.value)
+        if conversion.from?.currency != conversion.to?.currency {
+            forEachRefund(of: order, row) { refund in
+                guard refund.pointee.flags.intersection([.hasAmount, .inactive]) == .hasAmount else { return }
+                refund.pointee.deducted = refund.pointee.deducted.map(conversion.units)
+            }
+            if let total = find(.hasReturned, of: order, row) {
+                total.pointee.value = conversion.units(total.pointee.value)
+            }
+        }
+        return statedTotal(of: order, row)
     }
 
-    /// Finds the entry of an order that has the flag `.latest`, `.hasReturned` or `.liveTime`.
+    /// Finds the `orderState` entry of an order that has this flag.
     func find(
         _ flag: Entry.Flags, of order: UInt64, _ row: UnsafeMutablePointer<CustomerRow>
     ) -> UnsafeMutablePointer<Entry>? {
@@ -181,24 +175,41 @@ extension Engine {
 
     /// Stores the newest order update. If it has no `returned` amount, the newest update that had one is kept as well.
     private func upsert(
-        _ updatedAt: Int64, _ returned: Int64?, _ marks: Entry.Flags, of order: UInt64,
+        _ updatedAt: Int64, _ total: RefundTotal.Stated?, _ marks: Entry.Flags, of order: UInt64,
         _ row: UnsafeMutablePointer<CustomerRow>
     ) {
-        let flags = marks.union(returned == nil ? .latest : [.latest, .hasReturned])
-        let stateEntry = Entry(.orderState, key: order, time: updatedAt, value: returned ?? 0, flags: flags)
+        let own = total?.until == updatedAt ? total : nil
+        let flags: Entry.Flags = [.latest, marks, own?.flags ?? []]
+        let stateEntry = Entry(.orderState, key: order, time: updatedAt, value: own?.units ?? 0, flags: flags)
         if let returnedState = find(.hasReturned, of: order, row) {
-            if returned == nil {
-                returnedState.pointee.flags = .hasReturned
+            if own == nil {
+                returnedState.pointee.flags.subtract([.latest, Entry.updateMarks])
             } else if !returnedState.pointee.flags.contains(.latest) {
                 remove(returnedState - store.first(of: row), row)
             }
         }
         if let latest = find(.latest, of: order, row) { latest.pointee = stateEntry } else { append(stateEntry, row) }
+        if let total, own == nil { setSeparateTotal(total, of: order, row) }
     }
 
     /// Stores a refunded total in an entry of its own. The newest update must have none in its entry.
-    func setSeparateTotal(_ units: Int64, until: Int64, of order: UInt64, _ row: UnsafeMutablePointer<CustomerRow>) {
-        let total = Entry(.orderState, key: order, time: until, value: units, flags: .hasReturned)
-        if let stored = find(.hasReturned, of: order, row) { stored.pointee = total } else { append(total, row) }
+    func setSeparateTotal(_ total: RefundTotal.Stated, of order: UInt64, _ row: UnsafeMutablePointer<CustomerRow>) {
+        let entry = Entry(.orderState, key: order, time: total.until, value: total.units, flags: total.flags)
+        if let stored = find(.hasReturned, of: order, row) { stored.pointee = entry } else { append(entry, row) }
+    }
+}
+
+extension OrderVersion {
+    /// `order` are the flags of the order's entry, and `marks` those of its newest update.
+    init(
+        time: Int64?, order: Entry.Flags, marks: Entry.Flags, sum: Int64, total: RefundTotal.Stated? = nil,
+        liveTime: Int64? = nil
+    ) {
+        let ifVoided: Status = !marks.contains(.cancelled) ? .removed : marks.contains(.failed) ? .failed : .cancelled
+        self.init(time: time, status: order.contains(.voided) ? ifVoided : .counts, sum: sum)
+        // An older total is not this update's own.
+        returned = total?.until ?? .min >= time ?? .min ? total?.units : nil
+        (hasRefund, self.liveTime) = (order.contains(.refunded), liveTime)
+        (isImport, hasOnlyImports) = (marks.contains(.exportTime), marks.contains(.imported))
     }
 }

@@ -16,7 +16,8 @@ extension Engine {
         let conversion = CurrencyConversion(
             from: input.isForeign ? input.paid?.pointee.rate : nil,
             to: find(.paid, key, row).map { paidRates[$0.pointee.rateIndex] }, places: rules.currencyExponent)
-        let total = (until: time, units: conversion.units(returned).clampedToOrderLimit)
+        let units = conversion.units(returned).clampedToOrderLimit
+        let total = RefundTotal.Stated(until: time, units: units, isLowerBound: state.isLowerBound)
         return applyLateTotal(total, isImported: input.isImported, of: key, row)
     }
 
@@ -26,8 +27,9 @@ extension Engine {
         _ total: RefundTotal.Stated, isImported: Bool, of key: UInt64, _ row: UnsafeMutablePointer<CustomerRow>
     ) -> Bool {
         let stated = statedTotal(of: key, row)
-        guard RefundTotal.supersedes(total, stated), let latest = find(.latest, of: key, row) else { return false }
-        let (before, after) = (refundTotal(stated, of: key, row), refundTotal(total, of: key, row))
+        guard total.supersedes(stated), let latest = find(.latest, of: key, row) else { return false }
+        let coverage = total.coverage(after: stated, certainUntil: isImported ? nil : total.until)
+        let (before, after) = (refundTotal(stated, of: key, row), refundTotal(total, coverage, of: key, row))
         // The total may include a refund whose amount an earlier release did not store.
         if before.isAmountUnknown { return false }
         // An export may lack refunds, so it only adds to those of live records.
@@ -36,7 +38,10 @@ extension Engine {
         let endsFailure = total.units > 0 && latest.pointee.flags.contains(.failed)
         if endsFailure { latest.pointee.flags.remove(.failed) }
         if addsRefund && !isImported { latest.pointee.flags.remove(.imported) }
-        let hasChanged = changeRefunds(of: key, row) { setSeparateTotal(total.units, until: total.until, of: key, row) }
+        let hasChanged = changeRefunds(of: key, row) {
+            setSeparateTotal(total, of: key, row)
+            cover(coverage, of: key, row)
+        }
         return hasChanged || endsFailure
     }
 

@@ -18,6 +18,7 @@ extension Engine {
         }
         let amount = input.amount == nil ? PendingAmount(0, .base) : pendingAmount(input)
         let order = find(.order, orderKey, row)
+        let isLive = rules.edition >= .third && !input.isImported
         if let order {
             store.summary(of: row)?.invalidateSums()
             let paidEntry = find(.paid, orderKey, row)
@@ -27,11 +28,8 @@ extension Engine {
             {
                 // The order update's `returned` amount already includes the refunds up to that time.
                 order.pointee.flags.insert(.refunded)
-                // An export's total may lack them, so the order is reduced by at least the live refunds.
-                if rules.edition >= .third && !input.isImported
-                    && input.occurredAt > liveTime(of: orderKey, row) ?? .min
-                {
-                    applied.flags.insert(.followsExport)
+                if isLive && mayLackRefund(at: input.occurredAt, of: orderKey, row) {
+                    applied.flags.insert(.doubtful)
                     find(.latest, of: orderKey, row)?.pointee.flags.remove(.imported)
                     changeRefunds(of: orderKey, row) { append(applied, row) }
                     return .accepted
@@ -47,15 +45,21 @@ extension Engine {
                 .pendingRefund, key: orderKey, time: horizon.now, value: amount.value,
                 flags: input.amount == nil ? .voided : [])
             applied.payload = pending.pendingID
-            applied.flags.insert(.inactive)
+            // The order may arrive in an export that lacks this refund.
+            applied.flags.formUnion(isLive ? [.inactive, .doubtful] : .inactive)
             append(pending, row)
         }
         append(applied, row)
         return order == nil ? .unmatchedRefund : .accepted
     }
 
-    /// Removes the stored refund that `input` revises, and gives its amount back to the order. Returns false, and
-    /// changes nothing, if `input` only repeats that refund.
+    /// Returns true if an order's total may lack a refund of this time, because it is a lower bound or an export's.
+    private func mayLackRefund(at time: Int64, of order: UInt64, _ row: UnsafeMutablePointer<CustomerRow>) -> Bool {
+        find(.lowerBound, of: order, row) != nil || time > liveTime(of: order, row) ?? .min
+    }
+
+    /// Removes the stored refund that `input` revises, and gives its amount back to the order. Returns false if `input`
+    /// only repeats that refund.
     @inline(never)
     private func removeRevisedRefund(_ input: EngineInput, _ row: UnsafeMutablePointer<CustomerRow>) -> Bool {
         let (key, event, entries) = (orderKey(input), eventKey(input), store.entries(of: row))
@@ -68,6 +72,9 @@ extension Engine {
         }
         let isZero = (input.paid?.pointee.units ?? input.amount) == 0
         guard refund.isRevised(at: input.occurredAt, toZero: isZero, pending: pending.map { entries[$0] }) else {
+            if input.occurredAt > refund.time && canAdvance(refund, of: key, row) {
+                entries[index].setTime(input.occurredAt, zone: rules.constants.zone)
+            }
             return false
         }
         changeRefunds(of: key, row) {
@@ -75,5 +82,13 @@ extension Engine {
             for position in [index, pending].compactMap(\.self).sorted(by: >) { remove(position, row) }
         }
         return true
+    }
+
+    /// Returns true if a refund may take the time of its repeat, so that a reversal from between the two cannot win. An
+    /// exact total from between them would include the refund, which would then be deducted twice. The order's updates
+    /// must therefore show that its source states no exact totals.
+    private func canAdvance(_ refund: Entry, of order: UInt64, _ row: UnsafeMutablePointer<CustomerRow>) -> Bool {
+        guard let total = statedTotal(of: order, row) else { return find(.latest, of: order, row) != nil }
+        return total.isLowerBound && refund.time > total.until
     }
 }

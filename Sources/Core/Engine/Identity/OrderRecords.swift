@@ -49,7 +49,7 @@ struct OrderRecords {
                 if entry.flags.contains(.latest) { latest = entry.time }
                 if entry.flags.contains(.liveTime) { liveTime = entry.time }
                 marks.formUnion(entry.flags.intersection(Entry.updateMarks))
-                if entry.flags.contains(.hasReturned) { returned = (entry.time, entry.value) }
+                if entry.flags.contains(.hasReturned) { returned = RefundTotal.Stated(entry) }
             case .appliedEvent where entry.isRefund: refunds.append(Refund(applied: entry))
             case .appliedEvent: lines.append(entry)
             case .pendingRefund, .click, .warning, .downgrade: break
@@ -95,12 +95,17 @@ struct OrderRecords {
             kept.order?.sum += sum
         }
         other.convert(to: kept.paid?.rate)
-        if kept.returned?.until ?? .min > other.returned?.until ?? .min {
-            // The newer total includes the refunds that the other id's export may have lacked.
-            for index in other.refunds.indices { other.refunds[index].applied.flags.remove(.followsExport) }
+        if let total = kept.returned, total.until > other.returned?.until ?? .min {
+            // An export may lack the refunds that have waited for their order.
+            let certainUntil = other.order == nil ? min(total.until, kept.version.liveTime ?? .min) : total.until
+            other.cover(total.coverage(after: other.returned, certainUntil: certainUntil))
         }
         kept.add(other, addsLines: addsLines, isLater: keepsLater, edition)
         return (kept, keepsLater)
+    }
+
+    private mutating func cover(_ coverage: RefundTotal.Coverage) {
+        for index in refunds.indices { refunds[index].applied = coverage.applied(to: refunds[index].applied) }
     }
 
     /// Returns true if this order is fully refunded and `later` has a purchase that follows all the refunds. Such a
@@ -131,9 +136,8 @@ struct OrderRecords {
 
     private var version: OrderVersion {
         OrderVersion(
-            time: latest, order: order?.flags ?? [], marks: marks,
-            returned: returned?.until ?? .min >= latest ?? .min ? returned?.units : nil,
-            sum: paid?.units ?? order?.sum ?? 0, liveTime: marks.contains(.exportTime) ? liveTime : latest)
+            time: latest, order: order?.flags ?? [], marks: marks, sum: paid?.units ?? order?.sum ?? 0, total: returned,
+            liveTime: marks.contains(.exportTime) ? liveTime : latest)
     }
 
     private func lines(notIn other: OrderRecords) -> [Entry] {
@@ -175,12 +179,15 @@ struct OrderRecords {
         let newRefunds = other.refunds.filter { !known.contains($0.applied.eventTag) }
         refunds += order == nil ? newRefunds : newRefunds.map(matched)
         if let theirs = other.returned, let latest, theirs.until < latest {
-            let isNewer = theirs.until > returned?.until ?? .min
-            if edition >= .third ? RefundTotal.supersedes(theirs, returned) : isNewer { returned = theirs }
+            if edition >= .third ? theirs.supersedes(returned) : theirs.until > returned?.until ?? .min {
+                cover(theirs.coverage(after: returned, certainUntil: other.version.isImport ? nil : theirs.until))
+                returned = theirs
+            }
         }
         if edition >= .third { adoptTotals(of: other, isLater: isLater) }
         guard var united = order else { return }
         let refunded = refundTotal
+        if refunded.hasDoubtfulRefund && other.order == nil { marks.remove(.imported) }
         if refunded.hasRefund { united.flags.insert(.refunded) }
         if edition >= .third && wasVoidedByRefund { united.flags.remove(.voided) }
         if refunded.isFullRefund { united.flags.insert(.voided) }
@@ -211,11 +218,14 @@ struct OrderRecords {
         guard let latest, let theirs = other.latest else { return }
         if marks.contains(.exportTime), let time = other.version.liveTime { liveTime = max(time, liveTime ?? .min) }
         let until = max(theirs, other.returned?.until ?? .min, returned?.until ?? .min)
-        if theirs == latest, let units = other.version.returned, !version.correctsImport(other.version) {
-            returned = (until, max(units, version.returned ?? 0))
-        } else if theirs > latest, isLater, let units = version.returned ?? other.version.returned {
-            returned = (until, units)
-        }
+        let isSimultaneous = theirs == latest && other.version.returned != nil && !version.correctsImport(other.version)
+        guard isSimultaneous || theirs > latest && isLater else { return }
+        let totals = [self, other].compactMap { $0.version.returned == nil ? nil : $0.returned }
+        guard var total = totals.first else { return }
+        if isSimultaneous { total.units = totals.reduce(0) { max($0, $1.units) } }
+        if total.isLowerBound { cover(.doubtful(after: returned?.until)) }
+        total.until = until
+        returned = total
     }
 
     /// Applies a pending refund to this order. A refund that is not pending is returned unchanged.
@@ -259,9 +269,9 @@ struct OrderRecords {
             } else {
                 records.convert(to: nil)
             }
-            if let (until, units) = records.returned {
-                let flags: Entry.Flags = until == latest ? [.latest, .hasReturned, marks] : .hasReturned
-                entries.append(Entry(.orderState, key: order.key, time: until, value: units, flags: flags))
+            if let total = records.returned {
+                let flags: Entry.Flags = total.until == latest ? [.latest, total.flags, marks] : total.flags
+                entries.append(Entry(.orderState, key: order.key, time: total.until, value: total.units, flags: flags))
             }
             if let latest, returned?.until != latest {
                 entries.append(Entry(.orderState, key: order.key, time: latest, value: 0, flags: [.latest, marks]))

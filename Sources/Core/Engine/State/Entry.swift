@@ -53,8 +53,8 @@ struct Entry: BitwiseCopyable {
         /// Set on an applied refund that currently deducts nothing, because it is still pending or because the order
         /// was paid again after it.
         static let inactive = Flags(rawValue: 4 << firstOrderFlag)
-        /// Set on a live refund that was read after a later export, which may or may not have included it.
-        static let followsExport = Flags(rawValue: 8 << firstOrderFlag)
+        /// Set on a refund that the order's total may lack even if the total is later (see `RefundTotal`).
+        static let doubtful = Flags(rawValue: 8 << firstOrderFlag)
         /// Set on the newest update of an order.
         static let latest = Flags(rawValue: 1 << firstOrderFlag)
         /// Set on the newest order update that carries a `returned` amount.
@@ -70,6 +70,8 @@ struct Entry: BitwiseCopyable {
         static let exportTime = Flags(rawValue: 32 << firstOrderFlag)
         /// The only flag of an entry that holds the time of the newest live update, while backfill is the newest of all.
         static let liveTime = Flags(rawValue: 64 << firstOrderFlag)
+        /// Set together with `hasReturned` if that amount is only a lower bound.
+        static let lowerBound = Flags(rawValue: 128 << firstOrderFlag)
         /// Set on a warning that has been raised and not resolved yet.
         static let open = Flags(rawValue: 1 << firstWarningFlag)
         /// Set on a warning or a downgrade that started without emitting an event. It must not emit one when it ends
@@ -123,8 +125,8 @@ struct Entry: BitwiseCopyable {
             switch kind {
             case .order: Entry.orderFlags
             case .pendingRefund: .voided
-            case .appliedEvent: flags.contains(.line) ? [.line, .hasAmount] : [.hasAmount, .inactive, .followsExport]
-            case .orderState: [.latest, .hasReturned, .liveTime, Entry.updateMarks]
+            case .appliedEvent: flags.contains(.line) ? [.line, .hasAmount] : [.hasAmount, .inactive, .doubtful]
+            case .orderState: [.latest, .hasReturned, .lowerBound, .liveTime, Entry.updateMarks]
             case .click, .paid: []
             case .warning: Entry.warningFlags
             case .downgrade: [.causedByVersion, .muted, .causedByFirstFit]

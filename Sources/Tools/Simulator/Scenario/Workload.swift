@@ -282,7 +282,8 @@ final class Workload {
         let updated =
             orderRandom.one(in: 3)
             ? "" : "\"updated_at\":\"\(CivilTime.text(occurred - orderRandom.int64(0...5_000)))\","
-        let returned = orderRandom.one(in: 2) ? "" : "\"returned\":\"\(orderRandom.int(0...100)).00\","
+        let bound = number % 3 == 0 ? OrderState.lowerBoundPrefix : ""
+        let returned = orderRandom.one(in: 2) ? "" : "\"returned\":\"\(bound)\(orderRandom.int(0...100)).00\","
         return Record(
             topic: orderRandom.one(in: 3) ? orderRandom.pick(world.options.topics) : old.topic, key: old.customer,
             value:
