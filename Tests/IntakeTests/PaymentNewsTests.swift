@@ -227,7 +227,7 @@ private func row(deletedAt: String) -> String {
 
     /// With several sources, the intake combines the records of an order before the engine sees them.
     @Test func aSalesReportKeepsRefundsAndCancellations() {
-        func report(_ time: Int64, _ status: SaleReport.Status = .counts, returned: Int64 = 0) -> SaleReport {
+        func report(_ time: Int64, _ status: SaleReport.Status = .counts, returned: Int64? = 0) -> SaleReport {
             var report = SaleReport(role: .shop, shop: "s", id: "1", occurredAt: 0)
             (report.updatedAt, report.status, report.amount, report.returned) = (time, status, 100, returned)
             report.isImported = time == 9
@@ -245,6 +245,9 @@ private func row(deletedAt: String) -> String {
         #expect(left(report(1), report(1, .gone), report(1, .gone), report(1)) == 0)
         #expect(left(report(1, .gone), report(1)) == 100)
         #expect(left(report(9), report(1, .gone), report(9)) == 0)
+        #expect(left(report(9), report(1), report(2, .gone)) == 0)
+        #expect(left(report(1, returned: 10), report(3, returned: nil), report(2, returned: 30)) == 70)
+        #expect(left(report(3), report(2, returned: 30)) == 100)
         #expect(left(report(9), report(1, returned: 30), report(1, returned: 60)) == 40)
         #expect(left(report(1), dispute(2, 0), dispute(3, 70)) == 30)
         #expect(left(report(1), dispute(2, 70), dispute(2, 0), dispute(2, 70)) == 100)

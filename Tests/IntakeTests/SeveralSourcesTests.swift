@@ -1,11 +1,12 @@
 // Tests that a sale counts once and its buyer is one customer, in whichever order its sources report it.
 import Config
 import Foundation
-import Intake
 import Offline
 import Settings
 import Testing
 import Worker
+
+@testable import Intake
 
 @Suite struct SeveralSourcesTests {
     private typealias S = SeveralSources
@@ -115,7 +116,36 @@ import Worker
     }
 
     @Test func aTrackerCannotPayAnOrder() throws {
-        try expect([S.tracked()], [], first: [S.order(status: "on-hold", charge: "")])
+        let (earlier, unpaid) = (
+            S.order(1, number: "1", total: "5.00", charge: ""), S.order(status: "on-hold", charge: "", updated: 1)
+        )
+        try expect([S.tracked()], [], first: [unpaid])
+        for sources in [S(), S(settings: "")] {
+            try expect([unpaid, S.tracked(user: "7"), unpaid], ["7 1 500"], sources, first: [earlier])
+            try expect([unpaid, S.tracked(user: "7"), S.order()], ["7 2 4795"], peak: 2, sources, first: [earlier])
+        }
+        try expect([unpaid], ["cookie 0 0"], first: [S.tracked()])
+        try expect([unpaid, S.tracked(), S.charge()], ["7 1 4295"], peak: 1)
+    }
+
+    @Test func anAnonymousChargeKeepsItsRefundsForItsOrder() throws {
+        let (anonymous, dispute) = (S.charge(customer: nil, email: nil), S.lostDispute(cents: 1_000, at: 5_000))
+        let refunded = S.charge(customer: nil, email: nil, refunded: 1_000, at: 905)
+        for sources in [S(), S(settings: "")] {
+            try expect([dispute, refunded], [], sources, first: [anonymous])
+            for order in [S.order(), S.order(charge: "")] {
+                try expect([order, dispute], ["7 1 3295"], peak: 1, sources, first: [anonymous])
+                try expect([order, anonymous, refunded], ["7 1 3295"], peak: 1, sources)
+            }
+        }
+        try expect([anonymous, S.tracked(user: "7", total: "42.95")], ["7 1 4295"], peak: 1)
+    }
+
+    @Test func aFailedOrderOutweighsNoPaymentUnlessItWasPaid() throws {
+        let earlier = S.order(1, number: "1", total: "5.00", charge: "")
+        let updates = [5, 200].map { S.order(status: "failed", charge: "", updated: $0) }
+        try expect(updates + [S.charge()], ["7 2 4795"], first: [earlier])
+        try expect([S.order(), updates[1], S.charge()], ["7 1 500"], first: [earlier])
     }
 
     @Test func aSubscriberIsTheAccountWithTheirAddress() throws {
@@ -180,6 +210,14 @@ import Worker
     @Test func aTrackersNumberLinksNoStrangerWhoseOrderHasThatID() throws {
         let stranger = S.order(2_502, number: "2500", customer: 8, email: "bo@example.org", total: "40.00", charge: "")
         try expect([stranger, S.tracked(), S.charge()], ["8 1 4000", "cus_1 1 4295"], peak: 2)
+    }
+
+    @Test func theTimesShowWhetherATrackerMeansAnIDOrANumber() throws {
+        // The number 1305 is 26 orders away.
+        let byID = [S.order(1_305, number: "1279", total: "19.00"), S.tracked(order: "1305", total: "14.50")]
+        try expect(byID, ["7 1 1900"], peak: 1)
+        let later = S.order(1_018, number: "1015", customer: 8, email: "bo@example.org", placed: 9_000, updated: 9_020)
+        try expect([later, S.tracked(order: "1015")], ["8 1 4295", "cookie 1 3800"])
     }
 
     @Test func twoShopsMayUseTheSameNumbers() throws {
@@ -274,43 +312,61 @@ import Worker
         try expect([older, newer], ["7 2 7000"], S(settings: settings, inputs: [S().inputs[0]]))
     }
 
-    @Test func someResultsDependOnTheOrderOfArrival() throws {
-        let earlier = S.order(1, number: "1", total: "5.00", charge: "")
-        withKnownIssue("a pending order withdraws nothing") {
-            try expect([S.order(status: "on-hold", charge: "")], ["7 1 500"], first: [earlier, S.tracked(user: "7")])
-        }
-        withKnownIssue("an anonymous charge leaves no report for its dispute") {
-            let anonymous = S.charge(customer: nil, email: nil)
-            try expect([S.order()], ["7 0 0"], first: [anonymous, S.lostDispute(at: 5_000)])
-        }
-        withKnownIssue("the ledger cannot tell a failed order from a cancelled one") {
-            let updates = [5, 200].map { S.order(status: "failed", charge: "", updated: $0) }
-            try expect([updates[1]], ["7 1 4295"], first: [updates[0], S.charge()])
+    /// The charge counted while Stripe was the only source, so the intake has stored only its owner.
+    @Test func anOrderReplacesAChargeFromBeforeTheShopWasAdded() throws {
+        let charge = S.Record(
+            topic: "history",
+            json:
+                #"{"type":"order","event_id":"e","order_id":"ch_1","customer_id":"cus_1","amount":"42.95","status":"counts","occurred_at":"\#(S.time(10))","updated_at":"\#(S.time(10))"}"#
+        )
+        let sources = S(inputs: S().inputs + ["{ topic: history, overlap: none }"])
+        try expect([S.order()], ["7 1 4295"], peak: 1, sources, first: [charge]) { replayer in
+            Array("ch_1".utf8).withUnsafeBytes { order in
+                Array("cus_1".utf8).withUnsafeBytes { replayer.owners.remember(owner: $0, of: order, source: "stripe") }
+            }
         }
     }
 
-    @Test func someBuyersAreNotToldApartOrNotJoined() throws {
-        withKnownIssue("an order without an address cannot contradict its payer's") {
-            let own = S.charge("ch_0", number: nil, customer: "cus_bo", email: "bo@example.org", cents: 900)
-            let records = [S.order(email: ""), S.charge(customer: "cus_bo", email: "bo@example.org")]
-            try expect(records, ["7 1 4295", "cus_bo 1 900"], first: [own])
-        }
+    @Test func aPayerWithOrdersOfTheirOwnIsNoBuyerWithoutAnAddress() throws {
+        let own = S.charge("ch_0", number: nil, customer: "cus_bo", email: "bo@example.org", cents: 900)
+        let records = [S.order(email: ""), S.charge(customer: "cus_bo", email: "bo@example.org")]
+        try expect(records, ["7 1 4295", "cus_bo 1 900"], first: [own])
+        try expect(records, ["7 1 4295"], peak: 1)
+    }
+
+    /// Only `identity` can tell the buyer's own payer from a stranger who has paid, and an erasure cannot be undone.
+    @Test func anErasureNeedsIdentityToReachThePayer() throws {
+        let request = S.Record(topic: "web", json: #"{"type":"delete","userId":"7","timestamp":"\#(S.time(800))"}"#)
+        try expect([request], [], S(settings: "identity: {}\nerasure: {}"), first: [S.charge(), S.order()])
         withKnownIssue("without identity, an erasure does not reach the payer") {
-            let request = S.Record(topic: "web", json: #"{"type":"delete","userId":"7","timestamp":"\#(S.time(800))"}"#)
             try expect([request], [], S(settings: "erasure: {}"), first: [S.charge(), S.order()])
         }
     }
 
-    @Test func aShopWhoseNumbersAreItsIDsHasAnEmptyLedger() throws {
+    @Test func aSingleSourceKeepsNoSaleInMemory() throws {
         var ledger: SaleLedger?
-        let orders = [1, 2].map { S.order($0, number: "\($0)", charge: "ch_\($0)") }
+        let orders = [S.order(1, number: "1", charge: "ch_2"), S.order()]
         try expect([], ["7 2 8590"], S(inputs: [S().inputs[0]]), first: orders) { ledger = $0.owners.sales }
         #expect(ledger?.isEmpty == true)
+    }
+
+    @Test(arguments: [false, true]) func aNotedOrderIsLoadedOnlyIfItIsNeeded(isNeeded: Bool) throws {
+        var order = SaleReport(role: .shop, shop: "s", id: "600195", occurredAt: 5)
+        order.numbers = ["2502"]
+        let (ledger, restarted) = (SaleLedger(), SaleLedger())
+        ledger.note(order)
+        let (key, value) = try #require(ledger.takeChanges().first)
+        restarted.loadsNotes = isNeeded
+        restarted.load(value, as: key, isExpired: true)
+        restarted.load(value, as: key)
+        #expect(ledger.isEmpty && restarted.takeChanges().isEmpty)
+        #expect(restarted.sales(named: "2502").map(\.orderID) == (isNeeded ? ["600195"] : []))
     }
 
     @Test func aSaleSurvivesItsStoredForm() throws {
         var report = SaleReport(role: .payments, shop: "a/b", id: "de-ch_1", occurredAt: 5)
         (report.ownID, report.numbers, report.references, report.returned) = ("ch_1", ["1", "小满"], ["pi_1"], 3)
+        (report.liveTime, report.isAnonymous, report.hasFailed, report.hasRepeatBuyer) = (4, true, true, true)
         let ledger = SaleLedger()
         let sale = ledger.add(report) { _ in false }.sale
         let restarted = SaleLedger()

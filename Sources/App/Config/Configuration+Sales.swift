@@ -57,12 +57,15 @@ extension Configuration {
         }
         checkOverlap(settings.inputs, problems)
         let shops = members.filter { $0.policy.role == .shop }
+        let all = members.map {
+            SaleSource(role: $0.policy.role, shop: sources[$0.index].shop, prefix: $0.policy.prefix)
+        }
         var sources = sources
         for (index, _, policy) in members {
             var policy = policy
             policy.hasOtherSources = policy.overlap == .all || members.contains { $0.policy.role != policy.role }
             policy.needsAmountIndex = members.contains { $0.policy.overlap != .proven }
-            policy.shops = shops.map { (sources[$0.index].shop, $0.policy.prefix) }
+            policy.sources = all
             policy.isOnlyShop = Set(shops.filter { !$0.input.isGeneral }.map { sources[$0.index].shop }).count <= 1
             sources[index].sales = policy
         }

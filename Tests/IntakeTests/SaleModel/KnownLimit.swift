@@ -2,7 +2,6 @@
 // the sales that meet its condition, and docs/several-sources.md describes it.
 
 enum KnownLimit: String, CaseIterable {
-    case purchaseBeforeUnpaidOrder = "a purchase that comes before its unpaid order counts"
     case nothingLinksChargeAndPurchase = "a charge and a purchase that share no name both count without their order"
     case trackedIDIsSoonANumber = "a purchase that names an id is taken for the order that gets this number"
     case numberIsALookalikesID = "a purchase joins the order with that id if it has the same amount and time"
@@ -19,7 +18,6 @@ enum KnownLimit: String, CaseIterable {
             }
         }
         switch self {
-        case .purchaseBeforeUnpaidOrder: return sale.fate == .transferNeverPaid && news.first == .purchase
         case .nothingLinksChargeAndPurchase:
             let isExported = shop.history.map { sale.placed + InventedShop.minute < $0.exportedAt } ?? false
             return sale.fate == .unreported && !isExported && news.contains(.purchase)

@@ -141,6 +141,10 @@ struct SaleReporter {
         let sales = known.sales
         (sales.indexesAmounts, sales.suspects) = (true, [:])
         var newSales: Set<UInt64> = []
+        let prefix = importer.links.prefixes.order("")
+        let sources = known.allShops.flatMap {
+            [SaleSource(role: .shop, shop: $0, prefix: prefix), SaleSource(role: .payments, shop: $0)]
+        }
         // A sale keeps the id of its first report. That should be one which has counted already, or else the shop's.
         let queue = orders.map { order, status in
             let hasCounted = known.registration(of: importer.ownID(order.ledgerIndex)) != nil
@@ -150,7 +154,9 @@ struct SaleReporter {
         }
         for (order, status, hasCounted, _) in queue.sorted(by: { $0.rank < $1.rank }) {
             let report = report(of: order, status)
-            if known.owners != nil { enterEarlierOrders(namedBy: report, order) }
+            sales.addEarlierReports(
+                namedBy: report, in: sources, owner: { known.owner(of: $0, in: $1).map { Array($0.utf8) } },
+                isBuyer: { isBuyer(String(decoding: $0, as: UTF8.self), of: order) })
             entries[report.role, default: [:]][report.id] = order
             let (sale, before) = sales.add(report, hasCounted: hasCounted, isOnlyShop: known.isOnlyShop) {
                 isBuyer(buyer(of: $0), of: order)
@@ -161,24 +167,6 @@ struct SaleReporter {
                 if old.state?.status == .counts && !newSales.contains(old.key) { absorbed.append(old) }
             }
             if sale.reports.count > 1 || sale.state == nil { joined[sale.key] = sale }
-        }
-    }
-
-    /// Enters the order or the payment that a report names, if the intake has stored only its owner. It does so while
-    /// a shop has a single source.
-    private func enterEarlierOrders(namedBy report: SaleReport, _ order: FinalOrder) {
-        let isPayment = report.role == .payments
-        for name in isPayment ? report.numbers : report.references {
-            let (id, role): (String, SaleRole) =
-                isPayment ? (importer.links.prefixes.order(name), .shop) : (name, .payments)
-            guard known.sales.sales(named: name, by: [role]).isEmpty, let (shop, owner) = known.registration(of: id),
-                !isPayment || isBuyer(owner, of: order)
-            else { continue }
-            var earlier = SaleReport(role: role, shop: shop, id: id, occurredAt: report.occurredAt)
-            (earlier.ownID, earlier.status) = (name, isPayment ? .unknown : .counts)
-            if !isPayment { (earlier.amount, earlier.currency) = (report.amount, report.currency) }
-            earlier.hasWeakBuyer = CustomerLinks.isPayer(owner)
-            known.sales.add(earlier) { _ in false }
         }
     }
 }

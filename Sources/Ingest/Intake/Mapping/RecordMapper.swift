@@ -148,7 +148,7 @@ package final class RecordMapper {
             // The caller rejects a record that is dated too far in the future, and then does not remove the order from
             // its former owner. Such a record must therefore not change the stored owner.
             let isTooFarInFuture = pendingEvents.contains { $0.event.occurredAt > record.latestEventTime }
-            if !isTooFarInFuture { reason = joinSales() ?? reason }
+            if !isTooFarInFuture { reason = combineSales() ?? reason }
             if !(mapping.movesOrders && isTooFarInFuture) { storeNewOwners() }
             if pendingEvents.isEmpty {
                 if let rejection = directRejection(of: items, skippedFor: reason ?? .noMatchingRule) { throw rejection }

@@ -12,20 +12,21 @@ extension Sale {
         /// True for a cookie, an address or a payment provider's id.
         package var isWeak: Bool { report.hasWeakBuyer || id.plainAddress != nil }
 
+        private var isNumber: Bool { id.allSatisfy((UInt8(ascii: "0")...UInt8(ascii: "9")).contains) }
+
         /// Returns false if this id and the buyer's may be two of the shop's accounts, which are never joined.
         func isLinkable(to buyer: Buyer, isOnlyShop: Bool) -> Bool {
-            func isNumber(_ id: [UInt8]) -> Bool { id.allSatisfy { $0 &- 0x30 < 10 } }
-            if id.withUnsafeBytes(\.isPlaceholderCustomer) { return false }
-            return isWeak || isOnlyShop && !buyer.isWeak && isNumber(buyer.id) && !isNumber(id)
+            !id.isNobody && (isWeak || isOnlyShop && !buyer.isWeak && buyer.isNumber && !isNumber)
         }
     }
 
     /// Returns the id that each source has for the buyer. The sale counts for the first, which is the best source's.
     /// Until the shop has named a buyer, an account that the tracker knows comes before a payment provider's id.
     package func buyers(_ identity: IdentityPolicy?, owner: (SaleReport) -> [UInt8]?) -> [Buyer] {
-        var buyers = reports.compactMap { report in owner(report).map { Buyer(id: $0, report: report) } }
-        if let identity, let first = buyers.first, first.report.role != .shop, first.isWeak,
-            !first.id.withUnsafeBytes(\.isPlaceholderCustomer),
+        var buyers = reports.filter { !$0.isAnonymous }.compactMap { report in
+            owner(report).map { Buyer(id: $0, report: report) }
+        }
+        if let identity, let first = buyers.first, first.report.role != .shop, first.isWeak, !first.id.isNobody,
             let index = buyers.firstIndex(where: {
                 $0.report.role == .tracker && !$0.isWeak && !identity.isStaff($0.id)
             })
@@ -36,9 +37,14 @@ extension Sale {
     }
 }
 
+extension [UInt8] {
+    /// True for the owner of an order that is anonymous, or whose customer has been erased.
+    var isNobody: Bool { withUnsafeBytes(\.isPlaceholderCustomer) }
+}
+
 extension AliasTable {
-    /// Returns false if the email addresses suggest that `ids` are another person's than `buyerIDs`. `isBuyerKnown`
-    /// says that a buyer without an address will not get one from this sale's later records.
+    /// Returns false if the email addresses suggest that `ids` are another person's than `buyerIDs`. If the buyer has
+    /// no address, the result is `isBuyerKnown`, which says that the shared sale is evidence enough.
     package func mayBeOnePerson(_ ids: [[UInt8]], _ buyerIDs: [[UInt8]], isBuyerKnown: Bool) -> Bool {
         let (own, ofBuyer) = (addresses(of: ids), addresses(of: buyerIDs))
         return own.isEmpty || !own.isDisjoint(with: ofBuyer) || ofBuyer.isEmpty && isBuyerKnown

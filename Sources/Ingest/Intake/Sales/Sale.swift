@@ -28,20 +28,16 @@ package struct Sale: Equatable, Sendable {
     /// Nil if no report can stand for the sale yet.
     package var state: State? {
         let known = reports.filter { $0.status != .unknown && !$0.isWaiting }
-        guard let lead = known.min(by: { rank($0) < rank($1) }) else { return nil }
-        var amount = lead.amount
-        var remainder = max(0, amount - lead.refunded)
+        guard let lead = known.min(by: { precedence(of: $0) < precedence(of: $1) }), !reports.allSatisfy(\.isAnonymous)
+        else { return nil }
+        var (amount, remainder) = (lead.amount, max(0, lead.amount - lead.refunded))
         for role in [SaleRole.payments, .tracker] where role >= lead.role {
             let own = reports.filter { $0.role == role && ($0.status == .counts || $0.refunded > 0) }
+            let comparable = own.filter { $0.currency == lead.currency }
+            let (paid, refunded) = (role.total(comparable.map(\.amount)), role.total(comparable.map(\.refunded)))
             if own.contains(where: { $0.currency != lead.currency && $0.refunded >= max($0.amount, 1) }) {
                 remainder = 0
             }
-            // An order may be paid in parts, but two trackers report the same money.
-            func total(_ value: (SaleReport) -> Int64) -> Int64 {
-                let values = own.filter { $0.currency == lead.currency }.map(value)
-                return min(role == .payments ? values.reduce(0, +) : values.max() ?? 0, Limits.orderMinorUnits)
-            }
-            let (paid, refunded) = (total(\.amount), total(\.refunded))
             if role == .payments && lead.role == role && lead.status == .counts { (amount, remainder) = (paid, paid) }
             // The lowest remainder wins, so a refund counts once whether one source reports it or all of them.
             remainder = min(remainder, max(0, max(paid, amount, lead.earlierAmount) - refunded))
@@ -49,25 +45,42 @@ package struct Sale: Equatable, Sendable {
         return State(lead: lead, amount: amount, returned: amount - remainder)
     }
 
-    /// The report with the lowest rank leads. That is the shop's, unless its order is unpaid, or has failed and a
-    /// payment has followed.
-    private func rank(_ report: SaleReport) -> Int {
-        if report.status == .pending { return 3 }
-        if report.status == .counts { return report.role == .shop ? 0 : 1 }
-        let isPaidSince = reports.contains {
-            $0.role == .payments && $0.status == .counts && $0.occurredAt > report.updatedAt
+    /// The report that comes first here leads. A tracker comes late, because it cannot know that an order has been paid.
+    private enum Precedence: Comparable { case order, payment, failedPayment, unpaid, purchase, outdated }
+
+    private func precedence(of report: SaleReport) -> Precedence {
+        switch (report.role, report.status) {
+        case (.tracker, let status): status == .counts ? .purchase : .outdated
+        case (_, .pending): .unpaid
+        case (.shop, .counts): .order
+        case (.shop, _): isRetried(report, by: .payments) ? .outdated : .order
+        case (.payments, .counts): .payment
+        case (.payments, _): isRetried(report, by: .tracker) ? .outdated : .failedPayment
         }
-        return report.role == .shop && !isPaidSince ? 0 : 2
+    }
+
+    /// Returns true if a source of that role has seen the sale succeed after `report` called it off. A shop may report
+    /// a failed order again at any time, so its time says nothing unless the order was paid before.
+    private func isRetried(_ report: SaleReport, by role: SaleRole) -> Bool {
+        let since = report.role == .shop && report.hasFailed && report.earlierAmount == 0 ? .min : report.updatedAt
+        return reports.contains { $0.role == role && $0.status == .counts && $0.occurredAt > since }
     }
 
     /// Returns false if the two cannot be one sale, for example because each has an order of a shop.
     func canJoin(_ other: Sale) -> Bool {
-        func excludes(_ a: SaleReport, _ b: SaleReport) -> Bool {
-            a.role == b.role && (a.role == .shop || a.role == .tracker && a.shop == b.shop && a.status == b.status)
-        }
-        return reports.count + other.reports.count <= Self.maxReports
-            && !reports.contains { own in other.reports.contains { excludes(own, $0) } }
+        reports.count + other.reports.count <= Self.maxReports
+            && !reports.contains { own in other.reports.contains { Self.excludes(own, $0) } }
             && !isPaid(before: other) && !other.isPaid(before: self)
+    }
+
+    private static func excludes(_ a: SaleReport, _ b: SaleReport) -> Bool {
+        a.role == b.role && (a.role == .shop || a.role == .tracker && a.shop == b.shop && a.status == b.status)
+    }
+
+    /// Returns true if a new report must not make the sale count. Nobody can replace an order whose state is unknown.
+    func holdsBack(_ report: SaleReport) -> Bool {
+        report.role != .shop
+            && (report.overlap == .all || reports.contains { $0.role == .shop && $0.status == .unknown })
     }
 
     private var payments: [SaleReport] { reports.filter { $0.role == .payments && $0.status == .counts } }
@@ -86,33 +99,46 @@ package struct Sale: Equatable, Sendable {
 // MARK: The stored form
 
 extension Sale {
+    /// Begins a sale with its first report.
+    init(_ report: SaleReport) {
+        let key = Digest(of: Array("\(report.role) \(report.shop) \(report.id) \(report.occurredAt)".utf8)).low
+        self.init(key: key, orderID: report.id, updatedAt: report.updatedAt, reports: [report])
+    }
+
     /// These bytes separate reports, their fields and the items of a list. None of them is valid in UTF-8.
     private static let separators: (report: UInt8, field: UInt8, item: UInt8) = (0xFF, 0xFE, 0xFD)
 
+    private static var flags: [(word: String, path: WritableKeyPath<SaleReport, Bool>)] {
+        [
+            ("imported", \.isImported), ("weak", \.hasWeakBuyer), ("repeat", \.hasRepeatBuyer),
+            ("anonymous", \.isAnonymous), ("failed", \.hasFailed), ("waits", \.isWaiting), ("note", \.isNote),
+        ]
+    }
+
     package var encoded: [UInt8] {
+        let parts = [[[orderID], [String(updatedAt)]]] + reports.map(Self.fields)
         let buffer = ByteBuffer()
-        func append(_ fields: [[String]]) {
-            for (index, items) in fields.enumerated() {
-                if index > 0 { buffer.append(Self.separators.field) }
+        for (part, fields) in parts.enumerated() {
+            for (field, items) in fields.enumerated() {
+                if part > 0 || field > 0 { buffer.append(field == 0 ? Self.separators.report : Self.separators.field) }
                 for (position, item) in items.enumerated() {
                     if position > 0 { buffer.append(Self.separators.item) }
                     buffer.append(text: item)
                 }
             }
         }
-        append([[orderID], [String(updatedAt)]])
-        for report in reports {
-            buffer.append(Self.separators.report)
-            let flags = [("imported", report.isImported), ("weak", report.hasWeakBuyer), ("waits", report.isWaiting)]
-            let numbers = [report.occurredAt, report.updatedAt, report.amount, report.earlierAmount, report.returned]
-            append([
-                [report.role.rawValue, report.status.rawValue, report.overlap.rawValue] + flags.filter(\.1).map(\.0),
-                [report.shop], [report.id], report.ownID == report.id ? [] : [report.ownID], report.numbers,
-                report.references, [report.currency], numbers.compactMap { $0.map { String($0) } },
-                report.changes.map { "\($0.key) \($0.time)" + ($0.refund.map { " \($0)" } ?? "") },
-            ])
-        }
         return buffer.array
+    }
+
+    private static func fields(of report: SaleReport) -> [[String]] {
+        let words = [report.role.rawValue, report.status.rawValue, report.overlap.rawValue]
+        let numbers = [report.occurredAt, report.updatedAt, report.amount, report.earlierAmount, report.returned]
+        let changes = report.changes.map { "\($0.key) \($0.time)" + ($0.refund.map { " \($0)" } ?? "") }
+        return [
+            words + flags.filter { report[keyPath: $0.path] }.map(\.word), [report.shop], [report.id],
+            report.ownID == report.id ? [] : [report.ownID], report.numbers, report.references, [report.currency],
+            numbers.compactMap { $0.map { String($0) } }, changes,
+        ] + [report.liveTime, report.returnedAt].map { time in time.map { [String($0)] } ?? [] }
     }
 
     /// Returns nil for a damaged record.
@@ -130,7 +156,7 @@ extension Sale {
     }
 
     private static func report(_ fields: [[String]]) -> SaleReport? {
-        guard fields.count >= 9, fields[0].count >= 3, let id = fields[2].first else { return nil }
+        guard fields.count >= 11, fields[0].count >= 3, let id = fields[2].first else { return nil }
         let (words, numbers) = (fields[0], fields[7].compactMap { number($0) })
         guard let role = SaleRole(rawValue: words[0]), let status = SaleReport.Status(rawValue: words[1]),
             let overlap = SaleOverlap(rawValue: words[2]), numbers.count >= 4, fields[8].count <= SaleReport.maxChanges
@@ -139,8 +165,9 @@ extension Sale {
         (report.status, report.overlap, report.ownID) = (status, overlap, fields[3].first ?? id)
         (report.numbers, report.references, report.currency) = (fields[4], fields[5], fields[6].first ?? "")
         (report.updatedAt, report.amount, report.earlierAmount) = (numbers[1], numbers[2], numbers[3])
-        (report.returned, report.isImported) = (numbers.dropFirst(4).first, words.contains("imported"))
-        (report.hasWeakBuyer, report.isWaiting) = (words.contains("weak"), words.contains("waits"))
+        report.returned = numbers.dropFirst(4).first
+        (report.liveTime, report.returnedAt) = (fields[9].first.flatMap(number), fields[10].first.flatMap(number))
+        for flag in flags where words.contains(flag.word) { report[keyPath: flag.path] = true }
         for change in fields[8].map({ $0.split(separator: " ") }) {
             guard change.count >= 2, let key = UInt64(change[0]), let time = number(change[1]) else { return nil }
             report.changes.append(.init(key: key, time: time, refund: change.dropFirst(2).first.flatMap(number)))

@@ -3,16 +3,20 @@
 import Model
 
 package final class SaleLedger {
+    /// A sale after a record, and the sales that it was before: none, itself, or several that have turned out to be one.
+    package typealias Change = (sale: Sale, before: [Sale])
+
     /// Each sale in its stored form, which takes a fraction of the memory.
     private var stored: [UInt64: [UInt8]] = [:]
     /// The keys of the sales by the hash of a role and a name. Most names have one sale, and so need no array.
     private var firstByName: [UInt64: UInt64] = [:]
     private var othersByName: [UInt64: [UInt64]] = [:]
-    /// The sales that have changed since `takeChanges`, in order and as a set.
-    private var changed: [UInt64] = []
-    private var changedSet: Set<UInt64> = []
+    /// The records that `takeChanges` has yet to return. The value of a deleted sale is nil.
+    private var unsaved: [UInt64: [UInt8]?] = [:]
     private let isStored: Bool
 
+    /// Whether `load` keeps what `note` has stored. The intake of a single source does not need it.
+    package var loadsNotes = true
     /// Whether sales can also be found by amount and time, as `overlap: likely` needs.
     package var indexesAmounts = false {
         didSet { if indexesAmounts && !oldValue { for key in stored.keys.sorted() { index(self[key], since: nil) } } }
@@ -65,8 +69,10 @@ package final class SaleLedger {
         sales(named: [order.ownID] + order.numbers, by: [.shop]).flatMap(\.reports).filter { $0.role == .shop }
     }
 
-    /// Returns true if any sale shares a name with the report.
-    func mayKnow(_ report: SaleReport) -> Bool { !sales(named: report.names, by: SaleRole.allCases).isEmpty }
+    /// Returns true if the ledger has this report, or one of another role that shares a name with it.
+    package func mayKnow(_ report: SaleReport) -> Bool {
+        !isEmpty && (sale(of: report) != nil || !sales(named: report.names, by: report.role.others).isEmpty)
+    }
 
     /// Returns the sale that has an earlier record of this report.
     package func sale(of report: SaleReport) -> Sale? {
@@ -79,9 +85,53 @@ package final class SaleLedger {
         return own.map { $0.status == report.status && $0.refunded >= report.refunded } == true
     }
 
+    /// Returns the report that a corrected mapping has made of the same record, if it has another id and would not be
+    /// recognised by its source's own id. The ledger must index amounts.
+    package func renamed(_ report: SaleReport) -> SaleReport? {
+        if report.isImported || sale(of: report) != nil { return nil }
+        return sales(named: report.names + [Self.amountName(report)], by: [report.role]).flatMap(\.reports).first {
+            let isRecognised =
+                $0.role == .shop && !$0.numbers.isEmpty && ($0.shop, $0.ownID) == (report.shop, report.ownID)
+            return $0.role == report.role && $0.occurredAt == report.occurredAt && $0.id != report.id && !isRecognised
+        }
+    }
+
     // MARK: Adding reports
 
-    /// Adds what a record says, and joins the sales that it shows to be one. `before` holds those sales as they were.
+    /// Stores a single source's order for an import or a source that is added later, and keeps nothing in memory.
+    func note(_ order: SaleReport) {
+        guard isStored else { return }
+        var sale = Sale(order)
+        sale.reports[0].isNote = true
+        unsaved[sale.key] = sale.encoded
+    }
+
+    /// Enters the orders or the payments that `report` names, and that counted before the ledger kept them. Only their
+    /// owners are known. Call it before `add`, which then joins them to the report.
+    package func addEarlierReports(
+        namedBy report: SaleReport, in sources: [SaleSource], owner: (_ id: String, _ shop: String) -> [UInt8]?,
+        isBuyer: ([UInt8]) -> Bool
+    ) {
+        let (role, names) = report.role == .shop ? (SaleRole.payments, report.references) : (.shop, report.allNumbers)
+        for source in sources where source.role == role && !report.hasFailed {
+            for name in names {
+                let id = source.prefix + name
+                guard let owner = owner(id, source.shop), !owner.isNobody,
+                    role == .payments || isBuyer(owner), sales(named: id, by: [role]).isEmpty
+                else { continue }
+                var earlier = SaleReport(role: role, shop: source.shop, id: id, occurredAt: report.occurredAt)
+                (earlier.ownID, earlier.status) = (name, role == .shop ? .unknown : .counts)
+                if role == .payments {
+                    (earlier.amount, earlier.currency) = (report.amount, report.currency)
+                    earlier.hasWeakBuyer = owner.starts(with: CustomerRouter.payerPrefix.utf8)
+                }
+                let sale = Sale(earlier)
+                store(sale, as: sale.key)
+            }
+        }
+    }
+
+    /// Adds what a record says, and joins the sales that it shows to be one.
     ///
     /// `hasCounted` says that the order already counts under its own id, although the ledger may not know it.
     /// `isSameBuyer` says whether another report has this record's buyer.
@@ -89,34 +139,32 @@ package final class SaleLedger {
     package func add(
         _ record: SaleReport, isPurchase: Bool = false, hasCounted: Bool = false, isOnlyShop: Bool = true,
         isSameBuyer: (SaleReport) -> Bool
-    ) -> (sale: Sale, before: [Sale]) {
+    ) -> Change {
         let known = sale(of: record)
-        let key = Digest(of: Array("\(record.role) \(record.shop) \(record.id) \(record.occurredAt)".utf8)).low
-        var sale = known ?? Sale(key: key, orderID: record.id, updatedAt: record.updatedAt, reports: [record])
-        var before = known.map { [$0] } ?? []
-        if known == nil && hasCounted {
-            var counted = sale
-            counted.reports[0].status = .counts
-            before = [counted]
+        var (sale, before, report) = (known ?? Sale(record), known.map { [$0] } ?? [], record)
+        if known != nil, let position = sale.reports.firstIndex(where: { $0.isContinued(by: record) }) {
+            sale.reports[position].apply(record, isPurchase: isPurchase)
+            report = sale.reports[position]
         }
-        guard let position = sale.reports.firstIndex(where: { $0.isContinued(by: record) }) else { return (sale, []) }
-        if known != nil { sale.reports[position].apply(record, isPurchase: isPurchase) }
-        let report = sale.reports[position]
         for other in matches(of: report, in: sale, isOnlyShop: isOnlyShop, isSameBuyer) where sale.canJoin(other) {
-            // A tracker's purchase can have the order's id. What has counted under that id is then no second sale.
-            if known == nil && hasCounted && other.orderID == record.id { before.removeAll { $0.key == key } }
             before.append(other)
             sale.reports = (other.reports + sale.reports).sorted { $0.role < $1.role }
         }
-        if known == nil, !hasCounted, mustWait(report, in: sale),
-            let position = sale.reports.firstIndex(of: report)
-        {
+        // A tracker's purchase can have the order's id. What has counted under that id is then no second sale.
+        if known == nil && hasCounted && !before.contains(where: { $0.orderID == record.id }) {
+            before.insert(Sale(record), at: 0)
+            before[0].reports[0].status = .counts
+        }
+        if known == nil, !hasCounted, sale.holdsBack(record), let position = sale.reports.firstIndex(of: record) {
             sale.reports[position].isWaiting = true
         }
         // The sale keeps the id under which it counts. Of several such ids, it keeps that of the best source.
-        func rank(_ sale: Sale) -> (Int, SaleRole) { (sale.state?.status == .counts ? 0 : 1, sale.reports[0].role) }
-        if let kept = before.min(by: { rank($0) < rank($1) }) { (sale.key, sale.orderID) = (kept.key, kept.orderID) }
-        if before.isEmpty && isIDTaken(record) { sale.orderID += "/\(record.role.rawValue)" }
+        let counted = before.filter { $0.state?.status == .counts }
+        if let kept = (counted.isEmpty ? before : counted).min(by: { $0.reports[0].role < $1.reports[0].role }) {
+            (sale.key, sale.orderID) = (kept.key, kept.orderID)
+        } else if isIDTaken(record) {
+            sale.orderID += "/\(record.role.rawValue)"
+        }
         let time = max(record.updatedAt, record.changes.first?.time ?? .min)
         sale.updatedAt = before.reduce(time) { max($0, $1.updatedAt + (sale.reports.count > 1 ? 1 : 0)) }
         for other in before where other.key != sale.key { store(nil, as: other.key) }
@@ -128,36 +176,24 @@ package final class SaleLedger {
     /// If both had the same buyer, one would replace the other.
     private func isIDTaken(_ record: SaleReport) -> Bool {
         !record.isImported
-            && sales(named: record.id, by: SaleRole.allCases.filter { $0 != record.role }).contains {
+            && sales(named: record.id, by: record.role.others).contains {
                 $0.orderID == record.id && (record.hasAmbiguousID || $0.reports[0].hasAmbiguousID)
             }
-    }
-
-    /// Returns true if a new report must not make the sale count. A tracker cannot know that an order has been paid,
-    /// and nobody can replace an order whose state the ledger does not know.
-    private func mustWait(_ report: SaleReport, in sale: Sale) -> Bool {
-        guard report.role != .shop else { return false }
-        let better = sale.reports.filter { $0.role < report.role }
-        return report.overlap == .all || better.contains { $0.role == .shop && $0.status == .unknown }
-            || report.role == .tracker && better.contains { $0.status == .pending }
     }
 
     /// Returns the other sales that are the same as the report's, those with the firmest proof first.
     private func matches(of report: SaleReport, in sale: Sale, isOnlyShop: Bool, _ isSameBuyer: (SaleReport) -> Bool)
         -> [Sale]
     {
-        let roles = SaleRole.allCases.filter { $0 != report.role }
-        var proven: [(sale: Sale, proof: Int)] = []
-        for other in sales(named: report.names, by: roles) where other.key != sale.key {
+        var proven: [(sale: Sale, match: SaleMatch)] = []
+        for other in sales(named: report.names, by: report.role.others) where other.key != sale.key {
             // Once the shop has named the order, a tracker's name for it is no further evidence.
             let hasShop = other.reports[0].role == .shop
-            let proofs = other.reports.filter { $0.role != report.role && !(hasShop && $0.role == .tracker) }.map {
-                let (worse, better) = $0.role < report.role ? (report, $0) : ($0, report)
-                return worse.proof(of: better, isOnlyShop: isOnlyShop, isSameBuyer: isSameBuyer($0))
-            }
-            if let proof = proofs.max(), proof > 0 { proven.append((other, proof)) }
+            let matches = other.reports.filter { $0.role != report.role && !(hasShop && $0.role == .tracker) }
+                .compactMap { SaleMatch(report, $0, isOnlyShop: isOnlyShop, isSameBuyer: isSameBuyer($0)) }
+            if let match = matches.max() { proven.append((other, match)) }
         }
-        let found = proven.sorted { $0.proof > $1.proof }.map(\.sale)
+        let found = proven.sorted { $0.match > $1.match }.map(\.sale)
         guard indexesAmounts else { return found }
         let covered = Set(([sale] + found).flatMap(\.reports).map(\.role))
         return found + likelyMatches(of: report, in: sale, without: covered, isSameBuyer)
@@ -170,7 +206,7 @@ package final class SaleLedger {
         var covered = covered
         var found: [Sale] = []
         let names = (-1...1).map { Self.amountName(report, hoursLater: $0) }
-        func gap(_ other: Sale) -> Int64 { abs(other.reports[0].occurredAt - report.occurredAt) }
+        let gap = { (other: Sale) in abs(other.reports[0].occurredAt - report.occurredAt) }
         let candidates = sales(named: names, by: SaleRole.allCases.filter { !covered.contains($0) })
         for other in candidates.sorted(by: { gap($0) < gap($1) })
         where !other.reports.contains(where: { covered.contains($0.role) }) {
@@ -192,22 +228,25 @@ package final class SaleLedger {
     /// Loads a stored sale, or its tombstone. An expired sale is deleted instead.
     package func load(_ value: [UInt8]?, as key: UInt64, isExpired: Bool = false) {
         let sale = isExpired ? nil : value.flatMap { Sale(key: key, encoded: $0) }
-        store(sale, as: key, isChange: value != nil && isExpired)
+        hold(loadsNotes || sale?.reports[0].isNote != true ? sale : nil, as: key)
+        // Until the topic is compacted, an expired record can be followed by a newer one, which must not be deleted.
+        unsaved[key] = isExpired && value != nil ? .some(nil) : .none
     }
 
-    /// Removes and returns the oldest changes, up to `limit`. The value of a deleted sale is nil.
+    /// Removes and returns up to `limit` changes. The value of a deleted sale is nil.
     package func takeChanges(limit: Int = .max) -> [(key: UInt64, value: [UInt8]?)] {
-        let taken = changed.prefix(limit)
-        changed.removeFirst(taken.count)
-        changedSet.subtract(taken)
-        return taken.map { ($0, stored[$0]) }
+        unsaved.keys.sorted().prefix(limit).map { ($0, unsaved.removeValue(forKey: $0) ?? nil) }
     }
 
-    private func store(_ sale: Sale?, as key: UInt64, isChange: Bool = true) {
+    private func store(_ sale: Sale?, as key: UInt64) {
+        hold(sale, as: key)
+        if isStored { unsaved[key] = .some(stored[key]) }
+    }
+
+    private func hold(_ sale: Sale?, as key: UInt64) {
         let old = self[key]
         stored[key] = sale?.encoded
         index(sale, since: old)
-        if isChange && isStored && changedSet.insert(key).inserted { changed.append(key) }
     }
 
     private func index(_ sale: Sale?, since old: Sale?) {
@@ -235,7 +274,7 @@ package final class SaleLedger {
     }
 
     private static func amountName(_ report: SaleReport, hoursLater: Int64 = 0) -> String {
-        "\(report.amount) \(report.currency) \(report.occurredAt / SaleReport.likelyMilliseconds + hoursLater)"
+        "\(report.amount) \(report.currency) \(report.occurredAt / SaleMatch.likelyWindow + hoursLater)"
     }
 
     private static func hash(_ name: String, _ role: SaleRole) -> UInt64 {

@@ -1,10 +1,18 @@
 // The part that one input plays when several inputs report the same sales (docs/several-sources.md).
+import Model
 
 /// The kinds of source, from the one that knows a sale best to the one that knows it least.
 package enum SaleRole: String, CaseIterable, Comparable, Sendable {
     case shop, payments, tracker
 
     package static func < (a: Self, b: Self) -> Bool { a != b && (a == .shop || b == .tracker) }
+
+    var others: [SaleRole] { Self.allCases.filter { $0 != self } }
+
+    /// Adds up the amounts of this role's reports. An order may be paid in parts, but two trackers report the same money.
+    func total(_ amounts: [Int64]) -> Int64 {
+        min(self == .payments ? amounts.reduce(0, +) : amounts.max() ?? 0, Limits.orderMinorUnits)
+    }
 }
 
 /// The values of `inputs[].overlap`, which says which of an input's sales another input reports too.
@@ -15,6 +23,17 @@ package enum SaleOverlap: String, CaseIterable, Sendable {
     case likely
     /// All of them, so that none counts by itself.
     case all
+}
+
+/// The name under which an input stores its owners, and the prefix of its order ids.
+package struct SaleSource: Sendable {
+    var role: SaleRole
+    var shop: String
+    var prefix: String
+
+    package init(role: SaleRole, shop: String, prefix: String = "") {
+        (self.role, self.shop, self.prefix) = (role, shop, prefix)
+    }
 }
 
 package struct SalePolicy: Sendable {
@@ -28,8 +47,8 @@ package struct SalePolicy: Sendable {
     package var hasOtherSources = false
     /// True if any input has `overlap: likely`.
     package var needsAmountIndex = false
-    /// The name and the prefix of every shop.
-    package var shops: [(name: String, prefix: String)] = []
+    /// Every input that supplies orders.
+    package var sources: [SaleSource] = []
     /// False if there are several shops, so that an order number may stand for several orders.
     package var isOnlyShop = true
 

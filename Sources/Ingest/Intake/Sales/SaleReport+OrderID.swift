@@ -9,6 +9,26 @@ extension SaleReport {
         package var strength: Int
     }
 
+    /// A longer id, such as Shopify's, is never an order's number.
+    private static let maxNumberDigits = 8
+    private static let maxSmallDrift: Int64 = 500
+
+    /// True for a shop's order whose number differs from its id.
+    package var hasOwnNumber: Bool { role == .shop && !numbers.isEmpty && !numbers.contains(ownID) }
+
+    /// True if the order's id may be another order's number.
+    var hasAmbiguousID: Bool { hasOwnNumber && ownID.utf8.count <= Self.maxNumberDigits }
+
+    /// The difference between the order's id and its number, if it is so small that another order gets this id as its
+    /// number within hours.
+    var smallDrift: Int64? {
+        guard hasAmbiguousID, let id = Int64(ownID) else { return nil }
+        return numbers.compactMap { Int32($0) }.map { abs(Int64($0) - id) }.first { $0 < Self.maxSmallDrift }
+    }
+
+    /// A column of an export that seems to hold ids may hold numbers.
+    private var possibleNumbers: [String] { numbers.isEmpty ? [ownID] : numbers }
+
     /// Returns a number without the `#` that only some sources put before it.
     package static func plain(_ number: String) -> String {
         number.hasPrefix("#") && number.utf8.count > 1 ? String(number.dropFirst()) : number
@@ -23,11 +43,7 @@ extension SaleReport {
     }
 
     private func twin(_ other: SaleReport, isSameBuyer: Bool) -> Twin? {
-        // A column of an export that seems to hold numbers may hold ids, and the reverse.
-        func possibleNumbers(_ report: SaleReport) -> [String] {
-            report.numbers.isEmpty ? [report.ownID] : report.numbers
-        }
-        let hasNumber = possibleNumbers(self).contains(where: possibleNumbers(other).contains)
+        let hasNumber = possibleNumbers.contains(where: other.possibleNumbers.contains)
         let hasID = ownID == other.ownID
         guard hasNumber || hasID else { return nil }
         // Otherwise one report has as a number what the other has as an id.
@@ -35,14 +51,15 @@ extension SaleReport {
         let isSameAmount = amount > 0 && amount == other.amount
         let (gap, isNearInTime) = (abs(occurredAt - other.occurredAt), isNear(other.occurredAt))
         let isSame: Bool
-        if !isSameKindOfName && (hasIDNearNumber || other.hasIDNearNumber) {
-            isSame = isNearInTime && Self.isBeyondDoubt(isSameAmount, isSameBuyer, gap: gap)
+        if !isSameKindOfName && (smallDrift != nil || other.smallDrift != nil) {
+            isSame = isNearInTime && SaleMatch.isBeyondDoubt(isSameAmount, isSameBuyer, gap: gap)
         } else if isNearInTime {
             isSame = isSameAmount || isSameBuyer || hasID && gap == 0
         } else {
             // An export may date an order by its payment or its delivery.
-            isSame = isImported && isSameKindOfName && isSameAmount && isSameBuyer && gap <= Self.maxGap
+            isSame = isImported && isSameKindOfName && isSameAmount && isSameBuyer && gap <= SaleMatch.numberWindow
         }
+        // Each agreement outweighs the kind of name, which only breaks a tie.
         let agreements = [isSameAmount, isSameBuyer, isNearInTime].count { $0 }
         return isSame ? Twin(id: other.id, strength: 2 * agreements + (isSameKindOfName ? 1 : 0)) : nil
     }

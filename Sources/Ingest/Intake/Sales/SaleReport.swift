@@ -1,4 +1,4 @@
-// What one source has said about one sale, and whether two sources mean the same sale.
+// What one source has said about one sale, and how its further records change that.
 import Model
 
 /// It holds no customer id, so an erasure need not touch it. The buyer is the owner of the order `id` in `shop`.
@@ -35,37 +35,60 @@ package struct SaleReport: Equatable, Sendable {
     package var occurredAt: Int64
     package var updatedAt: Int64
     package var overlap = SaleOverlap.proven
+    /// True if only imports have reported the order's state.
     package var isImported = false
     /// True if the buyer's id is a cookie or a payment provider's own id.
     package var hasWeakBuyer = false
+    /// True if the buyer had ordered before this sale.
+    var hasRepeatBuyer = false
+    /// True for a payment that names no buyer.
+    var isAnonymous = false
+    /// True if the source calls the order gone and gives no amount, as WooCommerce's format does for a declined card.
+    var hasFailed = false
     /// True if the sale must not count on the strength of this report.
     var isWaiting = false
-    /// The highest amount before the present one. Shopify, for example, reports a refund as a lower amount.
+    /// True if the report was only written down for a later import or source (`SaleLedger.note`).
+    var isNote = false
+    /// The highest amount with which another record has counted. A shop may report a refund as a lower amount.
     var earlierAmount: Int64 = 0
+    /// The time of the newest live record. It is set only while an import's state is in force.
+    var liveTime: Int64?
+    /// The time of the record that stated `returned`. It is set only if a newer record has stated nothing.
+    var returnedAt: Int64?
     var changes: [Change] = []
 
     /// These limits bound the size of a sale's record.
     private static let maxNames = 16
     static let maxChanges = 128
+    /// An export may have only dates, and in another time zone.
+    private static let exportTolerance = 2 * CivilTime.millisecondsPerDay
 
     package init(role: SaleRole, shop: String, id: String, occurredAt: Int64) {
         (self.role, self.shop, self.id, ownID) = (role, shop, id, id)
         (self.occurredAt, updatedAt) = (occurredAt, occurredAt)
     }
 
-    /// Everything that the source has refunded. As in the engine, `returned` covers the refunds up to `updatedAt`.
-    var refunded: Int64 {
-        // A tracker's amount may leave out shipping, but its cancellation is that of the whole order.
-        let whole = role == .payments && status != .unknown ? amount : Limits.orderMinorUnits
-        func sum(after time: Int64) -> Int64 {
-            changes.reduce(0) { $1.time > time ? $0 + ($1.refund ?? whole) : $0 }
-        }
-        return min(max((returned ?? 0) + sum(after: updatedAt), sum(after: .min)), Limits.orderMinorUnits)
-    }
+    var names: [String] { [id, ownID] + numbers + references }
+    /// A payment's own id is what the shop's order refers to.
+    var allReferences: [String] { role == .payments ? references + [ownID] : references }
+    /// A tracker's order id is the shop's id or number.
+    var allNumbers: [String] { role == .tracker ? numbers + [ownID] : numbers }
 
     var isPaidOrder: Bool { role == .shop && status == .counts }
 
-    // MARK: Updates
+    /// Everything that the source has refunded. As in the engine, `returned` covers the refunds up to its time.
+    var refunded: Int64 {
+        let total = (returned ?? 0) + refunds(after: returnedAt ?? updatedAt)
+        return min(max(total, refunds(after: .min)), Limits.orderMinorUnits)
+    }
+
+    private func refunds(after time: Int64) -> Int64 {
+        // A tracker's amount may leave out shipping, but its cancellation is that of the whole order.
+        let whole = role == .payments && status != .unknown ? amount : Limits.orderMinorUnits
+        return changes.reduce(0) { $1.time > time ? $0 + ($1.refund ?? whole) : $0 }
+    }
+
+    // MARK: Further records
 
     /// Returns true if `other` is a later record of this report. An import may not know the name of the shop.
     func isContinued(by other: SaleReport) -> Bool {
@@ -75,137 +98,71 @@ package struct SaleReport: Equatable, Sendable {
             && (role != .shop || other.status == .unknown || isNear(other.occurredAt))
     }
 
-    /// Returns true if an export, which may have only dates, could mean this order by `time`.
-    func isNear(_ time: Int64) -> Bool { abs(occurredAt - time) <= 2 * CivilTime.millisecondsPerDay }
+    /// Returns true if an export could mean this order by `time`.
+    func isNear(_ time: Int64) -> Bool { abs(occurredAt - time) <= Self.exportTolerance }
 
     /// Applies a further record. `isPurchase` is true if it is no order update, and so cannot replace an earlier state.
     mutating func apply(_ new: SaleReport, isPurchase: Bool) {
         numbers = Array((numbers + new.numbers.filter { !numbers.contains($0) }).suffix(Self.maxNames))
         references = Array((references + new.references.filter { !references.contains($0) }).suffix(Self.maxNames))
-        overlap = new.overlap
-        let wasImported = isImported
-        // A second export may have the id that the first one lacked.
-        if wasImported && new.isImported && new.hasOwnNumber { ownID = new.ownID }
-        if !new.isImported && new.status != .unknown { (shop, ownID, isImported) = (new.shop, new.ownID, false) }
+        (overlap, isNote) = (new.overlap, false)
         for change in new.changes where new.currency == currency || status == .unknown || change.refund == nil {
-            if let index = changes.firstIndex(where: { $0.key == change.key }) {
-                // A dispute that is won after all repeats its refund with an amount of 0, and may be lost again.
-                let old = (time: changes[index].time, isZero: changes[index].refund == 0)
-                if RefundRevision.replaces(old, with: (change.time, change.refund == 0)) { changes[index] = change }
-            } else if changes.count < Self.maxChanges {
-                changes.append(change)
-                if new.status == .counts && status == .counts {
-                    amount = min(amount + new.amount, Limits.orderMinorUnits)
-                }
+            add(change, of: new)
+        }
+        if new.status == .unknown { return }
+        applyState(of: new, isPurchase: isPurchase)
+        isAnonymous = isAnonymous && new.isAnonymous
+        // A second export may have the id that the first one lacked.
+        if !new.isImported || isImported && new.hasOwnNumber { ownID = new.ownID }
+        if !new.isImported { (shop, isImported) = (new.shop, false) }
+    }
+
+    private mutating func add(_ change: Change, of record: SaleReport) {
+        if let index = changes.firstIndex(where: { $0.key == change.key }) {
+            // A dispute that is won after all repeats its refund with an amount of 0, and may be lost again.
+            let old = (time: changes[index].time, isZero: changes[index].refund == 0)
+            if RefundRevision.replaces(old, with: (change.time, change.refund == 0)) { changes[index] = change }
+        } else if changes.count < Self.maxChanges {
+            changes.append(change)
+            if record.status == .counts && status == .counts {
+                amount = min(amount + record.amount, Limits.orderMinorUnits)
             }
         }
-        // An export may be older than its date suggests, so it neither undoes a refund nor hides one. Its time
-        // stays on the report, so the same holds for every older record.
-        let isOlder = new.updatedAt < updatedAt && new.returned != nil && new.amount == amount
-        let floor = wasImported || new.isImported || isOlder ? max(returned ?? 0, new.returned ?? 0) : nil
-        if isReplaced(by: new, isPurchase: isPurchase, wasImported: wasImported) {
-            earlierAmount = new.currency != currency ? 0 : max(earlierAmount, status == .counts ? amount : 0)
-            (status, currency, amount, returned) = (new.status, new.currency, new.amount, new.returned ?? returned)
-            (occurredAt, updatedAt, hasWeakBuyer) = (new.occurredAt, new.updatedAt, new.hasWeakBuyer)
+    }
+
+    /// The engine sees only what the reports add up to, so its rule for which update wins is applied here.
+    private mutating func applyState(of record: SaleReport, isPurchase: Bool) {
+        let (stored, isComparable) = (version, record.currency == currency)
+        var new = record
+        (new.changes, new.earlierAmount) = (changes, isComparable ? max(earlierAmount, paidAmount) : 0)
+        let isNewer = isComparable ? new.version.replaces(stored) : new.updatedAt >= updatedAt
+        let wins = status == .unknown || status == .pending || new.status != .pending && !isPurchase && isNewer
+        let newestLive = max(stored.liveTime ?? 0, new.isImported ? 0 : new.updatedAt)
+        liveTime = (wins ? new.isImported : stored.isImport) ? newestLive : nil
+        if wins {
+            returnedAt = new.returned == nil && returned != nil ? returnedAt ?? updatedAt : nil
+            returned = isComparable ? new.version.total(replacing: stored) ?? returned : new.returned
+            (status, currency, amount, earlierAmount) = (new.status, new.currency, new.amount, new.earlierAmount)
+            (occurredAt, updatedAt) = (new.occurredAt, new.updatedAt)
+            (hasWeakBuyer, hasFailed) = (new.hasWeakBuyer, new.hasFailed)
+        } else if isComparable && !isPurchase {
+            earlierAmount = max(earlierAmount, new.paidAmount)
+            // An outdated record's total counts if no newer record has stated one.
+            if new.returned ?? 0 > returned ?? 0 && (returned == nil || new.updatedAt >= returnedAt ?? updatedAt) {
+                (returned, returnedAt) = (new.returned, min(new.updatedAt, updatedAt))
+            }
         }
-        returned = floor ?? returned
     }
 
-    /// Cancellations follow the engine's rules (docs/inputs.md, "Which update wins"), because the engine sees only what
-    /// the reports add up to.
-    private func isReplaced(by new: SaleReport, isPurchase: Bool, wasImported: Bool) -> Bool {
-        if new.status == .unknown { return false }
-        if status == .unknown || status == .pending { return true }
-        if new.status == .pending || isPurchase { return false }
-        if wasImported && !new.isImported && new.status == .gone && new.amount > 0 { return true }
-        let isCancelled = status == .gone && amount > 0 && earlierAmount > 0 && !wasImported
-        if isCancelled && new.status == .counts && (new.isImported || new.updatedAt == updatedAt) { return false }
-        if new.updatedAt != updatedAt { return new.updatedAt > updatedAt }
-        // Of two updates with the same time, the one with the refund is the later.
-        return (new.returned ?? .max) >= (returned ?? 0) && (status == .gone || new.amount <= amount)
-    }
+    private var paidAmount: Int64 { status == .counts ? amount : 0 }
 
-    // MARK: Matching
-
-    var names: [String] { [id, ownID] + numbers + references }
-    /// A payment's own id is what the shop's order refers to.
-    var allReferences: [String] { role == .payments ? references + [ownID] : references }
-    /// A tracker's order id is the shop's id or number.
-    var allNumbers: [String] { role == .tracker ? numbers + [ownID] : numbers }
-
-    /// True for a shop's order whose number differs from its id.
-    package var hasOwnNumber: Bool { role == .shop && !numbers.isEmpty && !numbers.contains(ownID) }
-
-    /// True if the order's id may be another order's number.
-    var hasAmbiguousID: Bool { hasOwnNumber && ownID.utf8.count <= Self.maxNumberDigits }
-
-    /// True if the shop's numbers and ids have only just drifted apart. Another order then gets this id as its number
-    /// within hours.
-    var hasIDNearNumber: Bool {
-        guard hasAmbiguousID, let id = Int32(ownID) else { return false }
-        return numbers.contains { number in Int32(number).map { abs(Int($0) - Int(id)) < Self.smallDrift } == true }
-    }
-
-    private static let maxNumberDigits = 8
-    private static let smallDrift = 500
-    /// Records that are further apart than this share a number only by chance.
-    static let maxGap = 60 * CivilTime.millisecondsPerDay
-    private static let checkoutMilliseconds: Int64 = 5 * 60_000
-    /// The firmness of a shared reference. It exceeds that of any number.
-    private static let referenceProof = 9
-
-    /// Returns true if two records are one order, even if their shared name may be two orders' (`hasIDNearNumber`).
-    static func isBeyondDoubt(_ isSameAmount: Bool, _ isSameBuyer: Bool, gap: Int64) -> Bool {
-        isSameAmount && isSameBuyer || (isSameAmount || isSameBuyer) && gap <= checkoutMilliseconds
-    }
-
-    /// Returns how firmly the records prove that `better`, which has a better role, is the same sale. The result is 0
-    /// if they do not. A number alone proves nothing, because other systems count from 1001 too.
-    func proof(of better: SaleReport, isOnlyShop: Bool, isSameBuyer: Bool) -> Int {
-        if role == .payments && better.references.contains(ownID) { return Self.referenceProof }
-        if contradicts(better) { return 0 }
-        if allReferences.contains(where: better.allReferences.contains) { return Self.referenceProof }
-        let hasNumber = allNumbers.contains(where: better.numbers.contains)
-        let gap = abs(occurredAt - better.occurredAt)
-        guard hasNumber || allNumbers.contains(better.ownID), gap <= Self.maxGap || status == .unknown else { return 0 }
-        let isClear = hasNumber || !better.hasAmbiguousID
-        let isSameShop = isOnlyShop || shop == better.shop || id == better.id
-        let isSameAmount = hasSameAmount(as: better)
-        let isProven: Bool
-        if role == .tracker && status == .unknown {
-            isProven = isSameBuyer || isSameShop && (isClear || hasWeakBuyer)
-        } else if role == .tracker && !hasNumber && better.hasIDNearNumber {
-            // A wrong match would link a stranger's cookie.
-            isProven = Self.isBeyondDoubt(isSameAmount, isSameBuyer, gap: gap)
-        } else if role == .tracker {
-            // A tracker reports at the checkout, but often with a cookie for the buyer, and without shipping and tax.
-            let isPlausible = hasWeakBuyer || amount <= 2 * better.amount && better.amount <= 2 * amount
-            let isSameDay = gap <= CivilTime.millisecondsPerDay
-            isProven = (isSameAmount || isSameBuyer) && (isClear || isSameDay) || isSameShop && isSameDay && isPlausible
-        } else {
-            isProven = isSameBuyer && (isClear || isSameAmount) || isClear && isSameShop && isSameAmount
-        }
-        // The amount weighs most, then the buyer, and then a number rather than an id.
-        return isProven ? 1 + (isSameAmount ? 4 : 0) + (isSameBuyer ? 2 : 0) + (hasNumber ? 1 : 0) : 0
-    }
-
-    /// Returns true if nothing but the buyer remains to be compared for `overlap: likely`.
-    func resembles(_ other: SaleReport) -> Bool {
-        hasSameAmount(as: other) && abs(occurredAt - other.occurredAt) <= Self.likelyMilliseconds && !contradicts(other)
-    }
-
-    static let likelyMilliseconds: Int64 = 3_600_000
-
-    func hasSameAmount(as other: SaleReport) -> Bool {
-        amount > 0 && currency == other.currency && [other.amount, other.earlierAmount].contains(amount)
-    }
-
-    /// Returns true if both have references of one kind, such as `ch_…`, and share none of that kind.
-    private func contradicts(_ other: SaleReport) -> Bool {
-        func kinds(_ names: [String]) -> Set<Substring> {
-            Set(names.compactMap { name in name.lastIndex(of: "_").map { name[...$0] } })
-        }
-        let shared = kinds(allReferences.filter(other.allReferences.contains))
-        return !kinds(allReferences).intersection(kinds(other.allReferences)).isSubset(of: shared)
+    private var version: OrderVersion {
+        let gone: OrderVersion.Status =
+            amount == 0 && refunded == 0 ? .removed : earlierAmount > 0 ? .cancelled : .failed
+        var version = OrderVersion(time: updatedAt, status: status == .gone ? gone : .counts, sum: amount - refunded)
+        (version.returned, version.hasRefund) = (returnedAt == nil ? returned : nil, refunded > 0)
+        (version.isImport, version.hasOnlyImports) = (isImported || liveTime != nil, isImported)
+        version.liveTime = isImported || status == .unknown ? nil : liveTime ?? updatedAt
+        return version
     }
 }

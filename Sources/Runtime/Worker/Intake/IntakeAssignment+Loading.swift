@@ -21,6 +21,7 @@ extension IntakeAssignment {
             try readErased()
             return try IntakeState.read(
                 TopicPartition(topic: options.topics.intake, partition: 0), reader, now: now, erased: erased.list,
+                hasSeveralSources: options.sources.contains { $0.sales?.hasOtherSources == true },
                 progress: member.pollWhileBusy, pause: member.pauseWhileBusy)
         }
         var state = try readState()

@@ -228,12 +228,14 @@ struct IntakeState {
     private(set) var isNew = true
 
     /// Reads all committed records. `now`, in ms, determines which orders have expired. Orders that belong to a
-    /// customer in `erased` are anonymised.
+    /// customer in `erased` are anonymised. `hasSeveralSources` says that the ledger of sales is needed in full.
     static func read(
         _ partition: TopicPartition, _ reader: any LogReader, now: Int64, erased: ErasedList = ErasedList(),
-        progress: () throws(TransportFailure) -> Void, pause: () throws(TransportFailure) -> Void
+        hasSeveralSources: Bool = false, progress: () throws(TransportFailure) -> Void,
+        pause: () throws(TransportFailure) -> Void
     ) throws(WorkerFailure) -> IntakeState {
         var state = IntakeState()
+        state.owners.sales?.loadsNotes = hasSeveralSources
         var erasedOwners: [[UInt8]: (order: [UInt8], source: String)] = [:]
         do throws(TransportFailure) {
             // A newly created topic may not have a leader yet.
