@@ -269,6 +269,16 @@ def test_a_recount_keeps_a_dispute_that_has_expired(shop: Shop) -> None:
     check(shop, {"7": (1, 3_000)})
 
 
+def test_a_recount_refuses_to_give_a_kept_sale_another_id(shop: Shop) -> None:
+    shop.start(inputs=SOURCES)
+    append(shop, "woo", anns_order([], 1))
+    send(shop, PAYMENTS)
+    await_intake(shop)
+    shop.stop()
+    shop.configure(inputs=[SOURCES[0], SOURCES[1] | {"fields": {"order_id": "/order_key"}}, SOURCES[2]])
+    expect_words(shop.rfmd("recount --keep-orders", 1), "1 kept sale may count twice", "'600195' the id 'wc_order_1'")
+
+
 def test_an_address_that_is_declared_later(shop: Shop) -> None:
     shop.start()
     expect_words(send(shop, ORDERS), "does not declare them: email")

@@ -25,6 +25,8 @@ final class KeptOrders {
     /// The sales that stay as they are, and the keys of all order ids in them.
     private var partialSales: [UInt64: [UInt64]] = [:]
     private var partialOrders: Set<UInt64> = []
+    /// For each of those sales, an order id that the new mapping changes.
+    private var renamedOrders: [UInt64: (old: String, new: String)] = [:]
     private var count = 0
 
     init(_ configuration: Configuration, _ manifest: BackupManifest, _ live: LiveTopics, _ erased: ErasedList)
@@ -60,6 +62,11 @@ final class KeptOrders {
         }
         let reread = try findHeldOrders(completeSince: completeSince)
         try findPartialSales(in: source, reread: reread, completeSince: completeSince)
+        guard let (old, new) = renamedOrders.values.min(by: <), !acceptsLoss else { return }
+        throw TextFailure(
+            text:
+                "\(renamedOrders.count.counted("kept sale")) may count twice, because the mapping now gives the order '\(old)' the id '\(new)'. "
+                + "Recount without --keep-orders and import again, or add --accept-loss")
     }
 
     /// Reports the result, after the last `keep`.
@@ -120,10 +127,11 @@ final class KeptOrders {
         }
         try BackupReader(path: source).forEachRecord(of: [.intake]) { record in
             guard case .sale(let key, let value)? = record.intakeState else { return }
-            partialSales[key] = nil
+            (partialSales[key], renamedOrders[key]) = (nil, nil)
             guard let value, let sale = Sale(key: key, encoded: value), sale.reports.count > 1,
                 sale.reports.contains(where: isLost)
             else { return }
+            renamedOrders[key] = sale.reports.compactMap { old in reread?.renamed(old).map { (old.id, $0.id) } }.first
             let orders = [sale.orderID] + sale.reports.map(\.id)
             partialSales[key] = orders.map { Array($0.utf8).withUnsafeBytes(HeldOrders.key) }
         }
