@@ -15,7 +15,7 @@ private func orderState(_ orderState: OrderState) -> String {
     let (updated, returned) = (
         orderState.updatedAt.map(String.init) ?? "-", orderState.returned.map(String.init) ?? "-"
     )
-    return " \(orderState.isVoided ? "gone" : "counts") \(updated) \(returned)"
+    return " \(orderState.isVoided ? "gone" : "counts") \(updated) \(orderState.isLowerBound ? ">=" : "")\(returned)"
 }
 
 func read(
@@ -402,6 +402,8 @@ func purchase(_ field: String = "", _ value: String? = nil) -> String {
             ("returned", "0", "order c7 e1 o1 1795428000000 12345 counts - 0"),
             ("returned", "\"-23.40\"", "order c7 e1 o1 1795428000000 12345 counts - 2340"),
             ("returned", "\"1.234\"", "too_many_digits returned"), ("returned", "[]", "wrong_field returned"),
+            ("returned", "\">=23.40\"", "order c7 e1 o1 1795428000000 12345 counts - >=2340"),
+            ("returned", "\">=\"", "wrong_field returned"),
             ("returned", "1e15", "amount_out_of_range returned"),
             ("amount", nil, "missing_field amount"), ("amount", "-1", "negative_amount amount"),
             ("order_id", nil, "missing_field order_id"),

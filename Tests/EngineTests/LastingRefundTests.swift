@@ -15,6 +15,13 @@ private func update(
     return event
 }
 
+/// An update whose total may lack refund events.
+private func update(_ second: Int64, atLeast returned: Int64) -> Event {
+    var event = update(second, returned: returned)
+    event.orderState.isLowerBound = true
+    return event
+}
+
 private func refund(_ second: Int64, _ amount: Int64, id: String = "dispute", isImport: Bool = false) -> Event {
     var event = Merging.event(.refund, "b", "o", amount, id: id)
     event.occurredAt += 1_000 * second
@@ -93,7 +100,29 @@ private func merged(_ old: [Event], into surviving: [Event]) throws -> Engine {
                 "a live update has already included the refund event",
                 [update(3, amount: 40), update(9, amount: 40, isImport: true), refund(2, 60)], 40
             ),
+            ("a refund event has waited for an import that lacks it", [refund(2, 60), export], 40),
+            ("and the import is repeated", [refund(2, 60), export, export], 40),
+            ("or for one that has it", [refund(2, 60), update(9, returned: 60, isImport: true)], 40),
+            ("an import precedes a refund event that it lacks", [export, refund(2, 60)], 40),
+            ("a lower bound lacks a refund event", [refund(2, 60), update(3, atLeast: 10)], 40),
+            ("and precedes it", [update(3, atLeast: 10), refund(2, 60)], 40),
+            ("a refund fails under a lower bound", [update(1, atLeast: 60), update(2, atLeast: 0)], 100),
+            ("a lower bound undoes nothing in its second", [update(1, atLeast: 60), update(1, atLeast: 0)], 40),
+            ("an import lacks a lower bound", [update(1, atLeast: 60), export], 40),
             ("a lost dispute is won", [update(1), refund(2, 100), refund(3, 0), refund(2, 100)], 100),
+            ("and won again", [update(1), refund(20, 0), refund(25, 0), refund(22, 100)], 100),
+            (
+                "a dispute is lost twice, and the win between them comes last",
+                [update(1, returned: nil), refund(20, 100), refund(25, 100), refund(22, 0)], 0
+            ),
+            (
+                "and the order has a lower bound",
+                [update(1, atLeast: 10), refund(20, 90), refund(25, 90), refund(22, 0)], 0
+            ),
+            (
+                "an exact total lies between a refund and its repeat",
+                [update(1), refund(20, 60), refund(25, 60), update(22, returned: 60)], 40
+            ),
             ("it is won within the second", [update(1), refund(2, 100), refund(2, 0), refund(2, 100)], 100),
             ("the win overtakes the loss", [update(1), refund(3, 0), refund(2, 100)], 100),
             ("both overtake the order", [refund(2, 100), refund(3, 0), update(1)], 100),
@@ -129,6 +158,10 @@ private func merged(_ old: [Event], into surviving: [Event]) throws -> Engine {
             ([update(1, returned: 60), refund(2, 10), silent], 30),
             ([update(1, returned: 60), update(2), silent], 100),
             ([update(2, returned: 30), update(2, returned: 60), silent], 40),
+            ([refund(1, 60), update(2, atLeast: 30), silent], 40),
+            ([refund(1, 20), update(2, atLeast: 30), refund(3, 10, id: "r")], 60),
+            ([refund(1, 20), refund(1, 30, id: "r"), update(2, atLeast: 30)], 50),
+            ([refund(1, 60), update(2, atLeast: 0), update(3, amount: 40)], 40),
             ([whole, update(2, returned: 60), silent], 40),
             ([whole, update(2, returned: 60), update(3, returned: nil, isGone: true)], 0),
         ]
@@ -149,21 +182,9 @@ private func merged(_ old: [Event], into surviving: [Event]) throws -> Engine {
         #expect(engine.totals() == [1, 5])
     }
 
-    @Test func aRefundEventThatWaitedForItsOrderOutlastsAnImport() throws {
-        let engines = [
-            try Merging.engine([refund(2, 60), update(9, isImport: true)]),
-            try merged([update(9, isImport: true)], into: [refund(2, 60)]),
-        ]
-        for engine in engines {
-            withKnownIssue("a refund does not store whether it was live") { #expect(engine.totals() == [1, 40]) }
-        }
-    }
-
-    @Test func theLatestOfThreeRecordsDecidesADispute() throws {
-        let won = try Merging.engine([update(1), refund(20, 0), refund(25, 0), refund(22, 100)])
+    @Test func theLatestOfThreeRecordsDecidesADisputeUnderAnExactTotal() throws {
         let lost = try Merging.engine([update(1), refund(20, 100), refund(25, 100), refund(22, 0)])
-        withKnownIssue("a repeat does not advance a refund's time") { #expect(won.totals() == [1, 100]) }
-        withKnownIssue("a repeat does not advance a refund's time") { #expect(lost.totals() == [0, 0]) }
+        withKnownIssue("a refund has one time, which an exact total needs") { #expect(lost.totals() == [0, 0]) }
     }
 
     @Test func theSecondEditionIgnoresALateTotal() throws {

@@ -175,12 +175,14 @@ private func row(deletedAt: String) -> String {
             "shopify", ["X-Shopify-Topic:orders/paid\t{\"id\":1}", "X-Shopify-Topic:orders/delete\t{\"id\":1}"],
             ["no_order"]
         ),
+        ("shopify", [#"{"errors":[{"message":"Throttled"}]}"#], ["no_order"]),
         ("square", [#"{"type":"payment.updated","data":{"id":"P"}}"#], ["no_order"]),
         ("magento", [#"{"message":"The consumer isn't authorized to access %resources."}"#], ["no_order"]),
         ("wechat-shop", [#"{"errcode":40001,"errmsg":"invalid credential"}"#], ["no_order"]),
     ]
 
-    @Test(arguments: cases) func recordsLeaveTheirResult(format: String, records: [String], result: [String]) throws {
+    @Test(arguments: cases + incompleteCases)
+    func recordsLeaveTheirResult(format: String, records: [String], result: [String]) throws {
         let topic = try TopicCase(input: "format: \(format)", records.joined(separator: "\n"))
         #expect(try EngineTopicTests.customers(topic) == result)
     }
@@ -188,8 +190,8 @@ private func row(deletedAt: String) -> String {
     private static let wooOrder =
         #"{"id":1,"status":"completed","total":"100.00","currency":"EUR","customer_id":7,"date_created_gmt":"2025-09-01T10:00:00","date_modified_gmt":"2025-09-02T10:00:00"}"#
 
-    /// In these cases, a record states a refunded total that is too small, or an amount that is not the order's.
-    static let openCases: [(format: String, records: [String], result: [String])] = [
+    /// In these cases, a later record does not show all the money that has gone back.
+    static let incompleteCases: [(format: String, records: [String], result: [String])] = [
         (
             "shopify", [paid, itemEvent, goodwill, shopify("partially_refunded", current: "70.00")],
             ["7: 1 orders, 5000"]
@@ -199,6 +201,39 @@ private func row(deletedAt: String) -> String {
             "shopify",
             [shopify("paid", current: "90.00"), chargeback(2, "lost"), later(shopify("paid", current: "90.00"))],
             ["7: 0 orders, 0"]
+        ),
+        (
+            "shopify",
+            [
+                paid, itemEvent, chargeback(2, "lost").replacing("100.00", with: "70.00"),
+                later(shopify("partially_refunded", current: "70.00", refunds: item)),
+            ], ["7: 0 orders, 0"]
+        ),
+        // A return is opened and then cancelled.
+        ("shopify", [shopify("paid", current: "70.00"), later(paid)], ["7: 1 orders, 10000"]),
+        (
+            "square",
+            [
+                payment, square(2, "LOST"),
+                payment.replacing(#"updated_at":"2025-09-01"#, with: #"updated_at":"2025-09-04"#),
+            ],
+            ["c: 0 orders, 0"]
+        ),
+        ("stripe", [charge, dispute(20, "lost"), dispute(25, "lost"), dispute(22, "won")], ["c: 0 orders, 0"]),
+        (
+            "magento",
+            [
+                #"{"entity_id":3,"order_id":1,"adjustment":0,"grand_total":60,"order_currency_code":"EUR","customer_id":7,"created_at":"2025-09-01 10:00:05"}"#,
+                #"{"entity_id":1,"increment_id":"1","state":"processing","grand_total":100,"order_currency_code":"EUR","customer_id":7,"created_at":"2025-09-01 10:00:00","updated_at":"2025-09-01 10:00:00"}"#,
+            ], ["7: 1 orders, 4000"]
+        ),
+        // An empty list does say that the refund was deleted.
+        (
+            "woocommerce",
+            [
+                wooOrder.replacing("{", with: #"{"refunds":[{"total":"-60.00"}],"#),
+                wooOrder.replacing("09-02", with: "09-03").replacing("{", with: #"{"refunds":[],"#),
+            ], ["7: 1 orders, 10000"]
         ),
         (
             "woocommerce",
@@ -216,14 +251,6 @@ private func row(deletedAt: String) -> String {
             ], ["c: 1 orders, 300"]
         ),
     ]
-
-    @Test(arguments: openCases) func incompleteRecordsKeepTheAmount(format: String, records: [String], result: [String])
-        throws
-    {
-        let topic = try TopicCase(input: "format: \(format)", records.joined(separator: "\n"))
-        let customers = try EngineTopicTests.customers(topic)
-        withKnownIssue("a format cannot say that its total is only a lower bound") { #expect(customers == result) }
-    }
 
     /// With several sources, the intake combines the records of an order before the engine sees them.
     @Test func aSalesReportKeepsRefundsAndCancellations() {

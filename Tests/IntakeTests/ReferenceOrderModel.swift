@@ -14,18 +14,20 @@ struct ReferenceOrderModel {
         var updated: String?
         /// The refunded amount according to the latest order update, or nil if that update has none.
         var returned: Decimal?
+        var isLowerBound = false
         var refunds: [String: (amount: Decimal?, time: String)] = [:]
 
         var stillCounts: Bool { !isGone && remaining > 0 }
 
         var remaining: Decimal {
-            var remaining = amount + lines.values.reduce(0, +) - (returned ?? 0)
+            var (covered, later): (Decimal, Decimal) = (0, 0)
             for refund in refunds.values {
-                if returned != nil, let updated, refund.time <= updated { continue }
+                let isCovered = returned != nil && updated.map { refund.time <= $0 } == true
+                if isCovered && !isLowerBound { continue }
                 guard let part = refund.amount else { return 0 }
-                remaining -= part
+                if isCovered { covered += part } else { later += part }
             }
-            return max(remaining, 0)
+            return max(amount + lines.values.reduce(0, +) - max(returned ?? 0, covered) - later, 0)
         }
     }
 
@@ -35,7 +37,7 @@ struct ReferenceOrderModel {
     /// Applies a native event.
     mutating func apply(_ event: [String: Any]) {
         func text(_ name: String) -> String? { event[name] as? String }
-        func number(_ name: String) -> Decimal? { text(name).flatMap { Decimal(string: $0) } }
+        func number(_ name: String) -> Decimal? { text(name).flatMap { Decimal(string: $0.replacing(">=", with: "")) } }
         guard let customer = text("customer_id"), let type = text("type"), let time = text("occurred_at") else {
             return
         }
@@ -61,6 +63,7 @@ struct ReferenceOrderModel {
             customers[customer, default: [:]][id] = Order(
                 amount: number("amount") ?? 0, currency: text("currency") ?? "EUR", isGone: text("status") == "gone",
                 placedAt: time, updated: text("updated_at"), returned: number("returned"),
+                isLowerBound: text("returned")?.hasPrefix(">=") == true,
                 refunds: known?.refunds ?? [:])
         default: break
         }

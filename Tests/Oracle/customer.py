@@ -22,8 +22,9 @@ def cancels(update) -> bool:
 
 def revises(refund, time: int, amount) -> bool:
     """Returns whether a refund replaces the earlier one with its id, which had this time and amount."""
-    is_later = refund.time > time or refund.time == time and refund.amount == 0
-    return is_later and amount is not None and (amount == 0) != (refund.amount == 0)
+    if amount is None or amount != 0 and refund.amount != 0:
+        return False
+    return refund.time > time or refund.time == time and amount != 0
 
 
 class Order:
@@ -39,8 +40,8 @@ class Order:
         # the latest event and when it was so; until when it was told what had gone back, and how much.
         self.taken, self.standing, self.updated_at, self.told = [], None, None, None
         self.positions = {}                        # where each refund's event id is in `taken`
-        # The positions of the live refunds that were read after a later export, until a new total includes them.
-        self.doubtful = frozenset()
+        # The positions of the refunds that a total may lack, because it is an export's or only a lower bound.
+        self.doubtful, self.is_lower_bound = frozenset(), False
         self.has_failed = True
         # Whether only imports have spoken of it since its last live update, and whether `updated_at` is an export's.
         self.is_imported = self.has_export_time = False
@@ -53,14 +54,15 @@ class Order:
         self.time = event.time if self.time is None else min(self.time, event.time)
         self.day = days.day(self.time)
 
-    def add_refund(self, event):
+    def add_refund(self, event, has_waited=False):
         is_in_total = self.told is not None and event.time <= self.told[0]
-        is_news = self.live_at is None or event.time > self.live_at
-        # Only the first reading decides this, and not the one after a merge.
+        is_news = self.is_lower_bound or self.live_at is None or event.time > self.live_at
+        is_doubtful = not event.backfill and (has_waited or is_in_total and is_news)
+        # A refund that was certain at its first reading stays so when it is read again after a merge.
         if getattr(event, "is_doubtful", None) is None:
-            event.is_doubtful = is_in_total and is_news and not event.backfill
-        is_doubtful = event.is_doubtful
-        if is_doubtful and is_in_total:
+            event.is_doubtful = is_doubtful
+        is_doubtful &= event.is_doubtful
+        if is_doubtful:
             self.doubtful |= {len(self.taken)}
         self.refunded = True
         self.last_refund = event.time if self.last_refund is None else max(self.last_refund, event.time)
@@ -78,9 +80,14 @@ class Order:
     def revise_refund(self, event):
         """Replaces the refund with this event's id, if `revises` says so. Returns whether it did."""
         position = self.positions.get(event.event_id)
-        if position is None or not revises(event, *self.taken[position]):
+        if position is None:
             return False
         time, units = self.taken[position]
+        if not revises(event, time, units):
+            # A repeat moves the refund to its own time if the order has updates, but no total that could include it.
+            if self.standing is not None and (self.told is None or self.is_lower_bound and time > self.told[0]):
+                self.taken[position] = (max(time, event.time), units)
+            return False
         self.taken[position] = (time, 0)
         self.refunds -= units
         self.add_refund(event)
@@ -93,6 +100,8 @@ class Order:
         after = copy(self)
         after.stand(event, updated_at, days)
         after.is_imported = after.has_export_time = event.backfill
+        if self.time is None and self.doubtful:
+            after.is_imported = False
         after.live_at = self.live_at if event.backfill else updated_at
         if not is_comparable:
             return None if is_older else after
@@ -131,6 +140,8 @@ class Order:
         late.told = (event.updated_at, self.exchanged(round(event.returned * 10 ** EXPONENTS[event.currency]), source))
         if self.told is not None and late.told <= self.told:
             return
+        late.doubtful = self.doubtful_after(event, None if event.backfill else event.updated_at)
+        late.is_lower_bound = event.is_lower_bound
         if self.all_back and self.lines == 0:
             # An order of 0 that has stopped counting is taken to have been removed.
             late.standing = copy(self.standing)
@@ -154,7 +165,9 @@ class Order:
         before.currency, self.currency = self.currency, event.currency
         self.taken = [(time, self.exchanged(units, before)) for time, units in self.taken]
         if event.returned is not None:
-            self.doubtful = frozenset(each for each in self.doubtful if self.taken[each][0] > updated_at)
+            # An export that brings the order may lack the refunds that have waited for it.
+            self.doubtful = self.doubtful_after(event, None if event.backfill and self.time is None else updated_at)
+            self.is_lower_bound = event.is_lower_bound
             times = [updated_at, self.updated_at, self.told and self.told[0]]
             self.told = (max(time for time in times if time is not None),
                          round(event.returned * 10 ** EXPONENTS[self.currency]))
@@ -165,13 +178,20 @@ class Order:
         self.has_failed &= event.gone and not event.returned and not self.taken
         self.restate()
 
+    def doubtful_after(self, event, certain_until):
+        """Returns the doubtful refunds once the total of `event` replaces the present one."""
+        if event.is_lower_bound:
+            return self.doubtful | {position for position, (time, _) in enumerate(self.taken)
+                                    if self.told is None or time > self.told[0]}
+        return frozenset(each for each in self.doubtful if certain_until is None or self.taken[each][0] > certain_until)
+
     def not_in_total(self):
         """Returns the amounts of the refunds that the stated total does not include."""
         return [units for time, units in self.taken if self.told is None or time > self.told[0]]
 
     def in_doubt(self):
-        """Returns the amounts of the refunds that an export's total may lack."""
-        return [self.taken[each][1] for each in self.doubtful if self.taken[each][0] <= self.told[0]]
+        """Returns the amounts of the refunds that the stated total should include, but may lack."""
+        return [self.taken[each][1] for each in self.doubtful if self.told and self.taken[each][0] <= self.told[0]]
 
     def restate(self):
         returned, younger = self.told[1] if self.told else 0, self.not_in_total()

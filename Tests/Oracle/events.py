@@ -33,10 +33,11 @@ class Digits(str):
 
 class Event:
     """`amount` is what the record says, in units of `currency`, which is None if it names none. None: a refund of all.
-    Of an order as it stands: `gone`, `updated_at` and `returned`, the last two None if it does not say.
-    A refund gets `is_doubtful` when it is first applied: whether an export that was read before it may lack it."""
+    Of an order as it stands: `gone`, `updated_at` and `returned`, the last two None if it does not say,
+    and `is_lower_bound` if `returned` begins with ">=".
+    A refund gets `is_doubtful` when it is first applied: whether a total that is not older may still lack it."""
     __slots__ = ("kind", "event_id", "customer_id", "order_id", "time", "amount", "currency", "gone", "updated_at",
-                 "returned", "backfill", "is_doubtful")
+                 "returned", "is_lower_bound", "backfill", "is_doubtful")
 
 
 def decode(line, config):
@@ -80,6 +81,10 @@ def decode(line, config):
         event.updated_at = None if updated_at is None else instant(text(record, "updated_at"))
         if event.updated_at is not None and no_date(event.updated_at):
             event.updated_at = None
+        returned = record.get("returned")
+        event.is_lower_bound = isinstance(returned, str) and returned.startswith(">=")
+        if event.is_lower_bound:
+            record = {**record, "returned": returned[2:]}
         event.returned, _ = money(record, config, config.currency, "returned")
         if event.returned is not None:
             event.returned = abs(event.returned)

@@ -223,7 +223,7 @@ class Oracle:
     @staticmethod
     def _end_waiting(customer, order, order_id):
         for refund in [r for r, _ in customer.waiting if r.order_id == order_id]:
-            order.add_refund(refund)
+            order.add_refund(refund, has_waited=True)
         customer.waiting = [(r, read) for r, read in customer.waiting if r.order_id != order_id]
 
     def _order(self, customer, event):
@@ -260,7 +260,7 @@ class Oracle:
         if order is not None:
             order.add_refund(event)
         else:
-            event.is_doubtful = False
+            event.is_doubtful = not event.backfill
             customer.waiting.append((event, self.clock))
         return True
 

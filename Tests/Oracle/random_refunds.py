@@ -33,5 +33,6 @@ class RefundWorkload:
             return {"type": "refund", "event_id": choose("ab"), "occurred_at": time,
                     "amount": choose([None, "0", "0", "20", "100"])}
         return {"type": "order", "amount": choose(["0", "70", "100", "100", "100"]),
-                "status": choose(["counts", "counts", "gone"]), "returned": choose([None, "0", "30", "60"]),
+                "status": choose(["counts", "counts", "gone"]),
+                "returned": choose([None, None, "0", "0", "30", "60", ">=0", ">=30", ">=60"]),
                 "updated_at": choose([None] + [time] * 6)}

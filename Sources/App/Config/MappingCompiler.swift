@@ -98,8 +98,12 @@ final class MappingCompiler {
             own, at: own.kindSelector.isEmpty ? format?.kindSelector ?? [] : own.kindSelector, isOwn: true)
         guard let format else { return events }
         // If `returned` is the difference of two of the format's totals, the input's own amount may lack it already.
-        let usable = format.events.filter {
+        var usable = format.events.filter {
             own.fields[Field.amount.name] == nil || $0.fields[Field.returned.name]?.first?.deductions.isEmpty != false
+        }
+        // A lower bound needs the amount before refunds, which only the format's own fields are known to give.
+        if own.fields[Field.amount.name] != nil || own.fields[Field.returned.name] != nil {
+            for index in usable.indices { usable[index].isLowerBound = false }
         }
         events += usable.map {
             $0.kind == "profile" ? profile($0, of: format) : event($0, [own.fields, $0.fields, format.fields])
@@ -112,7 +116,7 @@ final class MappingCompiler {
     private func event(_ written: Written.Event, _ layers: [[String: [Written.Source]]]) -> SourceMapping.Event {
         let kind = SourceMapping.Kind(rawValue: written.kind) ?? .skip
         var event = makeEvent(kind, written.when.map(conditions), layers, written.location, written.key)
-        event.addsToOrder = written.addsToOrder
+        (event.addsToOrder, event.isLowerBound) = (written.addsToOrder, written.isLowerBound)
         if let expected = written.expected {
             event.rejection = Rejection(.noOrder, expected: expected)
             // The mapper needs the customer, because a record that names an erased one must leave no dead letter.
@@ -407,7 +411,9 @@ final class MappingCompiler {
     private func conditions(_ written: [Written.Condition]) -> [SourceMapping.Condition] {
         written.map {
             .init(
-                paths: paths($0.paths), patterns: patterns($0.values), differentFrom: paths($0.unlike),
+                paths: paths($0.paths), patterns: patterns($0.values),
+                comparison: $0.comparison.flatMap { .init(rawValue: $0.name) },
+                otherPaths: paths($0.comparison.map { [$0.path] } ?? []),
                 isNegated: $0.isNegated)
         }
     }

@@ -373,7 +373,11 @@ final class RecordInspector {
         if event.kind == .order {
             let orderState = decoder.orderState.pointee
             add("status", orderState.isVoided ? "gone" : "counts", .status)
-            if let returned = orderState.returned { add("returned", formatInRecordCurrency(returned), .returned) }
+            if let returned = orderState.returned {
+                add(
+                    "returned", (orderState.isLowerBound ? "at least " : "") + formatInRecordCurrency(returned),
+                    .returned)
+            }
             if let updatedAt = orderState.updatedAt { add("updated", CivilTime.text(updatedAt), .updatedAt) }
         }
         let isDated = event.occurredAt != RecordDecoder.unknownTime

@@ -23,7 +23,9 @@ events:
     fields:
       returned: [/total_refunded, { value: 0 }]
   # Invoices and shipments also have an increment_id, but unlike orders they have an order_id.
+  # The total is a lower bound, because a credit memo's time may precede the update from before that refund.
   - type: order
+    lower_bound: true
     when: { /increment_id: "*", /order_id: null }
   - type: profile
     when: { /id: "*", /group_id: "*", /email: "*" }

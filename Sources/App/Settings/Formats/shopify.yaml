@@ -66,7 +66,7 @@ events:
       customer_id: { of: order }
       amount: /amount
       occurred_at: [/finalized_on, { at: timestamp, unit: ms }]
-  # The next three events state the total before refunds, so that another record of the same second cannot undo them. An
+  # The next two events state the total before refunds, so that another record of the same second cannot undo them. An
   # order whose first record is its cancellation has failed, and can still be paid within that second.
   - type: order
     when: { /financial_status: refunded, /total_price: "*" }
@@ -79,81 +79,72 @@ events:
       amount: [/total_price, /total_price_set/shop_money/amount]
       status: { value: gone }
       returned: { value: 0 }
+  # The record shows no refund, or not its amount. It states no total, so what was reported earlier stays deducted.
   - type: order
     when:
-      /financial_status: partially_refunded
-      /current_total_price: { unlike: /total_price }
-      "/refunds/[refund_line_items=null]": null
-    fields:
-      amount: /total_price
-      returned: { sum: /total_price, minus: /current_total_price }
-  # A refund without line items, such as a goodwill refund, is not deducted from current_total_price. Transactions are
-  # in the buyer's currency. If that differs from the shop's, or if they are not listed, the amount comes from the order
-  # adjustments. An edit that removes items is also listed under refunds, but without any money.
+      /financial_status: [paid, partially_paid, partially_refunded]
+      /total_price: "*"
+      /current_total_price: { not: { unlike: /total_price } }
+      /current_total_price_set/shop_money/amount: { not: { unlike: /total_price } }
+      /total_refunded_set: null
+      /refunds/*/transactions/*: null
+      /refunds/*/order_adjustments/*: null
+  # An order never shows its chargebacks, and may not show the money of every refund. Its total is therefore only a
+  # lower bound. In this event, an edit or an open return has changed the order, but no money has gone back.
   - type: order
+    lower_bound: true
     when:
-      - /financial_status: partially_refunded
-        /current_total_price: "*"
-        "/refunds/*/transactions/*/currency": { unlike: /currency }
-        "/refunds/[transactions=null]": null
-      - /financial_status: partially_refunded
-        /current_total_price: "*"
-        "/refunds/[refund_line_items=null][transactions=null]/order_adjustments/[kind=refund_discrepancy]": "*"
+      - { /financial_status: [paid, partially_paid], /refunds: [] }
+      - { /financial_status: [paid, partially_paid], /refunds/*/transactions: [], /refunds/*/transactions/*: null }
     fields:
-      returned:
-        - sum: "/refunds/[refund_line_items=null]/order_adjustments/[kind=refund_discrepancy]/amount_set/shop_money/amount"
-        - value: 0
+      returned: { value: 0 }
+  # A refund without line items, such as a goodwill refund, is not deducted from current_total_price. Its transactions
+  # have the amount, if the buyer paid in the shop's currency.
   - type: order
+    lower_bound: true
     when:
       /financial_status: partially_refunded
       /total_price: "*"
+      /current_total_price: "*"
       "/refunds/[refund_line_items=null]/transactions/[kind=refund]": "*"
-      "/refunds/[transactions=null]": null
+      /refunds/*/transactions/*/currency: { not: { unlike: /currency } }
     fields:
       amount: /total_price
       returned:
-        sum: ["/refunds/*/transactions/[kind=refund][status=success]/amount", "/refunds/*/transactions/[kind=refund][status=pending]/amount"]
-  # The record lacks the amount of a refund, so it states no total, and what was reported earlier stays deducted. Such an
-  # event must have the amount before refunds, or they would be deducted twice.
+        - sum: ["/refunds/*/transactions/[kind=refund][status=success]/amount", "/refunds/*/transactions/[kind=refund][status=pending]/amount"]
+        - { sum: /total_price, minus: /current_total_price }
+  # Otherwise its order adjustment has the amount, which is negative.
   - type: order
-    when:
-      - /financial_status: partially_refunded
-        /total_price: "*"
-        "/refunds/[refund_line_items=null][transactions=null][order_adjustments=null]": "*"
-        "/refunds/*/refund_line_items/*": "*"
-      - /financial_status: [paid, partially_refunded]
-        /total_price: "*"
-        /current_total_price: null
-        /current_total_price_set: null
-        /total_refunded_set: null
-        "/refunds/*/transactions/*": null
+    lower_bound: true
+    when: { /financial_status: [paid, partially_paid, partially_refunded], /current_total_price: { at_most: /total_price } }
     fields:
       amount: /total_price
-  # Edits and refunds have been deducted from the current total.
-  - type: order
-    when: { /financial_status: [paid, partially_refunded], /current_total_price: { unlike: /total_price } }
-    fields:
-      returned: { value: 0 }
-  # The two totals are equal here, and the record does not list the money of every refund, so it states no total either.
-  - type: order
-    when:
-      - { /financial_status: [paid, partially_refunded], /current_total_price: "*", /total_price: "*", /refunds: null }
-      - { /financial_status: [paid, partially_refunded], /current_total_price: "*", /total_price: "*", "/refunds/[transactions=null]": "*" }
-  # The order's current total, with edits and refunds already deducted.
+      returned:
+        - { sum: /total_price, minus: /current_total_price }
+        - sum: /total_price
+          minus:
+            - /current_total_price
+            - "/[financial_status=partially_refunded]/refunds/[refund_line_items=null]/order_adjustments/[kind=refund_discrepancy]/amount_set/shop_money/amount"
+  # The total before refunds is not known, so this is the current total, with edits and refunded items already deducted.
   - type: order
     when:
       - { /financial_status: "*", /current_total_price: "*" }
       - { /financial_status: "*", /current_total_price_set: "*" }
       - { /display_financial_status: "*", /current_total_price_set: "*" }
     fields:
-      returned: { value: 0 }
-  # The order's original total, from which refunds must be deducted.
+      returned:
+        - sum: "/[financial_status=partially_refunded]/refunds/[refund_line_items=null]/order_adjustments/[kind=refund_discrepancy]/amount_set/shop_money/amount"
+        - value: 0
+  # The order has only its original total.
   - type: order
+    lower_bound: true
     when: [{ /financial_status: "*" }, { /display_financial_status: "*" }]
     fields:
       returned:
         - /total_refunded_set/shop_money/amount
-        - sum: ["/refunds/*/transactions/[kind=refund][status=success]/amount", "/refunds/*/transactions/[kind=refund][status=pending]/amount"]
+        - sum:
+            - "/[total_refunded_set=null]/refunds/*/transactions/[kind=refund][status=success]/amount"
+            - "/[total_refunded_set=null]/refunds/*/transactions/[kind=refund][status=pending]/amount"
   - type: reject
     when:
       - header/X-Shopify-Topic: [orders/create, orders/updated, orders/paid, orders/cancelled, orders/fulfilled, orders/partially_fulfilled]
@@ -161,6 +152,9 @@ events:
     expected: >-
       an order with its financial_status: subscribe without include_fields, so that Shopify sends the whole order, and
       import the orders that were missed
+  - type: reject
+    when: { /errors: "*", /id: null }
+    expected: "an order, but Shopify's API sent an error: check the app's token and its access to orders, and fetch the orders again"
   # The topic customers_email_marketing_consent/update. The states not_subscribed and invalid say nothing.
   - type: profile
     when:

@@ -3,7 +3,9 @@ events:
   - type: reject
     when: { /type: [payment.created, payment.updated], /data/object/payment: null }
     expected: "a payment at /data/object/payment: pass Square's events on unchanged, and import the payments that were missed"
+  # refunded_money does not include a lost dispute, so it is only a lower bound.
   - type: order
+    lower_bound: true
     when: { /type: "payment.*" }
     fields:
       # A Square order may be paid in several parts. Each payment counts as an order.

@@ -13,6 +13,13 @@ events:
   # A charge produces an event when it succeeds, when it is captured and when it is refunded. Checkout and payment
   # intent events describe the same sale, so they are not used.
   - type: order
+    # This event may be dated after a refund that it does not show, so it states no total.
+    when: { /type: charge.succeeded, /data/object/captured: true, /data/object/amount_refunded: [0, null] }
+    fields:
+      amount: { at: /data/object/amount_captured, unit: minor, digits: { ISK: 2, MGA: 0, UGX: 2 } }
+  # amount_refunded does not include a lost dispute, so it is only a lower bound.
+  - type: order
+    lower_bound: true
     when:
       /type: [charge.succeeded, charge.refunded]
       /data/object/captured: true
@@ -21,6 +28,7 @@ events:
       # In these API versions, amount_refunded includes the amount that was not captured.
       returned: { at: /data/object/amount_refunded, unit: minor, digits: { ISK: 2, MGA: 0, UGX: 2 } }
   - type: order
+    lower_bound: true
     when: { /type: [charge.succeeded, charge.refunded], /data/object/captured: true }
     fields:
       amount: { at: /data/object/amount_captured, unit: minor, digits: { ISK: 2, MGA: 0, UGX: 2 } }

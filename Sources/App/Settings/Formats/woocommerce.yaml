@@ -19,6 +19,11 @@ events:
       amount: { value: 0 }
   # Orders that a plugin or a migration created may have no key.
   - type: order
+    when: [{ /order_key: "*", /status: "*", /refunds: [] }, { /total: "*", /currency: "*", /status: "*", /refunds: [] }]
+    fields:
+      returned: { value: 0 }
+  # An order from which a plugin has removed the list of refunds states no total, so earlier refunds stay deducted.
+  - type: order
     when: [{ /order_key: "*", /status: "*" }, { /total: "*", /currency: "*", /status: "*" }]
   - type: reject
     when:
@@ -56,7 +61,7 @@ fields:
   also: { at: /billing/email, case: lower }
   amount: /total
   # All refunds so far, each as a negative amount.
-  returned: [{ sum: /refunds/*/total }, { value: 0 }]
+  returned: { sum: /refunds/*/total }
   currency: /currency
   status:
     at: /status

@@ -76,17 +76,12 @@ struct MappingReader {
             problems.add(at: kind, "'\(kind.value)' is not one of \(types.joined(separator: ", "))\(hint)")
         }
         let expected = kind.value == "reject" ? section.required("expected", at: node.location)?.value : nil
-        if section.node("expected") != nil && kind.value != "reject" {
-            problems.add(
-                section.locationOfKey("expected"), section.fullKey("expected"),
-                "applies only to events of type 'reject'")
-        }
         let when = section.node("when").map { alternatives($0, section.fullKey("when")) } ?? []
         let addsToOrder = section.choice("same_order", SettingsLoader.SameOrder.self) == .add
-        if section.node("same_order") != nil && kind.value != "purchase" {
-            problems.add(
-                section.locationOfKey("same_order"), section.fullKey("same_order"),
-                "applies only to events of type 'purchase'")
+        let isLowerBound = section.flag("lower_bound") ?? false
+        for (key, type) in [("expected", "reject"), ("same_order", "purchase"), ("lower_bound", "order")]
+        where section.node(key) != nil && kind.value != type {
+            problems.add(section.locationOfKey(key), section.fullKey(key), "applies only to events of type '\(type)'")
         }
         var fields: [String: [MappingSettings.Source]] = [:]
         if var inner = section.section("fields") {
@@ -94,7 +89,8 @@ struct MappingReader {
         }
         section.finish()
         return .init(
-            kind: kind.value, addsToOrder: addsToOrder, when: when, fields: fields, location: node.location, key: path,
+            kind: kind.value, addsToOrder: addsToOrder, isLowerBound: isLowerBound, when: when, fields: fields,
+            location: node.location, key: path,
             expected: expected)
     }
 
@@ -117,19 +113,23 @@ struct MappingReader {
             guard let node = section.node(name) else { return nil }
             let key = section.fullKey(name)
             let keyPaths = [Located(name, location: section.locationOfKey(name), key: key)]
-            if case .mapping = node.content {
-                var inner = Section(node, path: key, problems: problems)
-                defer { inner.finish() }
-                if let negated = inner.node("not") {
-                    return .init(
-                        paths: keyPaths, values: values(in: negated, inner.fullKey("not"), inner), isNegated: true)
-                }
-                return inner.required("unlike", at: node.location).map {
-                    .init(paths: keyPaths, values: [], unlike: [$0])
-                }
-            }
-            return .init(paths: keyPaths, values: values(in: node, key, section))
+            return condition(node, key, keyPaths, section)
         }
+    }
+
+    private func condition(_ node: YAMLNode, _ key: String, _ paths: [Located<String>], _ section: Section)
+        -> MappingSettings.Condition?
+    {
+        guard case .mapping = node.content else { return .init(paths: paths, values: values(in: node, key, section)) }
+        var inner = Section(node, path: key, problems: problems)
+        defer { inner.finish() }
+        if let negated = inner.node("not") {
+            var result = condition(negated, inner.fullKey("not"), paths, inner)
+            result?.isNegated.toggle()
+            return result
+        }
+        let name = inner.node("at_most") == nil ? "unlike" : "at_most"
+        return inner.required(name, at: node.location).map { .init(paths: paths, values: [], comparison: (name, $0)) }
     }
 
     /// Reads one value or a list of values.

@@ -72,10 +72,9 @@ package struct MappingSettings: Sendable {
     package struct Condition: Sendable {
         package var paths: [Located<String>]
         package var values: [Value]
-        /// The paths of a second record value to compare against, instead of `values`. The condition holds if both
-        /// record values exist and they differ.
-        package var unlike: [Located<String>] = []
-        /// Whether the match against `values` is inverted (`not`).
+        /// A comparison with a second record value, instead of `values`, and the path of that value.
+        package var comparison: (name: String, path: Located<String>)?
+        /// Whether the result is inverted (`not`).
         package var isNegated = false
     }
 
@@ -83,6 +82,7 @@ package struct MappingSettings: Sendable {
         package var kind: String
         /// Whether a purchase with a known order id adds a line to that order instead of counting as a duplicate.
         package var addsToOrder = false
+        package var isLowerBound = false
         /// Alternative lists of conditions. The event applies if every condition in at least one list holds. With no
         /// lists, it always applies.
         package var when: [[Condition]]

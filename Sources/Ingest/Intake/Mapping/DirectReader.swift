@@ -81,7 +81,9 @@ final class DirectReader {
             return start..<buffer.count
         }
         let returned = event.kind == .order ? decoder.orderState.pointee.returned : nil
-        return .init(currency: .init(code: currency), amount: append(units), returned: returned.map(append))
+        return .init(
+            currency: .init(code: currency), amount: append(units), returned: returned.map(append),
+            isLowerBound: decoder.orderState.pointee.isLowerBound)
     }
 }
 

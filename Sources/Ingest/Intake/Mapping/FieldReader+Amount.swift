@@ -49,6 +49,8 @@ extension FieldReader {
         var amount: Range<Int>?
         /// The amount that has been refunded so far.
         var returned: Range<Int>?
+        /// True if `returned` may lack some of the refund events.
+        var isLowerBound = false
         /// True if the record's own amount is zero.
         var isFree = false
         /// True if the whole amount is excluded.
@@ -72,10 +74,23 @@ extension FieldReader {
             }
             result.amount = try append(amount, rule, .amount, result.currency)
         }
-        if rule.kind == .order, let returned = try decimal(rule.sources(.returned), rule, .returned, &result.currency) {
+        if rule.kind == .order, let returned = try refundedAmount(rule, &result.currency)?.amount {
             result.returned = try append(returned, rule, .returned, result.currency)
+            result.isLowerBound = rule.isLowerBound
         }
         return result
+    }
+
+    /// Returns the amount of `returned` without its sign, and the source that gave it.
+    func refundedAmount(_ rule: MappingRule, _ currency: inout Currency) throws(Rejection) -> (
+        amount: Decimal, source: Source
+    )? {
+        var largest: (amount: Decimal, source: Source)?
+        for source in rule.sources(.returned) where largest == nil || rule.isLowerBound {
+            guard let amount = try decimal([source], rule, .returned, &currency)?.withSign(1) else { continue }
+            if largest.map({ amount.exceeds($0.amount) }) ?? true { largest = (amount, source) }
+        }
+        return largest
     }
 
     /// Returns the part of the amount that does not count as a sale, such as gift cards, or nil if there is none.
@@ -303,5 +318,12 @@ extension FieldReader {
 extension Decimal {
     fileprivate func withSign(_ sign: Int64) -> Decimal {
         Decimal(coefficient: sign * Int64(clamping: coefficient.magnitude), scale: scale)
+    }
+}
+
+extension Decimal {
+    /// Returns false if the difference is too large to represent.
+    func exceeds(_ other: Decimal) -> Bool {
+        adding(Decimal(coefficient: -other.coefficient, scale: other.scale))?.coefficient ?? 0 > 0
     }
 }

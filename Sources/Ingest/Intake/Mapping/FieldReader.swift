@@ -50,16 +50,30 @@ final class FieldReader {
     // MARK: Conditions
 
     func isMet(_ condition: SourceMapping.Condition) -> Bool {
-        if !condition.differentFrom.isEmpty {
-            guard let value = scalar(condition.paths).map({ Array($0.bytes.trimmed) }),
-                let otherValue = scalar(condition.differentFrom)
-            else { return false }
-            return !value.elementsEqual(otherValue.bytes.trimmed)
+        let result = condition.comparison.map { compare(condition, by: $0) } ?? matchesPattern(condition)
+        return result != condition.isNegated
+    }
+
+    private func compare(_ condition: SourceMapping.Condition, by comparison: SourceMapping.Condition.Comparison)
+        -> Bool
+    {
+        // The first value is copied, because reading the second may overwrite it.
+        guard let value = scalar(condition.paths).map({ Array($0.bytes.trimmed) }),
+            let other = scalar(condition.otherPaths)?.bytes.trimmed
+        else { return false }
+        if comparison == .unlike { return !value.elementsEqual(other) }
+        guard let amount = value.withUnsafeBytes({ try? Decimal($0) }), let limit = try? Decimal(other) else {
+            return false
         }
-        return matchesPattern(condition) != condition.isNegated
+        return !amount.exceeds(limit)
     }
 
     private func matchesPattern(_ condition: SourceMapping.Condition) -> Bool {
+        if condition.patterns.isEmpty {
+            return condition.paths.flatMap { view.all($0, in: item) }.contains {
+                $0.node.isArray && !view.hasContent($0)
+            }
+        }
         for path in condition.paths {
             let values = path.isSingleValued ? view.first(path, in: item).map { [$0] } ?? [] : view.all(path, in: item)
             let nonEmptyValues = values.filter(view.hasContent)

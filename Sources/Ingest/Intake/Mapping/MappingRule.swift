@@ -6,6 +6,7 @@ import Model
 final class MappingRule: Sendable {
     let kind: SourceMapping.Kind
     let addsToOrder: Bool
+    let isLowerBound: Bool
     let when: [[SourceMapping.Condition]]
     let excluded: [SourceMapping.Source]
     let portrait: PortraitRule
@@ -35,7 +36,7 @@ final class MappingRule: Sendable {
         let isVisit = event.keepsVisitors && [.click, .profile, .feedback].contains(event.kind)
         let isPersonal = links && schema.attributes.contains { $0.type == .contact || $0.type == .consent }
         (anonymous, anonymousCall) = (isVisit ? AnonymousRule(event) : nil, isPersonal ? AnonymousRule(event) : nil)
-        rejection = event.rejection
+        (rejection, isLowerBound) = (event.rejection, event.isLowerBound)
         sources = Field.allCases.map { event.fields[$0] ?? [] }
     }
 

@@ -118,6 +118,9 @@ extension RecordMapper {
                 ? status(rule)?.path : rule.sources(field).lazy.compactMap { self.describeSource($0, field) }.first
         }
         var currency = (try? fields.currency(rule)) ?? FieldReader.Currency()
+        if let source = (try? fields.refundedAmount(rule, &currency))?.source {
+            paths[.returned] = describeSource(source, .returned)
+        }
         if let total = paths[.amount], (try? fields.excludedAmount(rule, &currency)) != nil,
             let excluded = rule.excluded.compactMap({ describeSource($0, .amount) }).first
         {

@@ -451,8 +451,10 @@ package final class RecordMapper {
             json.append(contentsOf: ",\"amount\":\"0\"")
         }
         if let returned = amounts.returned {
-            json.append(contentsOf: ",\"returned\":")
-            json.appendJSON(fields.bytes(returned))
+            json.append(contentsOf: ",\"returned\":\"")
+            if amounts.isLowerBound { json.append(text: OrderState.lowerBoundPrefix) }
+            json.append(contentsOf: fields.bytes(returned))
+            json.append(UInt8(ascii: "\""))
         }
         if let code = amounts.currency.code {
             json.append(contentsOf: ",\"currency\":")

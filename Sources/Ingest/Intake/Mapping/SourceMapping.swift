@@ -14,23 +14,29 @@ package struct SourceMapping: Sendable {
         /// The paths to test. Only the first non-empty path is used. If that path has several values, any of them may
         /// match.
         package var paths: [RecordPath]
-        /// The value must match one of these patterns.
+        /// The value must match one of these patterns. If there are none, it must be an empty list.
         package var patterns: [TextPattern]
-        /// An alternative to `patterns`, configured with `unlike`. The condition is met if `paths` and these paths
-        /// both have a value and the values differ.
-        package var differentFrom: [RecordPath]
-        /// True if the condition is configured with `not`, which inverts the result of matching `patterns`.
+        /// An alternative to `patterns`. It is met only if `paths` and `otherPaths` both have a value.
+        package var comparison: Comparison?
+        package var otherPaths: [RecordPath]
+        /// True if the condition is configured with `not`, which inverts its result.
         package var isNegated: Bool
 
+        package enum Comparison: String, CaseIterable, Sendable {
+            case unlike
+            case atMost = "at_most"
+        }
+
         package init(
-            paths: [RecordPath], patterns: [TextPattern], differentFrom: [RecordPath] = [], isNegated: Bool = false
+            paths: [RecordPath], patterns: [TextPattern], comparison: Comparison? = nil, otherPaths: [RecordPath] = [],
+            isNegated: Bool = false
         ) {
             (self.paths, self.patterns) = (paths, patterns)
-            (self.differentFrom, self.isNegated) = (differentFrom, isNegated)
+            (self.comparison, self.otherPaths, self.isNegated) = (comparison, otherPaths, isNegated)
         }
 
         /// Every path that the condition reads.
-        var allPaths: [RecordPath] { paths + differentFrom }
+        var allPaths: [RecordPath] { paths + otherPaths }
     }
 
     /// The options for parsing a value.
@@ -152,6 +158,8 @@ package struct SourceMapping: Sendable {
         package var kind: Kind
         /// True if a purchase is an additional line of a known order, rather than a duplicate.
         package var addsToOrder = false
+        /// True if `returned` is only a lower bound. It is then the largest of its sources, and not the first.
+        package var isLowerBound = false
         /// The rule matches if all conditions of any one group are met. If there are no groups, it matches every
         /// record.
         package var when: [[Condition]]
