@@ -240,8 +240,8 @@ fields:
   status:
     at: [/financial_status, /display_financial_status]
     counts: [paid, partially_paid, partially_refunded]
-    gone: [refunded, voided]
-    pending: [pending, authorized, expired, unpaid]
+    gone: [refunded, voided, expired]
+    pending: [pending, authorized, unpaid]
   occurred_at: [/processed_at, /created_at]
   updated_at: /updated_at
   attributes:
