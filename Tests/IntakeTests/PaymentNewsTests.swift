@@ -95,6 +95,7 @@ private func row(deletedAt: String) -> String {
         ("shopify", [paid, chargeback(2, "lost"), chargeback(3, "won")], ["7: 1 orders, 10000"]),
         ("shopify", [shopify("refunded", current: "0.00", refunds: item), paid], ["7: 0 orders, 0"]),
         ("shopify", [shopify("partially_refunded", current: "70.00", refunds: item), paid], ["7: 1 orders, 7000"]),
+        ("shopify", [paid, later(shopify("expired", current: "100.00"))], ["7: 0 orders, 0"]),
         ("shopify", [paid, goodwill, paid], ["7: 1 orders, 8000"]),
         (
             "shopify", [paid, goodwill, shopify("partially_refunded", current: "100.00", refunds: adjustment)],
@@ -226,6 +227,15 @@ private func row(deletedAt: String) -> String {
                 #"{"entity_id":3,"order_id":1,"adjustment":0,"grand_total":60,"order_currency_code":"EUR","customer_id":7,"created_at":"2025-09-01 10:00:05"}"#,
                 #"{"entity_id":1,"increment_id":"1","state":"processing","grand_total":100,"order_currency_code":"EUR","customer_id":7,"created_at":"2025-09-01 10:00:00","updated_at":"2025-09-01 10:00:00"}"#,
             ], ["7: 1 orders, 4000"]
+        ),
+        (
+            "stripe",
+            [
+                stripe(
+                    "charge.refunded", 0,
+                    #""id":"c","captured":true,"amount":500,"amount_refunded":200,"status":"succeeded""#),
+                stripe("charge.captured", 1, #""id":"c","amount":500,"amount_captured":500,"status":"succeeded""#),
+            ], ["c: 1 orders, 300"]
         ),
         // An empty list does say that the refund was deleted.
         (

@@ -13,8 +13,10 @@ events:
   # A charge produces an event when it succeeds, when it is captured and when it is refunded. Checkout and payment
   # intent events describe the same sale, so they are not used.
   - type: order
-    # This event may be dated after a refund that it does not show, so it states no total.
-    when: { /type: charge.succeeded, /data/object/captured: true, /data/object/amount_refunded: [0, null] }
+    # These events may be dated after a refund that they do not show, so they state no total.
+    when:
+      - { /type: charge.succeeded, /data/object/captured: true, /data/object/amount_refunded: [0, null] }
+      - { /type: charge.captured, /data/object/amount: { at_most: /data/object/amount_captured }, /data/object/amount_refunded: [0, null] }
     fields:
       amount: { at: /data/object/amount_captured, unit: minor, digits: { ISK: 2, MGA: 0, UGX: 2 } }
   # amount_refunded does not include a lost dispute, so it is only a lower bound.
