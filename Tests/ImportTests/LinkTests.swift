@@ -112,6 +112,36 @@ import Testing
         #expect(ids(importer).map { $0.prefix(2) } == ["72", "71", "72"])
     }
 
+    /// Returns true if the orders may be sent beside live orders of `buyers`, of whom `linked` have an address.
+    private func passes(_ orders: String, buyers: [String], linked: [String]) throws -> Bool {
+        var environment = ImportEnvironment(now: 1_796_083_200_000, zones: SystemZones.load, progress: { _, _ in })
+        (environment.currency, environment.identity) = ("EUR", IdentityPolicy())
+        let importer = try Importer([MemoryFile(orders)], ImportChoices(), environment)
+        let aliases = linked.map {
+            AliasTable.Alias(id: Array("u\($0)@x.de".utf8), into: Array($0.utf8), isExplicit: false, openMerge: nil)
+        }
+        importer.use(AliasTable(aliases), ErasedList())
+        let records = LiveRecords(importer)
+        for buyer in buyers { records.add(customer: buyer, order: ("9\(buyer)", time(day: 20)), isImported: false) }
+        return (try? records.reconcile()) != nil
+    }
+
+    @Test func addressesAndNumbersMayMeetIfTheAccountsAreLinked() throws {
+        func orders(_ header: String, _ buyer: (Int) -> String) -> String {
+            "Order ID,\(header),Order Date,Total\n"
+                + (41...49).map { "10\($0),\(buyer($0)),2025-03-01T10:00:00Z,10.00\n" }.joined()
+        }
+        let byAddress = orders("Email") { "u\($0)@x.de" }
+        #expect(try passes(byAddress, buyers: ["41"], linked: ["41"]))
+        #expect(try passes(byAddress, buyers: ["77"], linked: ["77"]))
+        #expect(try passes(byAddress, buyers: ["41", "78"], linked: ["41"]))
+        #expect(try !passes(byAddress, buyers: ["41"], linked: []))
+        #expect(try !passes(byAddress, buyers: ["41", "78", "79"], linked: ["41"]))
+        let guest = ["guest@x.de"]
+        #expect(try passes(orders("Customer ID,Email") { "\($0),u\($0)@x.de" }, buyers: guest, linked: []))
+        #expect(try !passes(orders("Customer ID") { "\($0)" }, buyers: guest, linked: []))
+    }
+
     @Test func aTrialOrderStopsAnImportOnlyUntilItsCustomerIsErased() throws {
         func reconcile(_ erased: ErasedList) throws {
             let importer = try self.importer()

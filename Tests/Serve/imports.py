@@ -8,6 +8,7 @@ import re
 import shlex
 import sqlite3
 import time
+import zipfile
 
 from processes import request
 from served_shop import Shop, expect, expect_words
@@ -75,11 +76,11 @@ def await_intake(shop: Shop) -> None:
     shop.wait_for("the lag", lambda: re.search(r"\nlag +0 .*\nintake +lag 0 ", shop.rfmd("status", None), re.S))
 
 
-def send(shop: Shop, *files: str) -> str:
+def send(shop: Shop, *files: str, options: str = f"--exported {at(24):%FT%TZ}") -> str:
     paths = [shop.folder / f"export-{index}.csv" for index in range(len(files))]
     for path, text in zip(paths, files, strict=True):
         path.write_text(text)
-    command = f"import {shlex.join(map(str, paths))} --send --exported {at(24):%FT%TZ}"
+    command = f"import {shlex.join(map(str, paths))} --send {options}"
     outputs = [""]
     # The import refuses while the intake is behind.
     shop.wait_for("the import", lambda: outputs.append(shop.rfmd(command, None)) or "unread record" not in outputs[-1])
@@ -289,3 +290,50 @@ def test_an_address_that_is_declared_later(shop: Shop) -> None:
     socket = shop.data / "cockpit.socket"
     shop.wait_for("the address", lambda: "cy@example.org" in request(socket, "/v1/customers/8")[1])
     check(shop, SHOP_TOTALS)
+
+
+BY_ADDRESS = "Order Number,Order Date,Email (Billing),Order Total Amount\n" + "".join(
+    f"{number},{DAY:%F} 08:00,{name}@example.org,10.00\n" for number, name in enumerate(["ann", "bo", "cy"], 2_400))
+
+
+def test_an_export_by_address_after_the_webhooks_of_accounts(shop: Shop) -> None:
+    shop.start(inputs=SOURCES[:2], identity={"link_accounts": False})
+    # Until it is paid, an order links no address to its account.
+    append(shop, "woo", anns_order([], 0, status="on-hold"))
+    send(shop, BY_ADDRESS)
+    append(shop, "woo", anns_order([], 1))
+    wanted = {"7": (2, 5_000), "bo@example.org": (1, 1_000), "cy@example.org": (1, 1_000)}
+    check(shop, wanted)
+    send(shop, BY_ADDRESS)
+    check(shop, wanted)
+
+
+def test_opt_outs_silence_the_accounts_that_have_or_get_the_address(shop: Shop) -> None:
+    def order(account: int, name: str) -> None:
+        names = {"id": 700_000 + account, "number": str(3_000 + account), "order_key": f"wc_order_{account}"}
+        append(shop, "woo", anns_order([], 1, customer_id=account, billing={"email": f"{name}@example.org"}, **names))
+
+    def await_contactable(*ids: str) -> None:
+        def found() -> set[str]:
+            text = request(shop.data / "cockpit.socket", "/v1/customers.ndjson?contactable=1")[1]
+            return {json.loads(line)["customer_id"] for line in text.splitlines()}
+
+        shop.wait_for(f"only {ids} to be contactable", lambda: found() == set(ids))
+
+    shop.start(inputs=SOURCES[:2], attributes={"email": "contact", "marketing": "consent"})
+    # Two accounts share Ann's address.
+    for account, name in (7, "ann"), (8, "ann"), (9, "di"):
+        order(account, name)
+    await_contactable("7", "8", "9")
+    (file := shop.folder / "unsubscribed.csv").write_bytes(b"\xef\xbb\xbfANN@example.org\r\n\r\neve@example.org\r\n")
+    expect_words(send(shop, options=f"--opt-outs {file}"), "2 people have opted out")
+    await_contactable("9")
+    file.write_text("Email\nbo@example.org\n")
+    send(shop, BY_ADDRESS, options=f"--opt-outs {file}")
+    for account, name in (10, "Eve"), (11, "bo"), (12, "cy"):
+        order(account, name)
+    await_contactable("9", "12")
+    with zipfile.ZipFile(archive := shop.folder / "audience.zip", "w") as lists:
+        for name in "subscribed", "unsubscribed":
+            lists.writestr(f"{name}.csv", f"Email Address,First Name\n{name}@example.org,Zoe\n")
+    expect_words(shop.rfmd(f"import --opt-outs {archive} --send", 1), "has several lists")

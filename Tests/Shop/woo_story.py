@@ -144,9 +144,8 @@ class Story:
         self.deliver()
         self.export()
         vendors.write(site.folder / "unsubscribed.csv", [
-            {"Email Address": address, "Unsubscribed at": vendors.stamp(at("10:00") - 30 * DAY, form="%F %T")}
-            for address in sorted(self.ledger.refused_addresses)])
-        site.enter("rfmd import orders.csv", "unified_payments.csv --customers unsubscribed.csv")
+            {"Email Address": address} for address in sorted(self.ledger.refused_addresses)])
+        site.enter("rfmd import orders.csv", "unified_payments.csv")
         site.enter("rfmd add destination postgres", "--url-file bi.url")
         site.enter("rfmd add destination klaviyo", f"--secret-file klaviyo.key --url http://{site.address('klaviyo')}")
         site.enter("rfmd deliver sync klaviyo")

@@ -69,6 +69,7 @@ package enum OptionTable {
             help:
                 "a customer export; its rows become profiles, and its customer ids replace the email addresses in the orders"
         ),
+        Option("opt-outs", "FILE", help: "a list of email addresses that have all opted out; may be repeated"),
         Option(
             "column", "NAME=COLUMN",
             help: "the column to read a declared attribute or dimension from, or 'none'; may be repeated"),
@@ -213,7 +214,7 @@ package enum OptionTable {
                 First prints a report: the meaning of each column, the number of orders and customers, and which \
                 rows were skipped and why. If the files are ambiguous, the import stops and tells you which option \
                 to pass. If FILE is a folder, all tables in it are read. '-' is standard input. \
-                With --customers, FILE may be omitted.
+                With --customers or --opt-outs, FILE may be omitted.
                 """,
             options: [
                 Option(

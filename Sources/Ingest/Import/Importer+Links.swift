@@ -110,14 +110,13 @@ extension Importer {
         }
     }
 
-    /// The number of orders and profiles that are left out because their customers have been erased.
+    /// The number of orders, and of people with profiles, that are left out because of an erasure.
     package var erasedCounts: (orders: Int, profiles: Int) {
         let time = portraits.profileTime ?? environment.now
-        return (
-            finalOrders.orders.count { links.erasedOrders.contains($0.ledgerIndex) },
-            portraits.profiles.count {
-                links.isErased(ledger.customers[Int($0.customer)], at: $0.time ?? time, isOrder: false)
-            }
-        )
+        let erased = portraits.profiles.compactMap { profile -> String? in
+            let id = ledger.customers[Int(profile.customer)]
+            return links.isErased(id, at: profile.time ?? time, isOrder: false) ? person(id) : nil
+        }
+        return (finalOrders.orders.count { links.erasedOrders.contains($0.ledgerIndex) }, Set(erased).count)
     }
 }

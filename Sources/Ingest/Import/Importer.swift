@@ -20,6 +20,8 @@ package struct ImportEnvironment {
     package var overlap = SaleOverlap.proven
     /// The attributes and dimensions to read.
     package var schema = PortraitSchema()
+    /// The configuration's `contact.consent`.
+    package var contactConsent: String?
     /// If true, `schema` is ignored. Instead, the import reads every standard attribute and dimension whose column name
     /// it recognises, such as `region` or `category`.
     package var detectsStandardFields = false
@@ -108,12 +110,14 @@ package final class Importer {
     let zone: ZoneTable?
     private let refusals = Refusals()
     private(set) var knownCustomers = KnownCustomers()
+    let optOuts: [OptOutList]
 
     /// Reads all files without writing or sending anything.
     package init(
-        _ files: [any ImportFile], customers: (any ImportFile)? = nil, _ choices: ImportChoices,
-        _ environment: ImportEnvironment
+        _ files: [any ImportFile], customers: (any ImportFile)? = nil, optOuts: [any ImportFile] = [],
+        _ choices: ImportChoices, _ environment: ImportEnvironment
     ) throws(Refusal) {
+        self.optOuts = try optOuts.map { (file) throws(Refusal) in try OptOutList(file) }
         (self.choices, self.environment) = (choices, environment)
         let joinsPayers = !choices.keepsSalesApart && !choices.separatesPayments
         links = CustomerLinks(environment.identity, environment.prefixes, joinsPayers: joinsPayers)
@@ -185,14 +189,18 @@ package final class Importer {
         let hasConsents = portraits.columns.contains { column in
             column.type == .consent && customerTables.contains { $0 === column.table }
         }
-        let isHarmless = hasConsents && !files.isEmpty && portraits.unidentifiedRows + portraits.anonymousRefusals == 0
-        if let customers, profileCount == 0, !isHarmless, files.isEmpty || knownCustomers.file.isEmpty {
-            throw unusableCustomerExportRefusal(customers.shortName, hasOrders: !files.isEmpty)
+        if !hasConsents { portraits.fileWithoutConsents = customers?.shortName }
+        let isAlone = files.isEmpty && optOuts.isEmpty
+        let isHarmless = hasConsents && !isAlone && portraits.unidentifiedRows + portraits.anonymousRefusals == 0
+        if let customers, profileCount == 0, !isHarmless, isAlone || knownCustomers.file.isEmpty {
+            let problem = problem(withCustomerExport: customers.shortName, hasOrders: !files.isEmpty)
+            throw Refusal("--customers: \(problem)")
         }
         addRefusalsOfOrderRows()
         ledger.add(environment.prefixes)
         knownCustomers.add(environment.prefixes)
         linkGuests()
+        try addOptOuts()
         joinSalesInFiles()
         try refuseOverlap()
     }
@@ -205,22 +213,22 @@ package final class Importer {
         selectCancellations { buyers.contains(self.ledger.orders[Int($0.ledgerIndex)].customer) }
     }
 
-    /// Returns the error for a customer export that contains neither profiles nor customer ids.
-    private func unusableCustomerExportRefusal(_ file: String, hasOrders: Bool) -> Refusal {
+    /// Describes a customer export that contains neither profiles nor customer ids.
+    private func problem(withCustomerExport file: String, hasOrders: Bool) -> String {
         if schema.attributes.isEmpty && hasOrders {
-            return Refusal(
-                "--customers: \(file) does not link contact details to customers: it needs one column for the customer "
-                    + "number and another for the e-mail address or telephone number")
+            return
+                "\(file) does not link contact details to customers: it needs one column for the customer number and "
+                + "another for the e-mail address or telephone number. \(Self.optOutAdvice)"
         }
         if schema.attributes.isEmpty && !environment.detectsStandardFields {
             let example = portraits.found.configurationLines.first ?? "attributes: { region: text }"
-            return Refusal(
-                "--customers: no attributes are declared, so there is nothing to import from \(file). Declare attributes "
-                    + "in the configuration file, and pass that file with --config:\n  \(example)")
+            return
+                "no attributes are declared, so there is nothing to import from \(file). Declare attributes in the "
+                + "configuration file, and pass that file with --config:\n  \(example)"
         }
-        return Refusal(
-            "--customers: no profiles were found in \(file). It needs one column with the same customer ids as the orders "
-                + "(--buyer COLUMN), and another with the values of a declared attribute (--column NAME=COLUMN)")
+        return
+            "no profiles were found in \(file). It needs one column with the same customer ids as the orders (--buyer "
+            + "COLUMN), and another with the values of a declared attribute (--column NAME=COLUMN). \(Self.optOutAdvice)"
     }
 
     /// The customers who have at least one order that counts.

@@ -32,7 +32,7 @@ struct ExploredFiles {
         try ImportedFiles.requireFiles(invocation)
         let baseConfiguration = try ExploredFiles.configuration(invocation)
         let (exports, eventFiles, unread) = try ExploredFiles.open(invocation.operands)
-        let customers = invocation.value("customers").map { [$0] } ?? []
+        let customers = invocation.customerFiles
         names = ((exports + eventFiles).map(\.name) + customers).map { String($0.split(separator: "/").last ?? "") }
         hasEventFiles = !eventFiles.isEmpty
         let imported =

@@ -44,7 +44,7 @@ enum ImportCommand {
         }
         var output: AtomicFile?
         if let target = invocation.importTarget, target != "-" {
-            for source in paths + invocation.all("customers") where AtomicFile.isSame(target, source) {
+            for source in paths + invocation.customerFiles where AtomicFile.isSame(target, source) {
                 throw TextFailure(text: "--output '\(target)' is also an input file, and would be overwritten")
             }
             output = try AtomicFile(target)

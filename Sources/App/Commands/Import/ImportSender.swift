@@ -70,7 +70,7 @@ struct ImportSender {
         }
         let registration = ImportOwnerRegistration(configuration, shop: invocation.value("shop"), client)
         let salesReport = try joinSales(importer, registration, live)
-        let scan = LiveTopicScan(importer, configuration.version.money, movesOrders: configuration.identity != nil)
+        let scan = LiveTopicScan(importer, configuration.version.money, hasIdentity: configuration.identity != nil)
         if configuration.settings.routesCustomers { try scan.readRequests(topic, of: live) }
         for mapping in mappings where live.counts[mapping.topic] != nil {
             try scan.read(mapping.topic, of: live, by: mapping) { progress.update("'\(mapping.topic)'", $0) }
@@ -123,7 +123,7 @@ struct ImportSender {
             let kinds =
                 "\(orders.counted("order")), \(refunds.counted("refund"))"
                 + (cancellations > 0 ? ", \(cancellations.counted("cancellation"))" : "")
-                + (profiles > 0 ? ", \(profiles.counted("profile"))" : "")
+                + (profiles > 0 ? ", \(profiles.counted("person's profile", "people's profiles"))" : "")
                 + (links > 0 ? ", \(links.counted("link"))" : "")
             report("\(count.counted("event was", "events were")) sent to '\(topic)': \(kinds)\n\(hint)")
             // This user need not be allowed to read the dead letters.

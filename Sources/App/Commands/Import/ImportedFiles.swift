@@ -5,6 +5,7 @@ import Import
 import Intake
 import Model
 import Options
+import Rules
 import Settings
 import TextIO
 import Worker
@@ -20,7 +21,7 @@ struct ImportedFiles {
 
     /// Returns nil if the command line names no export.
     static func open(_ invocation: Invocation) throws(TextFailure) -> Opened? {
-        if invocation.operands.isEmpty && invocation.value("customers") == nil { return nil }
+        if invocation.operands.isEmpty && invocation.customerFiles.isEmpty { return nil }
         var opened: Opened = ([], [])
         for operand in invocation.operands {
             let found = try DiskFile.paths(at: operand)
@@ -50,6 +51,7 @@ struct ImportedFiles {
         environment.identity = configuration?.identity ?? (linksByDefault ? IdentityPolicy() : nil)
         if let shop = invocation.value("shop") { environment.prefixes = try prefixes(of: shop, configuration) }
         let customers = try invocation.value("customers").map { try DiskFile($0) }
+        let optOuts = try invocation.all("opt-outs").map { try DiskFile($0) }
         var interview = terminal.map { ImportInterview($0) }
         var answered = invocation
         while true {
@@ -58,7 +60,7 @@ struct ImportedFiles {
             let importer: Importer
             do throws(Refusal) {
                 defer { progress.end() }
-                importer = try Importer(files, customers: customers, choices, environment)
+                importer = try Importer(files, customers: customers, optOuts: optOuts, choices, environment)
                 if ["import", "explore", "serve"].contains(invocation.command) {
                     importer.totalRivals(in: files, customers: customers)
                 }
@@ -94,7 +96,7 @@ struct ImportedFiles {
 
     /// Throws if the command line names nothing to read.
     static func requireFiles(_ invocation: Invocation) throws {
-        if invocation.operands.isEmpty && invocation.value("customers") == nil {
+        if invocation.operands.isEmpty && invocation.customerFiles.isEmpty {
             throw invocation.usageError("expected FILE...|-, or --customers FILE")
         }
     }
@@ -111,7 +113,8 @@ struct ImportedFiles {
         let given = invocation.givenOptions.intersection(names("explore")).subtracting(["config"])
         return names("import").filter { given.contains($0) }.flatMap { name -> [(name: String, value: String?)] in
             if ConsentMeaning(rawValue: name) != nil { return [(name, invocation.list(name))] }
-            return name == "column" ? invocation.all(name).map { (name, $0) } : [(name, invocation.value(name))]
+            let isRepeatable = ["column", "opt-outs"].contains(name)
+            return isRepeatable ? invocation.all(name).map { (name, $0) } : [(name, invocation.value(name))]
         }
     }
 
@@ -192,6 +195,9 @@ extension Invocation {
         return (all(option) + answer).joined(separator: ",")
     }
 
+    /// The paths of the customer export and of the lists of opt-outs.
+    var customerFiles: [String] { [value("customers")].compactMap(\.self) + all("opt-outs") }
+
     /// Where `rfmd import` writes the events, or nil if it writes none.
     var importTarget: String? { flags.contains("dry-run") ? nil : value("output") }
 
@@ -207,7 +213,7 @@ extension Configuration {
     /// Passes the declared attributes, dimensions and actions to the import. Also passes the time zone and currency,
     /// but only if they are set explicitly, because the defaults may not match the shop's files.
     fileprivate func applyDefaults(_ environment: inout ImportEnvironment) {
-        environment.schema = version.schema
+        (environment.schema, environment.contactConsent) = (version.schema, version.contact.consent)
         environment.overlap = inputSources.compactMap(\.sales).first { $0.role == .payments }?.overlap ?? .proven
         if settings.time.zone.isExplicit { environment.zone = version.zone }
         if settings.money.currency.isExplicit { environment.currency = version.money.currency }

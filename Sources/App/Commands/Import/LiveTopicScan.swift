@@ -17,7 +17,7 @@ final class LiveTopicScan {
     private let importer: Importer
     private let money: MoneyRules
     private let records: LiveRecords
-    private let movesOrders: Bool
+    private let hasIdentity: Bool
     private var truncatedTopics: Set<String> = []
     private(set) var keys = KeySample()
     /// The live orders that are not in the files. Maps each purchase to one of its orders.
@@ -25,8 +25,8 @@ final class LiveTopicScan {
 
     private static let maxLiveOnlyOrders = 100_000
 
-    init(_ importer: Importer, _ money: MoneyRules, movesOrders: Bool) {
-        self.movesOrders = movesOrders
+    init(_ importer: Importer, _ money: MoneyRules, hasIdentity: Bool) {
+        self.hasIdentity = hasIdentity
         (self.importer, self.money, records) = (importer, money, LiveRecords(importer))
     }
 
@@ -76,7 +76,8 @@ final class LiveTopicScan {
         let isImported = context.isBackfill
         switch decoder.decode(value, headers: context.attributes) {
         case .event where [.purchase, .order, .refund].contains(decoder.event.pointee.kind): break
-        case .pendingOrder:
+        // With `identity`, an account is linked to its address only once the order has been paid.
+        case .pendingOrder where !hasIdentity:
             records.add(customer: customer, order: nil, isImported: isImported)
             return
         default: return records.addActivity(of: customer, isImported: isImported)
@@ -92,7 +93,7 @@ final class LiveTopicScan {
         // When an order moves to another customer, the intake emits an update that removes the order from the previous
         // customer. That update has a zero amount, and its event id is the order id.
         let update = decoder.event.pointee
-        if movesOrders && update.kind == .order && purchase.amount == 0 && update.event.elementsEqual(update.order) {
+        if hasIdentity && update.kind == .order && purchase.amount == 0 && update.event.elementsEqual(update.order) {
             return records.addRemoval(of: id, from: customer)
         }
         let order = (id, decoder.event.pointee.occurredAt)

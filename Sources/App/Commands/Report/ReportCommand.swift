@@ -18,7 +18,7 @@ struct ReportCommand {
         let mapped = invocation.all("input").compactMap { input in
             input.firstIndex(of: "=").map { String(input[$0...].dropFirst()) }
         }
-        return invocation.operands + mapped + [invocation.value("customers")].compactMap(\.self)
+        return invocation.operands + mapped + invocation.customerFiles
     }
 
     static func run(_ invocation: Invocation) throws {

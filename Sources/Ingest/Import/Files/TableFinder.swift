@@ -60,7 +60,9 @@ enum TableFinder {
     {
         let encoding = try TextEncoding.detect(file)
         let text = try TextStream(file, encoding)
-        guard let dialect = try Dialect.detect(text) else {
+        // A plain list of email addresses has no separator to detect.
+        let mayBeList = try file.firstBytes(4_096).contains(UInt8(ascii: "@")) && mayListCustomers
+        guard let dialect = try Dialect.detect(text) ?? (mayBeList ? Dialect(separator: 0x2C) : nil) else {
             throw Refusal(
                 "\(source.name): no columns were found: the file must have commas, semicolons or tabs between its "
                     + "cells, or be an XLSX workbook")

@@ -6,9 +6,10 @@ package enum CustomerNames {
     /// Returns a message that explains why one person would become two customers, or nil if there is no sign of that.
     ///
     /// `matched` maps imported ids to live ids for the customers who are known to be in both. The other customers are
-    /// judged by the format of their ids.
+    /// judged by the format of their ids. `hasAddress` says whether `identity` has linked an email address to an id.
     package static func mismatch(
-        _ live: Set<String>, _ imported: Set<String>, matched: [String: String] = [:]
+        _ live: Set<String>, _ imported: Set<String>, matched: [String: String] = [:],
+        hasAddress: (String) -> Bool = { _ in false }
     ) -> String? {
         let unknown = imported.filter { !live.contains($0) && matched[$0] == nil }
         if unknown.count * 100 < imported.count || unknown.isEmpty { return nil }
@@ -18,7 +19,7 @@ package enum CustomerNames {
                 "the same customer appears as '\(inFiles)' in the files and '\(inLive)' in the live records. \(overlap). Change the ids "
                 + "in the files to match the live records, choose another column (--buyer COLUMN), \(mappingAdvice)"
         }
-        guard let (inFiles, inLive) = kindMismatch(live, imported, matched) else { return nil }
+        guard let (inFiles, inLive) = kindMismatch(live, imported, matched, hasAddress) else { return nil }
         return
             "customers are identified by \(inFiles.kind) in the files, such as '\(inFiles.example)', and by \(inLive.kind) in the live records, such as '\(inLive.example)'. "
             + "\(overlap). Pass a customer export that contains both ids (--customers FILE), choose another column (--buyer COLUMN), \(mappingAdvice)"
@@ -80,7 +81,7 @@ package enum CustomerNames {
     private typealias KindExample = (kind: String, example: String)
 
     private static func kindMismatch(
-        _ live: Set<String>, _ imported: Set<String>, _ matched: [String: String]
+        _ live: Set<String>, _ imported: Set<String>, _ matched: [String: String], _ hasAddress: (String) -> Bool
     ) -> (inFiles: KindExample, inLive: KindExample)? {
         let (inFiles, inLive) = (
             CustomerIDsByKind(imported, comparedWith: live), CustomerIDsByKind(live, comparedWith: imported)
@@ -91,7 +92,13 @@ package enum CustomerNames {
         let proven = Dictionary(grouping: renamed, by: { CustomerIDKind($0.value) }).filter {
             $0.value.count * 100 >= matched.count
         }
+        // An address on one side joins its account on the other, provided that the accounts come with their addresses.
+        let linked =
+            dominant == .emailAddress
+            ? inLive.sorted.filter { inLive.areLinked($0, hasAddress) }
+            : inFiles.areLinked(dominant, hasAddress) ? [.emailAddress] : []
         for kind in inLive.sorted where (inLive.isCommon(kind) || proven[kind] != nil) && !inFiles.has(kind) {
+            if linked.contains(kind) { continue }
             // Live records may identify guests by e-mail address or telephone, and other customers by number. It is not
             // a mismatch if such guests are missing from the files.
             if inLive.isCommon(dominant) && (kind == .emailAddress || kind == .telephone) { continue }
@@ -171,6 +178,13 @@ private struct CustomerIDsByKind {
 
     /// Returns whether at least 1% of the ids are of this kind.
     func has(_ kind: CustomerIDKind) -> Bool { (idsByKind[kind]?.count ?? 0) * 100 >= max(count, 1) }
+
+    /// Returns whether nearly all ids of this kind have an address. Even among a few, one may have been entered by hand.
+    func areLinked(_ kind: CustomerIDKind, _ hasAddress: (String) -> Bool) -> Bool {
+        let ids = idsByKind[kind] ?? []
+        let linked = ids.count(where: hasAddress)
+        return ids.count - linked <= max(ids.count / 10, min(linked, 1))
+    }
 
     func kindExample(_ kind: CustomerIDKind) -> (kind: String, example: String) {
         (kind.rawValue, idsByKind[kind]?.min() ?? "")

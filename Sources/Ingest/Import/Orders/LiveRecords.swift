@@ -348,7 +348,9 @@ package final class LiveRecords {
                 imported.remove(guest)
             }
         }
-        return CustomerNames.mismatch(liveCustomers, imported, matched: matched)
+        return CustomerNames.mismatch(liveCustomers, imported, matched: matched) { id in
+            importer.aliases.aliases(of: Array(id.utf8)).contains { $0.plainAddress != nil }
+        }
     }
 
     private func summary(_ renamed: [Int32: Int32], _ keptFromEarlierImport: Int) -> String {

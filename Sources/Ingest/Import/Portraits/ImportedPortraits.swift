@@ -40,6 +40,8 @@ final class ImportedPortraits {
     var unidentifiedRows = 0
     /// The number of refusals in rows that name nobody.
     var anonymousRefusals = 0
+    /// The name of the customer export, if it has no column about a consent.
+    var fileWithoutConsents: String?
     var orderRowRefusals: [OrderRowRefusal] = []
     /// The index in `profiles` of each refusal with a time of its own, by customer and field.
     private var datedRefusals: [SIMD2<Int32>: Int] = [:]

@@ -8,7 +8,11 @@ extension Importer {
     package var schema: PortraitSchema { portraits.schema }
     /// The declared attributes and dimensions for which the files have a column.
     package var namesWithColumns: [String] { schema.names.filter(portraits.columns.map(\.name).contains) }
-    package var profileCount: Int { portraits.profiles.count }
+    /// The number of people who get a profile. One person may have several `profile` events.
+    package var profileCount: Int { profiledPeople.count }
+    private var profiledPeople: Set<String> {
+        Set(portraits.profiles.map { person(ledger.customers[Int($0.customer)]) })
+    }
     /// Whether there are profiles but their export time is unknown.
     package var lacksProfileTime: Bool {
         portraits.profileTime == nil && portraits.profiles.contains { $0.time == nil }
@@ -17,6 +21,9 @@ extension Importer {
     /// Chooses the schema, and validates the `--column` options against the schema and the tables.
     func chooseSchema(_ tables: [StandardColumns]) throws(Refusal) {
         portraits.found = PortraitSchema(foundIn: tables)
+        if !optOuts.isEmpty && environment.schema.fields(of: .consent).isEmpty {
+            portraits.found = portraits.found.adding(PortraitSchema(attributes: [.init("marketing", .consent)]))
+        }
         let chosen = choices.portraitColumns.sorted { $0.key < $1.key }
         var schema = environment.schema
         if environment.detectsStandardFields {
@@ -85,6 +92,8 @@ extension Importer {
             let isOther = index >= customerTables.count
             let columns = portraitColumns(StandardColumns(table: table, roles: nil), nil, nil, onlyConsents: isOther)
             if columns.isEmpty { continue }
+            let reader = ProfileReader(table, ledger, buyers: buyers, choices)
+            if reader.hasOnlyAddresses(columns) { continue }
             // A date without a time is parsed as the end of that day. The export may be from the morning, so use the
             // start of the day instead.
             let named = ([table.file.name] + table.titles).flatMap { ExportTime.times(in: $0, zone, choices.dateOrder) }
@@ -94,7 +103,7 @@ extension Importer {
             }
             let exportTime = choices.exportTime ?? stated.max() ?? tables.map(\.exportTime).max()
             let times = TimeParser(table, choices.dateOrder, zone: zone, environment, Refusals())
-            let latest = try ProfileReader(table, ledger, buyers: buyers, choices).read(
+            let latest = try reader.read(
                 columns, into: portraits, times, now: environment.now, onlyRefusalsAt: isOther ? exportTime : nil)
             if isOther { continue }
             latestInRows += latest.map { [$0] } ?? []
@@ -160,6 +169,8 @@ extension Importer {
         var text = ""
         for (field, name) in names.enumerated() {
             let columns = portraits.columns.filter { $0.field == field }
+            // A list of opt-outs supplies its consents, and is not expected to supply anything else.
+            if columns.isEmpty && !optOuts.isEmpty && (tables.isEmpty || optOutFields.contains(field)) { continue }
             var seen: Set<String> = []
             let headers = columns.flatMap { column in
                 column.sources.map { $0.columns.map { "'\(column.table.columns[$0].text)'" }.joined(separator: " + ") }
@@ -181,12 +192,13 @@ extension Importer {
                 text += "    The orders have no such column, so only the customers in --customers get an address\n"
             }
         }
-        if profileCount > 0 {
-            let time = portraits.profileTime.map { ", as of \(CivilTime.text($0))" } ?? ""
-            let buyers = buyers
-            let matchedCount = portraits.profiles.count { buyers.contains($0.customer) }
-            let share = buyers.isEmpty ? "" : ", \(matchedCount) of them for customers with orders"
-            text += "  \(profileCount.counted("profile"))\(share)\(time)\n"
+        text += optOutLines
+        if case let people = profiledPeople, !people.isEmpty {
+            let isExported = portraits.profiles.contains { $0.time == nil }
+            let time = portraits.profileTime.flatMap { isExported ? ", as of \(CivilTime.text($0))" : nil } ?? ""
+            let share =
+                tables.isEmpty ? "" : ", \(people.intersection(customers.map(person)).count) of them with orders"
+            text += "  \(people.count.counted("person gets", "people get")) a profile\(share)\(time)\n"
         }
         if portraits.unidentifiedRows > 0 {
             text +=

@@ -45,6 +45,12 @@ struct ProfileReader {
         }
     }
 
+    /// Returns true if the table would only give addresses to people whom it knows by nothing but those addresses.
+    func hasOnlyAddresses(_ columns: [PortraitColumn]) -> Bool {
+        let sources = identifiers + [mainIdentifier].compactMap(\.self) + columns.flatMap(\.sources)
+        return columns.map(\.name) == ["email"] && Set(sources.flatMap(\.columns)).count == 1
+    }
+
     private func identifier(_ cells: [String], _ source: PortraitSource) -> String? {
         var text = cells.filter { !$0.isEmpty }.joined(separator: " ")
         let isPhone = table.columns[source.columns[0]].has(.phone)

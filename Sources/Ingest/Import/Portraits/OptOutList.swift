@@ -1,0 +1,124 @@
+// Reads a list of people who have all opted out (`--opt-outs`), and turns it into refusals. Only the email addresses are
+// read, so the list needs no header.
+import Model
+
+struct OptOutList {
+    let name: String
+    /// The addresses in their plain spelling, sorted.
+    private(set) var addresses: [String] = []
+    private var rowsWithoutAddress: [Int] = []
+
+    init(_ file: any ImportFile) throws(Refusal) {
+        name = file.shortName
+        var sources: [Table] = []
+        for table in try TableFinder.contents(of: file, mayListCustomers: true).tables {
+            let found = try read(table)
+            if !found.isEmpty && !table.isContinuation { sources.append(table) }
+            addresses += found
+        }
+        addresses = Set(addresses).sorted()
+        if addresses.isEmpty {
+            throw Refusal("--opt-outs: \(name) has no email address. If nobody has opted out, leave the option out")
+        }
+        // Mailchimp's export of an audience is an archive that has the subscribers too.
+        if sources.count > 1 {
+            throw Refusal(
+                "--opt-outs: \(name) has several lists: \(sources.map(\.name).joined(separator: "; ")). Everybody in "
+                    + "them would be opted out, so save each list of opt-outs as a file of its own, and pass that")
+        }
+    }
+
+    /// Returns the addresses in the column that has the most. Without a header of several columns, every cell counts.
+    private mutating func read(_ table: Table) throws(Refusal) -> Set<String> {
+        var header: [String] = []
+        var columns: [Int: Set<String>] = [:]
+        try table.rows.rewind()
+        while let row = try table.rows.next() {
+            let cells = row.texts
+            let found = cells.map(Self.addresses)
+            if found.allSatisfy(\.isEmpty) {
+                if columns.isEmpty && header.isEmpty && row.filledCount > 1 {
+                    header = cells.map { $0.lowercased() }
+                } else if !row.isBlank && !(columns.isEmpty && header.isEmpty) {
+                    rowsWithoutAddress.append(row.number)
+                }
+                continue
+            }
+            // Klaviyo still calls somebody subscribed whom it has suppressed.
+            if cells.contains(where: { $0.lowercased() == "subscribed" }),
+                !header.contains(where: { $0.contains("suppress") })
+            {
+                throw Refusal(
+                    "--opt-outs: \(table.name), row \(row.number) says 'subscribed', but everybody in the file would be "
+                        + "opted out. Export only those who have opted out, or pass the file with --customers")
+            }
+            for (column, addresses) in found.enumerated() {
+                columns[header.isEmpty ? 0 : column, default: []].formUnion(addresses)
+            }
+        }
+        return columns.max { ($0.value.count, $1.key) < ($1.value.count, $0.key) }?.value ?? []
+    }
+
+    /// A cell may have several addresses, or a name beside its address.
+    private static func addresses(in cell: String) -> [String] {
+        guard cell.utf8.contains(UInt8(ascii: "@")) else { return [] }
+        return cell.split { $0.isWhitespace || ",;<>\"".contains($0) }
+            .filter { $0.dropFirst().dropLast().contains("@") }.compactMap { CustomerText.identifier(String($0)) }
+    }
+
+    /// The report's lines about this list.
+    var report: String {
+        let line = "  \(addresses.count.counted("person has", "people have")) opted out in \(name)\n"
+        guard let first = rowsWithoutAddress.first else { return line }
+        return line
+            + "    Left out: \(rowsWithoutAddress.count.counted("row")) without an email address, such as row \(first)\n"
+    }
+}
+
+extension Importer {
+    /// The consents that an opt-out refuses. They are those that an unsubscribe withdraws.
+    var optOutFields: [Int] {
+        schema.fields(of: .consent).filter { [nil, schema.attributes[$0].name].contains(environment.contactConsent) }
+    }
+
+    /// Adds a refusal for each listed address. Call it after the guests have been linked to their accounts.
+    func addOptOuts() throws(Refusal) {
+        let fields = optOutFields
+        if fields.isEmpty && !optOuts.isEmpty {
+            throw Refusal(
+                "--opt-outs: no consent is declared, so rfmd could not record them. Add 'marketing: consent' to "
+                    + "'attributes' in the configuration file, reload rfmd, and pass that file with --config")
+        }
+        // A time that is too late can only outweigh a grant, so it never makes anybody contactable.
+        let time = min(choices.exportTime ?? environment.now, environment.now)
+        for address in optOuts.flatMap(\.addresses) {
+            for customer in customers(withAddress: address) {
+                for field in fields { portraits.addRefusal(of: field, by: customer, at: time) }
+            }
+        }
+    }
+
+    /// Returns the customer whom the files give for an address, and the address itself if it has to refuse too. With
+    /// `identity`, rfmd passes its refusal on to everyone who uses it, now or later.
+    private func customers(withAddress address: String) -> [Int32] {
+        let id = links.prefixes.customer(address)
+        let account = knownCustomers.number(of: address).map(ledger.customer) ?? ledger.customer(withAlias: id)
+        guard let account, person(ledger.customers[Int(account)]) != person(id) else { return [ledger.customer(id)] }
+        return links.identity == nil && ledger.index(ofCustomer: id) == nil
+            ? [account] : [account, ledger.customer(id)]
+    }
+
+    /// The report's lines about the lists of opt-outs, or about a customer export that may be meant as one.
+    var optOutLines: String {
+        if optOuts.isEmpty {
+            guard let file = portraits.fileWithoutConsents, !optOutFields.isEmpty else { return "" }
+            return "  Warning: \(file) has no column about consent, so it opts nobody out. \(Self.optOutAdvice)\n"
+        }
+        let warning =
+            "  Warning: without 'identity' in the configuration, an opt-out reaches an account only if these files give "
+            + "it that address, and no other account\n"
+        return optOuts.map(\.report).joined() + (links.identity == nil ? warning : "")
+    }
+
+    static let optOutAdvice = "If everybody in it has opted out, pass it with --opt-outs instead"
+}

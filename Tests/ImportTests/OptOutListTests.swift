@@ -1,0 +1,122 @@
+// Tests `--opt-outs`, and that a list of addresses is never taken for a customer export in silence.
+import Intake
+import Model
+import Testing
+
+@testable import Import
+
+@Suite struct OptOutListTests {
+    private static let orders = """
+        Order ID,Customer ID,Email,Order Date,Total
+        1,7,ann@x.de,2025-09-14,5.00
+        2,,bo@x.de,2025-09-15,6.00
+        3,9,cy@x.de,2025-09-16,7.00
+        """
+
+    private func read(
+        _ lists: [String], orders: String? = nil, customers: String? = nil, exported: String? = nil,
+        _ change: (inout ImportEnvironment) -> Void = { _ in }
+    ) throws(Refusal) -> Importer {
+        var environment = ImportEnvironment(now: 1_796_083_200_000, zones: SystemZones.load, progress: { _, _ in })
+        (environment.currency, environment.identity) = ("EUR", IdentityPolicy())
+        environment.schema = PortraitSchema(
+            attributes: [.init("marketing", .consent), .init("email", .contact), .init("name", .contact)])
+        change(&environment)
+        var choices = ImportChoices()
+        choices.exportTime = exported.flatMap { CivilTime.parse($0) }
+        return try Importer(
+            orders.map { [MemoryFile($0)] } ?? [], customers: customers.map { MemoryFile("list.csv", Array($0.utf8)) },
+            optOuts: lists.map { MemoryFile("list.csv", Array($0.utf8)) }, choices, environment)
+    }
+
+    private func refusals(_ importer: Importer, of consent: String = "marketing") -> [(id: String, day: Substring)] {
+        var found: [(String, Substring)] = []
+        importer.forEachEvent { event in
+            guard String(decoding: event.json, as: UTF8.self).contains("\"\(consent)\":false") else { return }
+            found.append((event.customer, CivilTime.text(event.time).prefix(10)))
+        }
+        return found
+    }
+
+    @Test(arguments: [
+        "ann@x.de\nbo@x.de", "Email\nann@x.de\nbo@x.de\n", "\u{FEFF}ANN@X.DE\r\n\r\n Bo@x.de \r\nann@x.de\r\n",
+        "\nAbgemeldet\n\n\"ann@x.de\"\nmailto:bo@x.de\n", "ann@x.de, bo@x.de", "ann@x.de;\nbo@x.de;\n",
+        "Email\nLee, Ann <ann@x.de>\nbo@x.de\n", "Email,First Name\nann@x.de,Ann\nbo@x.de,Bo\n",
+        "Opt-outs\nSender;Recipient\nshop@x.de;ann@x.de\nshop@x.de;bo@x.de\n",
+        // Mailchimp and Klaviyo.
+        "Email Address,First Name,MEMBER_RATING,OPTIN_TIME,UNSUB_TIME,UNSUB_CAMPAIGN_TITLE,UNSUB_REASON,NOTES\n"
+            + "ann@x.de,Ann,2,2023-01-02 08:00:00,2024-02-03 09:00:00,Spring,NORMAL,\"referred by cy@x.de\"\n"
+            + "bo@x.de,Bo,2,2023-01-02 08:00:00,,,,\n",
+        "Email,Klaviyo ID,Phone Number,Email Marketing Consent,Email Suppressions\n"
+            + "ann@x.de,01H,,UNSUBSCRIBED,\nbo@x.de,01J,,SUBSCRIBED,\"[{\"\"reason\"\": \"\"USER_SUPPRESSED\"\"}]\"\n",
+    ])
+    func everybodyInAListRefuses(list: String) throws {
+        let alone = try read([list])
+        #expect(refusals(alone).map(\.id) == ["ann@x.de", "bo@x.de"] && !alone.lacksProfileTime && !alone.isEmpty)
+        #expect(alone.summary == "Portraits\n  2 people have opted out in list.csv\n  2 people get a profile\n")
+        for identity in [IdentityPolicy(), nil] {
+            let importer = try read([list], orders: Self.orders) { $0.identity = identity }
+            #expect(refusals(importer).map(\.id) == ["7", "bo@x.de"])
+            #expect(importer.summary.contains("2 people get a profile, 2 of them with orders\n"))
+            #expect(importer.summary.contains("without 'identity'") == (identity == nil))
+        }
+    }
+
+    @Test func anOptOutIsDatedByTheExportOrElseNow() throws {
+        #expect(refusals(try read(["ann@x.de"], orders: Self.orders)).map(\.day) == ["2026-12-01"])
+        #expect(refusals(try read(["ann@x.de"], exported: "2026-03-01T09:00:00Z")).map(\.day) == ["2026-03-01"])
+    }
+
+    @Test func anOptOutWithdrawsWhatAnUnsubscribeDoes() throws {
+        for (chosen, count) in [(nil, 1), ("marketing", 0)] as [(String?, Int)] {
+            let importer = try read(["ann@x.de"]) {
+                $0.schema = PortraitSchema(attributes: [.init("sms", .consent), .init("marketing", .consent)])
+                $0.contactConsent = chosen
+            }
+            #expect(refusals(importer).count == 1 && refusals(importer, of: "sms").count == count)
+        }
+        let newShop = try read(["ann@x.de"]) { ($0.schema, $0.detectsStandardFields) = (PortraitSchema(), true) }
+        #expect(newShop.schema.names == ["marketing"] && refusals(newShop).count == 1)
+    }
+
+    @Test func aCustomerExportGivesTheAccountsWithoutIdentity() throws {
+        let importer = try read(["ann@x.de", "bo@x.de"], customers: "Customer ID,Email\n7,Ann@x.de\n") {
+            $0.identity = nil
+        }
+        #expect(refusals(importer).map(\.id) == ["7", "bo@x.de"])
+    }
+
+    @Test func rowsWithoutAnAddressAreReported() throws {
+        let summary = try read(["Email\nann@x.de\nbo at x.de\n\n"]).summary
+        #expect(summary.contains("Left out: 1 row without an email address, such as row 3\n"))
+    }
+
+    @Test(arguments: [
+        ("Customer ID,Name\n7,Ann\n", "has no email address"),
+        ("Email,Status\nann@x.de,unsubscribed\nbo@x.de,Subscribed\n", "row 3 says 'subscribed'"),
+    ])
+    func anotherKindOfFileIsRefused(list: String, problem: String) {
+        let refusal = #expect(throws: Refusal.self) { try read([list]) }
+        #expect(refusal?.message.contains(problem) == true)
+    }
+
+    @Test func optOutsNeedAConsent() {
+        let refusal = #expect(throws: Refusal.self) { try read(["ann@x.de"]) { $0.schema = PortraitSchema() } }
+        #expect(refusal?.message.contains("marketing: consent") == true)
+    }
+
+    @Test(arguments: ["ann@x.de\ndi@x.de\n", "Email\ndi@x.de\n", "Email,First Name\nann@x.de,Ann\ndi@x.de,Di\n"])
+    func aListOfAddressesIsNoCustomerExport(list: String) {
+        for orders in [nil, Self.orders, "Order ID,Email,Order Date,Total\n1,ann@x.de,2025-09-14,5.00\n"] {
+            let refusal = #expect(throws: Refusal.self) { try read([], orders: orders, customers: list) }
+            #expect(refusal?.message.contains("--opt-outs") == true)
+        }
+    }
+
+    @Test func aCustomerExportWithoutAConsentGetsAWarning() throws {
+        let named = try read([], orders: Self.orders, customers: "Email,Name\nann@x.de,Ann Lee\n").summary
+        #expect(named.contains("Warning: list.csv has no column about consent, so it opts nobody out"))
+        let dated = try read([], customers: "Email,Unsubscribed at\nann@x.de,2025-02-13\n").summary
+        #expect(!dated.contains("Warning") && dated.contains("1 person gets a profile"))
+    }
+}
