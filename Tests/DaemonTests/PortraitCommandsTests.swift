@@ -36,7 +36,8 @@ import Testing
         let imported = try rfmd("import -c rfmd.yaml orders.csv --customers customers.csv -o -")
         #expect(imported.outputText.contains(#""category":["tea"]"#), "\(imported.errorText)")
         #expect(imported.outputText.contains(#""attributes":{"city":"Rom","name":"Cy Rossi"}"#))
-        #expect(imported.errorText.contains("2 people get a profile, 1 of them") && !imported.errorText.contains("Weber"))
+        #expect(
+            imported.errorText.contains("2 people get a profile, 1 of them") && !imported.errorText.contains("Weber"))
     }
 
     @Test func aCustomerFileAloneNeedsDeclaredAttributesAndAnExportTime() throws {

@@ -138,6 +138,53 @@ import Testing
         #expect(orders(importer) == ["2400 7 3500", "2502 bo@x.de 2000", "2510 8 3000"])
     }
 
+    // MARK: What the intake knows
+
+    private static let numbered = """
+        Order Number,Order Date,Customer User ID,Order Total Amount,Order ID
+        1004,2026-10-20 10:00,8,10.00,2990
+        1005,2026-10-21 10:00,7,20.00,3000
+        1006,2026-10-22 10:00,7,30.00,3010
+        """
+
+    /// Returns the ids of the orders, if the intake has registered only these owners, on `day`.
+    private func ids(_ file: String = numbered, owners: [String: String], day: String = "2026-11-01") throws -> [String]
+    {
+        let (importer, time) = (try read(file), try #require(CivilTime.parse("\(day)T00:00:00Z")))
+        var known = KnownSales()
+        known.allShops = [""]
+        known.owners[""] = owners.mapValues { .init(customer: $0, updatedAt: nil, writtenAt: time) }
+        _ = importer.matchSales(with: known)
+        return importer.finalOrders.orders.map { importer.orderID($0.ledgerIndex) }
+    }
+
+    @Test func anEarlierReleasesImportKeepsItsNumbers() throws {
+        #expect(try ids(owners: ["1004": "8", "1005": "7", "1006": "7"]) == ["1004", "1005", "1006"])
+        #expect(try ids(owners: ["1004": "8"]) == ["1004", "3000", "3010"])
+        // One order's id is the number of the next, which has the same buyer or another.
+        for (id, expected) in [("3000", "1006"), ("2990", "1005")] {
+            let file = Self.numbered.replacing(id, with: expected)
+            #expect(try ids(file, owners: ["1004": "8", "1005": "7", "1006": "7"]) == ["1004", "1005", "1006"])
+        }
+    }
+
+    @Test func aNumberDoesNotReplaceTheOlderOrderThatHasItAsItsID() throws {
+        #expect(try ids(owners: ["1005": "7"]) == ["2990", "3000", "3010"])
+        #expect(try ids(owners: ["1004": "8"], day: "2026-08-01") == ["2990", "3000", "3010"])
+        #expect(try ids(owners: ["1004": "8", "2990": "8", "3000": "7"]) == ["2990", "3000", "3010"])
+    }
+
+    @Test func aSingleSourceStoresOnlyTheOrdersWithAFurtherName() throws {
+        let importer = try read(Self.numbered.replacing("2990", with: "1004").replacing("3010", with: "1006"))
+        for (needsAllSales, stored) in [(true, ["1004", "1006", "3000"]), (false, ["3000"])] {
+            var known = KnownSales(SaleLedger())
+            known.needsAllSales = needsAllSales
+            importer.enterSales(in: known)
+            let sales = known.sales.takeChanges().compactMap { Sale(key: $0.key, encoded: $0.value ?? []) }
+            #expect(sales.map(\.orderID).sorted() == stored)
+        }
+    }
+
     // MARK: Suggested overlap
 
     @Test func theSameBuyerAmountAndTimeOnlyWarn() throws {

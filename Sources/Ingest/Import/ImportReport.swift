@@ -238,7 +238,7 @@ extension Importer {
         let unmatched = Set(knownCustomers.unmatched(among: customers))
         if unmatched.isEmpty { return "" }
         let orders = finalOrders.orders.count {
-            unmatched.contains(ledger.customers[Int(ledger.orders[Int($0.ledgerIndex)].customer)])
+            unmatched.contains(ledger.customerID(ofOrder: $0.ledgerIndex))
         }
         let isOne = unmatched.count == 1
         let examples = unmatched.sorted().prefix(3).map { "'\($0)'" }.joined(separator: ", ")

@@ -21,7 +21,7 @@ extension Importer {
 
     /// Returns the customer id as it appears in the order's row, before any address was replaced with an account.
     private func namedCustomer(ofOrder index: Int32) -> String {
-        links.guestAddresses[index] ?? ledger.customers[Int(ledger.orders[Int(index)].customer)]
+        links.guestAddresses[index] ?? ledger.customerID(ofOrder: index)
     }
 
     /// In tables without customer numbers, replaces email addresses and similar ids with customer numbers. The numbers
@@ -39,7 +39,7 @@ extension Importer {
     /// id prefixes have been added.
     func linkGuests() {
         linkAddresses(ofPayments: false)
-        linkPayers()
+        linkPayersByAddress()
         linkAddresses(ofPayments: true)
     }
 
@@ -48,7 +48,7 @@ extension Importer {
         let orders = (finalOrders.orders + finalOrders.cancellations).filter { isPayment($0.ledgerIndex) == ofPayments }
         for order in orders.sorted(by: { $0.time < $1.time }) {
             guard let address = links.addresses[order.ledgerIndex] else { continue }
-            let account = ledger.customers[Int(ledger.orders[Int(order.ledgerIndex)].customer)]
+            let account = ledger.customerID(ofOrder: order.ledgerIndex)
             links.add(CustomerLinks.Claim(address: address, account: account, time: order.time))
         }
     }
@@ -101,7 +101,7 @@ extension Importer {
         if links.erased.isEmpty { return }
         for (orders, counts) in [(reportedOrders.orders, true), (reportedOrders.cancellations, false)] {
             for order in orders {
-                let customer = ledger.customers[Int(ledger.orders[Int(order.ledgerIndex)].customer)]
+                let customer = ledger.customerID(ofOrder: order.ledgerIndex)
                 let ids = [customer, namedCustomer(ofOrder: order.ledgerIndex)]
                 if ids.contains(where: { links.isErased($0, at: order.time, isOrder: counts) }) {
                     links.erasedOrders.insert(order.ledgerIndex)

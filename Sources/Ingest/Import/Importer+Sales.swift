@@ -26,6 +26,9 @@ extension Importer {
         (tables.contains(where: \.columns.listsPayments), tables.contains { !$0.columns.listsPayments })
     }
 
+    /// Whether the files or the options show that the sales have several sources.
+    package var expectsOtherSources: Bool { sources.payments && sources.shop || overlap != .proven }
+
     /// Whether another source may know the files' sales by a further name.
     package var hasOtherNames: Bool {
         sources.payments || !ledger.names.numbers.isEmpty || !ledger.names.paymentIDs.isEmpty
@@ -45,10 +48,10 @@ extension Importer {
         return Set(named)
     }
 
-    /// Joins the payments in the files to the orders in the files.
-    func joinSalesInFiles() {
+    /// Matches the payments in the files with the orders in the files, and accounts for that in the reconciliation.
+    func matchPaymentsInFiles() {
         guard sources.payments, sources.shop || overlap == .all else { return }
-        joinResult = join(KnownSales())
+        combineReports(with: KnownSales())
         let kept = Dictionary(finalOrders.orders.map { ($0.ledgerIndex, $0) }) { first, _ in first }
         for order in reportedOrders.orders {
             let (entry, now) = (ledger.orders[Int(order.ledgerIndex)], kept[order.ledgerIndex])
@@ -64,12 +67,12 @@ extension Importer {
         }
     }
 
-    /// Joins the files' orders and payments to those that rfmd knows, and returns a summary for the user. Call it after
-    /// `use`, and before the files are compared with the live records.
-    package func joinSales(with known: KnownSales) -> String {
+    /// Matches the files' orders and payments with those that rfmd knows, and returns a summary for the user. Call it
+    /// after `use`, and before the files are compared with the live records.
+    package func matchSales(with known: KnownSales) -> String {
         if known.sales.isEmpty && !hasOtherNames { return "" }
         let (inFiles, ids) = (joinResult, SaleReporter(self, known).adoptKnownIDs())
-        joinResult = join(known)
+        combineReports(with: known)
         var text = ""
         if let (own, known) = ids.first {
             text +=
@@ -115,80 +118,79 @@ extension Importer {
     }
 
     /// Replaces the orders of each sale that has several reports by the one order that they add up to.
-    private func join(_ known: KnownSales) -> JoinResult {
+    private func combineReports(with known: KnownSales) {
         var reporter = SaleReporter(self, known)
         reporter.enterAll()
-        var result = JoinResult(suspects: known.sales.suspectedSales.filter { $0.state?.status == .counts })
-        var joins: [FinalOrders.Join] = []
+        let sales = reporter.joined.values.sorted { ($0.orderID, $0.key) < ($1.orderID, $1.key) }
         (ledger.names.saleIDs, paymentsByOrder) = ([:], [:])
-        for sale in reporter.joined.values.sorted(by: { ($0.orderID, $0.key) < ($1.orderID, $1.key) }) {
-            joins.append(combinedOrder(of: sale, reporter, known))
-            guard sale.reports.count > 1 else { continue }
-            result.count += 1
-            if result.example.isEmpty {
-                result.example = "'\(sale.reports[1].id)' is the order '\(sale.reports[0].id)'"
-            }
+        let combined = sales.map { combinedOrder(of: $0, reporter) }
+        let shared = sales.filter { $0.reports.count > 1 }
+        joinResult = JoinResult(
+            count: shared.count,
+            example: shared.first.map { "'\($0.reports[1].id)' is the order '\($0.reports[0].id)'" } ?? "",
+            suspects: known.sales.suspectedSales.filter { $0.state?.status == .counts },
+            removals: reporter.absorbed.compactMap { removal(of: $0, known) })
+        // Without `identity` no link is sent, so the payments themselves go to the shop's customer.
+        for order in reportedOrders.orders where links.identity == nil && isPayment(order.ledgerIndex) {
+            let buyer = person(ledger.customerID(ofOrder: order.ledgerIndex))
+            ledger.orders[Int(order.ledgerIndex)].customer = ledger.customer(buyer)
         }
-        for sale in reporter.absorbed {
-            guard let lead = sale.state?.lead, let owner = known.holder(of: sale, links.identity)?.owner else {
-                continue
-            }
-            var entry = Order(id: sale.orderID, table: 0, row: 0)
-            (entry.customer, entry.currency) = (ledger.customer(owner), ledger.currency(lead.currency))
-            entry.isAlreadyKnown = true
-            ledger.orders.append(entry)
-            result.removals.append(
-                FinalOrder(
-                    ledgerIndex: Int32(ledger.orders.count - 1), time: lead.occurredAt, amount: 0, returned: 0,
-                    updatedAt: max(sale.updatedAt + 1, environment.now)))
-        }
-        reassignPayers()
-        setFinalOrders(reportedOrders.joining(joins))
-        return result
+        setFinalOrders(reportedOrders.joining(combined))
     }
 
-    private func combinedOrder(of sale: Sale, _ reporter: SaleReporter, _ known: KnownSales) -> FinalOrders.Join {
-        let members = sale.reports.compactMap(reporter.entry)
+    private func combinedOrder(of sale: Sale, _ reporter: SaleReporter) -> FinalOrders.Join {
+        let members = sale.reports.compactMap(reporter.order)
         var join = FinalOrders.Join(members: members.map(\.ledgerIndex))
         linkPayers(of: sale, reporter)
         guard let state = sale.state else { return join }
-        let holder = known.holder(of: sale, links.identity)
+        let holder = reporter.known.holder(of: sale, links.identity)
         // If the files have only the payment, it is sent only for a refund that the shop has not reported.
         let addsRefund =
             state.status == .counts && holder != nil && state.returned > state.lead.returned ?? 0
             && sale.reports.allSatisfy { $0.currency == state.currency }
-        guard var order = reporter.entry(of: state.lead) ?? members.first(where: { addsRefund && $0.returned > 0 })
+        guard var order = reporter.order(of: state.lead) ?? members.first(where: { addsRefund && $0.returned > 0 })
         else { return join }
-        let index = Int(order.ledgerIndex)
+        let index = order.ledgerIndex
         // The files may have an older state than the ledger.
         join.isCancelled = state.status != .counts
         (order.amount, order.returned) = (state.amount, join.isCancelled ? 0 : state.returned)
         (order.time, order.updatedAt) = (state.occurredAt, sale.updatedAt)
         join.order = order
-        join.keepsRefundDates = !sale.reports.contains { reporter.entry(of: $0) == nil && $0.returned ?? 0 > 0 }
-        if sale.orderID != ownID(order.ledgerIndex) { ledger.names.saleIDs[order.ledgerIndex] = sale.orderID }
-        paymentsByOrder[order.ledgerIndex] = members.last?.ledgerIndex
+        join.keepsRefundDates = !sale.reports.contains { reporter.order(of: $0) == nil && $0.returned ?? 0 > 0 }
+        if sale.orderID != ownID(index) { ledger.names.saleIDs[index] = sale.orderID }
+        paymentsByOrder[index] = members.last?.ledgerIndex
         // The order must reach the customer who has it, even if no link unites them with the buyer in the files.
-        if let holder, holder.id != ownID(order.ledgerIndex) {
-            ledger.orders[index].customer = ledger.customer(holder.owner)
-            ledger.orders[index].isAlreadyKnown = true
+        if let holder, holder.id != ownID(index) {
+            ledger.orders[Int(index)].customer = ledger.customer(holder.customer)
+            ledger.orders[Int(index)].isAlreadyKnown = true
         }
         return join
+    }
+
+    /// Returns the cancellation that takes a sale away from the customer for whom it has counted.
+    private func removal(of sale: Sale, _ known: KnownSales) -> FinalOrder? {
+        guard let lead = sale.state?.lead, let holder = known.holder(of: sale, links.identity) else { return nil }
+        var entry = Order(id: sale.orderID, table: 0, row: 0)
+        (entry.customer, entry.currency) = (ledger.customer(holder.customer), ledger.currency(lead.currency))
+        entry.isAlreadyKnown = true
+        ledger.orders.append(entry)
+        return FinalOrder(
+            ledgerIndex: Int32(ledger.orders.count - 1), time: lead.occurredAt, amount: 0, returned: 0,
+            updatedAt: max(sale.updatedAt + 1, environment.now))
     }
 
     // MARK: Payers
 
     /// Links each payer to the shop's customer who has the same address.
-    func linkPayers() {
+    func linkPayersByAddress() {
         guard sources.payments, sources.shop else { return }
         for order in finalOrders.orders {
-            guard let address = ledger.names.payerAddresses[order.ledgerIndex].map(links.prefixes.customer),
-                let buyer = ledger.customer(withAlias: address) ?? ledger.index(ofCustomer: address)
+            guard let address = payerAddress(of: order),
+                let buyer = ledger.customer(withAlias: address) ?? ledger.index(ofCustomer: address),
+                case let payer = ledger.customerID(ofOrder: order.ledgerIndex),
+                CustomerLinks.isPayer(payer) || payer == address
             else { continue }
-            let payer = ledger.customers[Int(ledger.orders[Int(order.ledgerIndex)].customer)]
-            if CustomerLinks.isPayer(payer) || payer == address {
-                links.add(payer: payer, to: ledger.customers[Int(buyer)], at: order.time)
-            }
+            links.add(payer: payer, to: ledger.customers[Int(buyer)], at: order.time)
         }
     }
 
@@ -197,24 +199,18 @@ extension Importer {
         let buyers = sale.buyers(nil) { report in reporter.buyer(of: report).map { Array($0.utf8) } }
         guard let buyer = buyers.first, buyer.report.role == .shop else { return }
         for payer in buyers where payer.report.role == .payments && payer.isWeak {
-            var ids = [payer.id]
-            if let address = reporter.entry(of: payer.report).flatMap({ ledger.names.payerAddresses[$0.ledgerIndex] }) {
-                ids.append(Array(links.prefixes.customer(address).utf8))
-            }
+            let address = reporter.order(of: payer.report).flatMap(payerAddress).map { [Array($0.utf8)] } ?? []
             // Without `identity`, the links do not hold the addresses of the shop's accounts.
-            guard links.aliases.mayBeOnePerson(ids, [buyer.id], isBuyerKnown: links.identity != nil) else { continue }
+            guard aliases.mayBeOnePerson([payer.id] + address, [buyer.id], isBuyerKnown: links.identity != nil)
+            else { continue }
             links.add(
                 payer: String(decoding: payer.id, as: UTF8.self), to: String(decoding: buyer.id, as: UTF8.self),
                 at: payer.report.occurredAt)
         }
     }
 
-    /// Without `identity` no link is sent, so the payments themselves go to the shop's customer.
-    private func reassignPayers() {
-        for order in reportedOrders.orders where links.identity == nil && isPayment(order.ledgerIndex) {
-            let payer = ledger.customers[Int(ledger.orders[Int(order.ledgerIndex)].customer)]
-            ledger.orders[Int(order.ledgerIndex)].customer = ledger.customer(links.person(payer))
-        }
+    private func payerAddress(of payment: FinalOrder) -> String? {
+        ledger.names.payerAddresses[payment.ledgerIndex].map(links.prefixes.customer)
     }
 
     // MARK: The report

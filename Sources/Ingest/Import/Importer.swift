@@ -201,7 +201,7 @@ package final class Importer {
         knownCustomers.add(environment.prefixes)
         linkGuests()
         try addOptOuts()
-        joinSalesInFiles()
+        matchPaymentsInFiles()
         try refuseOverlap()
     }
 

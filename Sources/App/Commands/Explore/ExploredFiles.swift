@@ -145,8 +145,8 @@ struct ExploredFiles {
         let progress = ProgressLine()
         replayer.aliases = importer?.aliases ?? AliasTable()
         // As after `rfmd import --send`, the events can refund or move the exported orders.
-        if let importer, !configuration.sources.isEmpty {
-            let known = configuration.knownSales(replayer.owners, ofShop: invocation.value("shop"))
+        if let importer, !configuration.sources.isEmpty, let sales = replayer.owners.sales {
+            let known = configuration.knownSales(sales, ofShop: invocation.value("shop"))
             importer.enterSales(in: known)
             importer.forEachOrder(since: .min) { order, customer, updatedAt, isPayment in
                 let shop = isPayment ? known.provider : known.shop

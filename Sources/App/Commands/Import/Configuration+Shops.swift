@@ -45,9 +45,9 @@ extension Configuration {
         return (shop, Set(providers.map(\.shop)).count == 1 ? ownerShop(among: providers) ?? shop : shop)
     }
 
-    /// Combines what the intake has stored with the names of the shops.
-    func knownSales(_ owners: any OrderOwners, ofShop name: String?) -> KnownSales {
-        var known = KnownSales(owners)
+    /// Combines the intake's ledger with the names of the shops.
+    func knownSales(_ sales: SaleLedger, ofShop name: String?) -> KnownSales {
+        var known = KnownSales(sales)
         (known.shop, known.provider) = registeredShops(name)
         known.isOnlyShop = inputSources.allSatisfy { $0.sales?.isOnlyShop != false }
         known.allShops = [known.shop, known.provider] + (known.isOnlyShop ? inputSources.map(\.shop) + [""] : [])

@@ -11,7 +11,7 @@ import Worker
 struct ImportOwnerRegistration {
     private let configuration: Configuration
     private let shopName: String?
-    private let topic: String
+    private let stored: StoredIntake
     private let client: any Brokers
     /// The shop that the orders belong to. Nil if there are several shops and none was specified. Also nil if no input
     /// looks up or changes an order's owner, because there is then nothing to register.
@@ -21,27 +21,34 @@ struct ImportOwnerRegistration {
     /// update time, so that an older update cannot move it.
     private let movesOrders: Bool
 
-    init(_ configuration: Configuration, shop shopName: String?, _ client: any Brokers) {
-        (self.configuration, self.shopName, self.client) = (configuration, shopName, client)
-        topic = configuration.outputs.intake
+    init(_ configuration: Configuration, shop shopName: String?, _ stored: StoredIntake, _ client: any Brokers) {
+        (self.configuration, self.shopName, self.stored, self.client) = (configuration, shopName, stored, client)
         let sources = configuration.sources(ofShop: shopName)
         movesOrders = sources.contains(where: \.movesOrders)
         shop = configuration.ownerShop(among: sources)
     }
 
-    /// Returns true if another source may report these sales. The ledger costs the intake memory, so a large installation
-    /// with a single kind of source has none. A shop under `rfmd serve` usually adds its sources after the import.
+    /// Returns true if another source may report any of these sales. A shop under `rfmd serve` usually adds its sources
+    /// after the import.
+    func expectsOtherSources(_ importer: Importer) -> Bool {
+        client.isEmbedded || importer.expectsOtherSources
+            || configuration.inputSources.contains { $0.sales?.hasOtherSources == true }
+    }
+
+    /// Returns true if the intake's ledger concerns the files. It costs the intake memory, so a large installation with
+    /// a single source and a single name for each order has none.
     func keepsSales(of importer: Importer) -> Bool {
         guard !configuration.sources.isEmpty, shopName != Configuration.noShop, importer.latestOrderTime != nil
         else { return false }
-        return client.isEmbedded || importer.hasOtherNames
-            || configuration.inputSources.contains { source in
-                source.sales?.hasOtherSources == true || source.events.contains { !$0.orderNumbers.isEmpty }
-            }
+        return expectsOtherSources(importer) || importer.hasOtherNames
+            || configuration.inputSources.flatMap(\.events).contains { !$0.orderNumbers.isEmpty }
     }
 
-    func knownSales() throws(TransportFailure) -> KnownSales {
-        configuration.knownSales(try IntakeStateSearch.owners(in: topic, client.reader()), ofShop: shopName)
+    func knownSales(for importer: Importer) throws(TransportFailure) -> KnownSales {
+        try stored.catchUp()
+        var known = configuration.knownSales(stored.ledger(), ofShop: shopName)
+        (known.owners, known.needsAllSales) = (stored.owners, expectsOtherSources(importer))
+        return known
     }
 
     /// Writes the orders' owners to the intake's topic. Returns false if the user lacks the ACLs, in which case
@@ -57,10 +64,11 @@ struct ImportOwnerRegistration {
             // order can be moved during that time.
             let retention = Int64(Limits.orderRetentionDays) * CivilTime.millisecondsPerDay
             let since = movesOrders || keepsSales ? .min : TrustedClock().now() - retention
-            let partition = TopicPartition(topic: topic, partition: 0)
+            let partition = TopicPartition(topic: configuration.outputs.intake, partition: 0)
             let value = ByteBuffer()
             var count = 0
-            let outdated = movesOrders ? try outdatedOrders(importer) : []
+            // Minutes may have passed since the import first read the topic.
+            if movesOrders { try stored.catchUp() }
             func write(_ key: [UInt8], _ bytes: [UInt8]) throws(TransportFailure) {
                 count += 1
                 value.removeAll()
@@ -69,9 +77,9 @@ struct ImportOwnerRegistration {
                     to: partition, key: key, value: value.bytes, headers: [], timestamp: nil)
             }
             if keepsSales {
-                // The ledger is read afresh too. The intake runs until `restartIntake`, so a report that it adds to
-                // one of these sales in the meantime can still be overwritten.
-                let known = try knownSales()
+                // The intake runs until `restartIntake`, so a report that it adds to one of these sales from now on
+                // can be overwritten.
+                let known = try knownSales(for: importer)
                 importer.enterSales(in: known)
                 for (key, sale) in known.sales.takeChanges() {
                     // An empty value deletes a sale, and the intake replaces it with a tombstone when it expires.
@@ -80,7 +88,9 @@ struct ImportOwnerRegistration {
             }
             try importer.forEachOrder(since: since) {
                 (order, customer, updatedAt, isPayment) throws(TransportFailure) in
-                if outdated.contains(order) { return }
+                // The time of a newer update must not be set back.
+                let times = [shops.shop, shops.provider].compactMap { stored.owners[$0]?[order]?.updatedAt }
+                if movesOrders && times.contains(where: { $0 > updatedAt }) { return }
                 let record = OrderOwnerEncoder.record(
                     shop: isPayment ? shops.provider : shops.shop, order: order, customer: customer,
                     updatedAt: movesOrders ? updatedAt : nil)
@@ -88,7 +98,7 @@ struct ImportOwnerRegistration {
             }
             if count == 0 { return true }
             try producer.flush()
-            try IntakeTopic(name: topic, client: client).restartIntake()
+            try IntakeTopic(name: partition.topic, client: client).restartIntake()
             return true
         } catch {
             if case .denied = error { return false }
@@ -96,24 +106,10 @@ struct ImportOwnerRegistration {
         }
     }
 
-    /// Calls `body` with each order that the intake knows, its customer and its update time.
-    func forEachStoredOwner(_ body: (String, String, Int64?) -> Void) throws(TransportFailure) {
-        guard let shop else { return }
-        try IntakeStateSearch.forEachOwner(ofShop: shop, in: topic, client.reader(), body)
-    }
-
-    /// Returns the orders of which the intake has a newer update than the files. Its time must not be set back.
-    /// The topic is read afresh, because minutes may have passed since the import first read it.
-    private func outdatedOrders(_ importer: Importer) throws(TransportFailure) -> Set<String> {
-        var exported: [String: Int64] = [:]
-        importer.forEachOrder(since: .min) { order, _, updatedAt, _ in exported[order] = updatedAt }
-        var outdated: Set<String> = []
-        let shops = configuration.registeredShops(shopName)
-        for shop in Set([shops.shop, shops.provider]) {
-            try IntakeStateSearch.forEachOwner(ofShop: shop, in: topic, client.reader()) { order, _, time in
-                if let time, time > exported[order] ?? .max { outdated.insert(order) }
-            }
-        }
-        return outdated
+    /// Returns the shop's orders that the intake knows, oldest first.
+    func storedOwners() throws(TransportFailure) -> [(key: String, value: KnownSales.Owner)] {
+        guard let shop else { return [] }
+        try stored.catchUp()
+        return stored.owners[shop, default: [:]].sorted { ($0.value.writtenAt, $0.key) < ($1.value.writtenAt, $1.key) }
     }
 }

@@ -62,14 +62,14 @@ struct ImportSender {
                     "nothing was sent: the intake has \(unread) in '\(source)', so the live customer ids are not "
                     + "known. Start rfmd, and send again when `rfmd status` shows no lag")
         }
+        let stored = StoredIntake(live)
         if configuration.settings.routesCustomers {
             report(try awaitEarlierImport(importer, topic, live))
-            importer.use(
-                configuration.identity == nil ? AliasTable() : try live.aliases(),
-                configuration.erasure == nil ? ErasedList() : try live.erased())
+            if configuration.identity != nil { try client.ask(stored.catchUp()) }
+            importer.use(stored.aliases, configuration.erasure == nil ? ErasedList() : try live.erased())
         }
-        let registration = ImportOwnerRegistration(configuration, shop: invocation.value("shop"), client)
-        let salesReport = try joinSales(importer, registration, live)
+        let registration = ImportOwnerRegistration(configuration, shop: invocation.value("shop"), stored, client)
+        let salesReport = try matchSales(importer, registration, stored)
         let scan = LiveTopicScan(importer, configuration.version.money, hasIdentity: configuration.identity != nil)
         if configuration.settings.routesCustomers { try scan.readRequests(topic, of: live) }
         for mapping in mappings where live.counts[mapping.topic] != nil {
@@ -152,18 +152,23 @@ struct ImportSender {
     }
 
     /// Matches the files with the sales that the intake knows under other names, and returns a summary for the user.
-    private func joinSales(_ importer: Importer, _ registration: ImportOwnerRegistration, _ live: LiveTopics)
+    private func matchSales(_ importer: Importer, _ registration: ImportOwnerRegistration, _ stored: StoredIntake)
         throws(TextFailure) -> String
     {
-        var reason = "no input uses the intake"
-        if registration.keepsSales(of: importer) && live.counts[configuration.outputs.intake] != nil {
-            do throws(TransportFailure) { return importer.joinSales(with: try registration.knownSales()) } catch {
-                guard case .denied(let text) = error else { throw client.failure(error) }
-                reason = text
-            }
-        } else if hasIntake {
-            return ""
+        guard hasIntake else { return unmatchedPaymentsWarning(importer, "no input uses the intake") }
+        guard registration.keepsSales(of: importer) && stored.exists else { return "" }
+        do throws(TransportFailure) {
+            let summary = importer.matchSales(with: try registration.knownSales(for: importer))
+            let hasProvider = configuration.inputSources.contains { $0.sales?.role == .payments }
+            if hasProvider || registration.expectsOtherSources(importer) { return summary }
+            return summary + unmatchedPaymentsWarning(importer, "no input reports payments")
+        } catch {
+            guard case .denied(let text) = error else { throw client.failure(error) }
+            return unmatchedPaymentsWarning(importer, text)
         }
+    }
+
+    private func unmatchedPaymentsWarning(_ importer: Importer, _ reason: String) -> String {
         let count = importer.unmatchedPaymentCount
         if count == 0 { return "" }
         return

@@ -63,8 +63,8 @@ final class LiveTopicScan {
     /// Reads the intake's owners of orders, if records have been deleted from its output topic, `events`.
     func readStoredOwners(_ registration: ImportOwnerRegistration, events: String) throws(TransportFailure) {
         guard truncatedTopics.contains(events) else { return }
-        try registration.forEachStoredOwner { order, customer, time in
-            records.addStoredOwner(customer, of: order, updatedAt: time)
+        for (order, owner) in try registration.storedOwners() {
+            records.addStoredOwner(owner.customer, of: order, updatedAt: owner.updatedAt)
         }
     }
 

@@ -266,7 +266,7 @@ package final class LiveRecords {
 
     /// Lets the stored owners override the remaining records, which may end before an order's last move.
     private func adoptStoredOwners() {
-        func fileID(_ index: Int32) -> String { ledger.customers[Int(ledger.orders[Int(index)].customer)] }
+        func fileID(_ index: Int32) -> String { ledger.customerID(ofOrder: index) }
         // The intake stores no order dates. If most owners differ, a short id may be another system's order number.
         let differing = storedOwners.count { survivor(of: fileID($0.key)) != ledger.customers[Int($0.value)] }
         let trustsShortIDs = differing <= max(LiveRecords.plausibleMoves, storedOwners.count / 2)

@@ -162,6 +162,8 @@ final class OrderLedger {
     }
 
     /// Returns the index of a customer, or nil if the ledger has no customer with that id.
+    func customerID(ofOrder index: Int32) -> String { customers[Int(orders[Int(index)].customer)] }
+
     func index(ofCustomer id: String) -> Int32? { customerIndexes[OrderLedger.key(id)] }
 
     /// Returns the lookup key for an id. Personal names, which contain a space, are compared case-insensitively.

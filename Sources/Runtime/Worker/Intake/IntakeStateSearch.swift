@@ -10,33 +10,6 @@ package enum IntakeStateSearch {
         key.flatMap { IntakeStateRecord(key: $0, value: value) }?.ids ?? []
     }
 
-    /// Calls `body` with each stored owner of the shop's orders, oldest first. Anonymous owners are left out.
-    package static func forEachOwner(
-        ofShop shop: String, in topic: String, _ reader: any LogReader,
-        _ body: (_ order: String, _ customer: String, _ updatedAt: Int64?) -> Void
-    ) throws(TransportFailure) {
-        try forEachRecord(in: topic, reader) {
-            guard case .owner(shop, let order, let customer?, let time) = $0,
-                !customer.withUnsafeBytes(\.isPlaceholderCustomer)
-            else { return }
-            body(String(decoding: order, as: UTF8.self), String(decoding: customer, as: UTF8.self), time)
-        }
-    }
-
-    /// Returns the owners of all orders, and the sales that several sources may report.
-    package static func owners(in topic: String, _ reader: any LogReader) throws(TransportFailure) -> OrderOwnerIndex {
-        let index = OrderOwnerIndex()
-        try forEachRecord(in: topic, reader) {
-            switch $0 {
-            case .sale(let key, let value): index.sales?.load(value, as: key)
-            case .owner(let shop, let order, let customer, _):
-                index.load(customer, of: order, source: shop, at: 0, now: 0)
-            default: break
-            }
-        }
-        return index
-    }
-
     /// Returns all current aliases, sorted bytewise by id. An alias is an id that was merged into another.
     package static func aliases(in topic: String, _ reader: any LogReader) throws(TransportFailure) -> [AliasTable
         .Alias]
