@@ -115,7 +115,7 @@ struct InventedShop {
             for time in times { sales.append(sale(of: person, at: time, isFirst: time == times[0], &random)) }
         }
         sales.sort { $0.placed < $1.placed }
-        var gap = numbering == .same ? 0 : numbering == .near ? random.int(1...4) : 598_000
+        var gap = numbering == .same ? 0 : numbering == .near ? random.pick([1, 3, 10, 15]) : 598_000
         for index in sales.indices {
             // WordPress takes the ids of orders and of other posts from one counter.
             if numbering != .same && random.one(in: 10) { gap += 1 }

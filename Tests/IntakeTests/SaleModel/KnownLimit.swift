@@ -2,12 +2,16 @@
 // the sales that meet its condition, and docs/several-sources.md describes it.
 
 enum KnownLimit: String, CaseIterable {
+    case cookieOfAnUnpaidOrder = "a purchase that comes before its unpaid order leaves a customer without orders"
     case nothingLinksChargeAndPurchase = "a charge and a purchase that share no name both count without their order"
-    case trackedIDIsSoonANumber = "a purchase that names an id is taken for the order that gets this number"
-    case numberIsALookalikesID = "a purchase joins the order with that id if it has the same amount and time"
+    case trackedIDCouldBeANumber = "a purchase counts by itself if the id that it names could be a number"
+    case nameOfALookalike = "a purchase may join another order that has its name, its amount and its time"
     case equalSalesWithinAnHour = "overlap: likely cannot tell apart a buyer's equal sales within an hour"
     case exportLacksTrackedID = "an export without ids cannot show whose order a purchase names"
     case exportedDispute = "a lost dispute in an export does not reach the shop's order"
+
+    /// False if the limit excuses only a further customer without orders.
+    var affectsOrders: Bool { self != .cookieOfAnUnpaidOrder }
 
     func applies(to sale: InventedShop.Sale, in shop: InventedShop) -> Bool {
         let news = shop.deliveries(of: sale).map(\.report.news).filter { $0 != .signUp }
@@ -18,12 +22,15 @@ enum KnownLimit: String, CaseIterable {
             }
         }
         switch self {
+        case .cookieOfAnUnpaidOrder: return sale.fate == .transferNeverPaid && news.first == .purchase
         case .nothingLinksChargeAndPurchase:
             let isExported = shop.history.map { sale.placed + InventedShop.minute < $0.exportedAt } ?? false
             return sale.fate == .unreported && !isExported && news.contains(.purchase)
                 && (namesID || shop.metadata == .nothing)
-        case .trackedIDIsSoonANumber: return namesID && shop.numbering == .near
-        case .numberIsALookalikesID:
+        case .trackedIDCouldBeANumber:
+            return namesID && shop.numbering == .near && news.contains { $0.topic == "web" }
+                && !Self.purchaseFitsItsOrder(sale, in: shop)
+        case .nameOfALookalike:
             return hasLookalike(within: 6 * InventedShop.minute) { $0.id == sale.number || $0.number == sale.id }
         case .equalSalesWithinAnHour:
             return shop.platform == .shopify
@@ -34,5 +41,14 @@ enum KnownLimit: String, CaseIterable {
         case .exportedDispute:
             return sale.fate == .disputeLost && !sale.isRenewal && !news.contains(.dispute(isLost: true))
         }
+    }
+
+    /// The manual's rule for numbers that are close to ids.
+    private static func purchaseFitsItsOrder(_ sale: InventedShop.Sale, in shop: InventedShop) -> Bool {
+        guard let purchase = sale.reports.first(where: { $0.news == .purchase }) else { return false }
+        let (hasBuyer, hasAmount) = (sale.buyer.isIdentified && !sale.isAsGuest, shop.untrackedCents == 0)
+        let (after, drift) = (purchase.time - sale.placed, sale.id - sale.number)
+        return hasBuyer && hasAmount || (hasBuyer || hasAmount) && after <= 5 * InventedShop.minute
+            || drift >= 10 && after <= 10 * drift
     }
 }

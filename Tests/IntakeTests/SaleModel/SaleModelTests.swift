@@ -56,7 +56,7 @@ import Worker
 
     private func findsAFault(_ play: (InventedShop) throws -> RestartingIntake) throws -> Bool {
         try (1...10).lazy.map { InventedShop(seed: $0) }.filter { $0.platform == .woocommerce }.contains { shop in
-            Verdict.faults(of: shop, try play(shop)).contains { Verdict.limit(of: $0.person, in: shop) == nil }
+            Verdict.faults(of: shop, try play(shop)).contains { Verdict.limit(excusing: $0, in: shop) == nil }
         }
     }
 

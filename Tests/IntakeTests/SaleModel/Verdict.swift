@@ -3,7 +3,8 @@ import Testing
 import Worker
 
 struct Verdict {
-    typealias Fault = (person: InventedShop.Person, text: String)
+    /// Unless a fault `affectsOrders`, it is only a further customer without orders.
+    typealias Fault = (person: InventedShop.Person, affectsOrders: Bool, text: String)
 
     private var people = 0
     private var excusable = 0
@@ -20,19 +21,24 @@ struct Verdict {
                 input.record.key.map { person.ids.contains(String(decoding: $0, as: UTF8.self)) }
                     ?? shop.sales.contains { $0.number == input.record.offset && $0.buyer == person }
             }.map(\.reason)
-            let isRight =
-                found.isEmpty
+            let buyers = found.filter { $0.orders > 0 || $0.spend != 0 }
+            let areOrdersRight =
+                buyers.isEmpty
                 ? truth.orders == 0
-                : found.count == 1 && (found[0].orders, found[0].spend) == truth && found[0].id == id ?? found[0].id
-            if isRight && rejections.isEmpty { return nil }
+                : buyers.count == 1 && (buyers[0].orders, buyers[0].spend) == truth
+                    && buyers[0].id == id ?? buyers[0].id
+            let affectsOrders = !areOrdersRight || !rejections.isEmpty
+            if !affectsOrders && found.count <= 1 { return nil }
             let text = "expected \(id ?? "a customer") with \(truth), found \(found), rejected \(rejections)"
-            return (person, text)
+            return (person, affectsOrders, text)
         }
     }
 
-    static func limit(of person: InventedShop.Person, in shop: InventedShop) -> KnownLimit? {
-        let sales = shop.sales.filter { $0.buyer == person || $0.payer == person }
-        return KnownLimit.allCases.first { limit in sales.contains { limit.applies(to: $0, in: shop) } }
+    static func limit(excusing fault: Fault, in shop: InventedShop) -> KnownLimit? {
+        let sales = shop.sales.filter { $0.buyer == fault.person || $0.payer == fault.person }
+        return KnownLimit.allCases.first { limit in
+            (limit.affectsOrders || !fault.affectsOrders) && sales.contains { limit.applies(to: $0, in: shop) }
+        }
     }
 
     /// Records an issue for each fault that no known limit excuses. `again` runs a shop with fewer sales.
@@ -40,11 +46,11 @@ struct Verdict {
         _ shop: InventedShop, _ intake: RestartingIntake, seed: UInt64, again: (InventedShop) throws -> RestartingIntake
     ) {
         people += shop.people.count
-        excusable += shop.people.count { Self.limit(of: $0, in: shop) != nil }
+        excusable += shop.people.count { Self.limit(excusing: ($0, true, ""), in: shop) != nil }
         let ids = Set(shop.people.flatMap(\.ids))
         #expect(intake.customers.allSatisfy { ids.contains($0.id) }, "seed \(seed): \(intake.customers)")
         for fault in Self.faults(of: shop, intake) {
-            if let limit = Self.limit(of: fault.person, in: shop) {
+            if let limit = Self.limit(excusing: fault, in: shop) {
                 excused[limit, default: 0] += 1
             } else {
                 Issue.record("seed \(seed): \(Self.shrink(fault, in: shop, again))")
@@ -69,7 +75,8 @@ struct Verdict {
             var smaller = shop
             smaller.sales.removeAll(where: isRemoved)
             guard smaller.sales.count < shop.sales.count, let intake = try? again(smaller),
-                let remaining = faults(of: smaller, intake).first(where: { $0.person == fault.person })
+                let remaining = faults(of: smaller, intake).first(where: { $0.person == fault.person }),
+                limit(excusing: remaining, in: smaller) == nil
             else { return }
             (shop, text) = (smaller, remaining.text)
         }
