@@ -113,7 +113,7 @@ final class RestartingIntake {
         let state = try IntakeState.read(
             TopicPartition(topic: outputs.intake, partition: 0), topics, now: topics.now, progress: {}, pause: {})
         let identity = try IntakeIdentity(options, state, ErasedList(), isRebuild: false)
-        let watch = SourceWatch(topics: [], now: topics.now)
+        let watch = SourceWatch(options.watch, now: topics.now)
         return (
             state.owners, identity, IntakeMapper(options, state.owners, nil, .murmur2, identity: identity, watch: watch)
         )
