@@ -111,7 +111,8 @@ final class RestartingIntake {
             maxFuture: configuration.version.maxFuture, topics: outputs, partitions: 1, allowsRebuild: false)
         (options.identity, options.rules) = (configuration.identity, configuration.version)
         let state = try IntakeState.read(
-            TopicPartition(topic: outputs.intake, partition: 0), topics, now: topics.now, progress: {}, pause: {})
+            TopicPartition(topic: outputs.intake, partition: 0), topics, now: topics.now, hasSeveralSources: true,
+            progress: {}, pause: {})
         let identity = try IntakeIdentity(options, state, ErasedList(), isRebuild: false)
         let watch = SourceWatch(options.watch, now: topics.now)
         return (
