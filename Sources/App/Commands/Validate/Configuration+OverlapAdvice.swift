@@ -2,7 +2,6 @@
 import Config
 import Intake
 import Settings
-import TextIO
 
 extension Configuration {
     /// The providers whose usual module for a shop's platform names the order in each payment.
@@ -51,7 +50,7 @@ extension Configuration {
         let text =
             "None of these payments names an order. If they pay for the shop's orders, they count twice unless each order "
             + "names its payment. To match them by buyer, amount and time too, add this line to the input:"
-        return "\n\(TextTable.wrapped(text, indent: 0))\n\n    overlap: likely\n"
+        return MappingAdvice.advice(text, "overlap: likely")
     }
 
     /// Returns false for an input without orders, and for a tracker whose purchases are skipped or read as clicks.

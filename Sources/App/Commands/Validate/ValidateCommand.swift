@@ -52,11 +52,10 @@ struct ValidateCommand {
                 problems.filter { !$0.isUnavailable || !passed.map(Optional.some).contains($0.problem.location) },
                 note: note)
         }
-        for (location, key, message) in configuration.validationWarnings where !passed.contains(location) {
-            printError("\(path):\(location.line):\(location.column): warning: \(key): \(message)\n")
-        }
-        configuration.printAdvice(
-            configuration.advice + configuration.settings.destinations.compactMap(configuration.identifierAdvice))
+        let warnings = configuration.validationWarnings.filter { !passed.contains($0.location) }
+        configuration.printAdvice(warnings.map { Advice(text: $0.message, location: $0.location, key: $0.key) })
+        configuration.printAdvice(configuration.advice)
+        configuration.printAdvice(configuration.settings.destinations.compactMap(configuration.identifierAdvice))
         if sample == nil && topic == nil {
             let canDeliver = report(
                 configuration.destinationProblems(), note: "could not be checked, but the sender needs it")
@@ -291,7 +290,7 @@ struct ValidateCommand {
         if let reason {
             let text =
                 "\(reason) Such records need the intake. Add this line to the input (\(path):\(written?.topic.location.line ?? 1)):"
-            printOut("\n\(TextTable.wrapped(ShellText.escaped(text), indent: 0))\n\n    intake: true\n")
+            printOut(MappingAdvice.advice(text, "intake: true"))
         } else if inspector.unknownKeys > 0 && configuration.settings.data == nil {
             let text =
                 "The file has no record keys. In Kafka, each record's key must be its customer id; use --topic to check. If the keys differ, add this line to the input: intake: true"
