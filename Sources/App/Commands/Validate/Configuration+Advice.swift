@@ -67,7 +67,7 @@ extension Configuration {
             let destination = settings.destinations.first(where: \.kind.isMarketing)
         else { return [] }
         // Only the intake notices that orders have stopped.
-        let canWait = settings.inputs.contains { $0.intake != nil }
+        let canWait = settings.inputs.allSatisfy { $0.intake != nil }
         let rules = [("at_most", "{ times: 2, in: 7d }")] + (canWait ? [("wait_for_orders", "true")] : [])
         let message =
             "no rule limits how often or when playbooks have '\(destination.name.value)' mail a customer: add "
