@@ -162,9 +162,11 @@ struct InventedShop {
 
     /// The id that the person's customer must have, or nil if that depends on which of their records rfmd has read.
     func customerID(of person: Person) -> String? {
-        if person.kind == .subscriber { return person.payerID }
         let orders = sales.filter { $0.buyer == person && !$0.isRenewal && $0.worth != nil && $0.fate != .unreported }
         if orders.contains(where: { !$0.isAsGuest }) { return person.account }
+        // Paying for someone else may show Stripe a guest's own customer id, or only a subscriber's address.
+        if sales.contains(where: { $0.payer == person && $0.buyer != person }) { return nil }
+        if person.kind == .subscriber { return person.payerID }
         return person.kind == .guest && !orders.isEmpty ? person.email : nil
     }
 }

@@ -5,10 +5,11 @@ enum KnownLimit: String, CaseIterable {
     case cookieOfAnUnpaidOrder = "a purchase that comes before its unpaid order leaves a customer without orders"
     case nothingLinksChargeAndPurchase = "a charge and a purchase that share no name both count without their order"
     case trackedIDCouldBeANumber = "a purchase counts by itself if the id that it names could be a number"
+    case strangerTakesPurchase = "such a purchase may join the sale that gets this number"
     case nameOfALookalike = "a purchase may join another order that has its name, its amount and its time"
     case equalSalesWithinAnHour = "overlap: likely cannot tell apart a buyer's equal sales within an hour"
     case exportLacksTrackedID = "an export without ids cannot show whose order a purchase names"
-    case exportedDispute = "a lost dispute in an export does not reach the shop's order"
+    case saleStaysWithItsPayer = "an import does not take a sale away from a payer with another address"
 
     /// False if the limit excuses only a further customer without orders.
     var affectsOrders: Bool { self != .cookieOfAnUnpaidOrder }
@@ -30,6 +31,11 @@ enum KnownLimit: String, CaseIterable {
         case .trackedIDCouldBeANumber:
             return namesID && shop.numbering == .near && news.contains { $0.topic == "web" }
                 && !Self.purchaseFitsItsOrder(sale, in: shop)
+        case .strangerTakesPurchase:
+            return shop.sales.contains {
+                $0.id == sale.number && sale.placed - $0.placed <= InventedShop.day + 2 * InventedShop.hour
+                    && Self.trackedIDCouldBeANumber.applies(to: $0, in: shop)
+            }
         case .nameOfALookalike:
             return hasLookalike(within: 6 * InventedShop.minute) { $0.id == sale.number || $0.number == sale.id }
         case .equalSalesWithinAnHour:
@@ -38,8 +44,12 @@ enum KnownLimit: String, CaseIterable {
         case .exportLacksTrackedID:
             return namesID && shop.history?.hasOrderIDs == false && news.contains { $0.topic == "web" }
                 && !news.contains { $0.topic == "shop" }
-        case .exportedDispute:
-            return sale.fate == .disputeLost && !sale.isRenewal && !news.contains(.dispute(isLost: true))
+        case .saleStaysWithItsPayer:
+            guard let history = shop.history, sale.payer != sale.buyer else { return false }
+            let deliveries = shop.deliveries(of: sale)
+            let hasCounted = deliveries.contains { $0.arrival < history.exportedAt && $0.report.news.topic == "stripe" }
+            return sale.placed < history.exportedAt && (hasCounted || history.commands == .stripeFirst)
+                && !deliveries.contains { $0.arrival >= history.exportedAt && $0.report.news.topic == "shop" }
         }
     }
 

@@ -14,12 +14,16 @@ struct Verdict {
     /// rejected. A person without any sale need not be a customer.
     static func faults(of shop: InventedShop, _ intake: RestartingIntake) -> [Fault] {
         let customers = intake.customers
+        // An import leaves out a payment whose dispute was lost, so the dispute's dead letter finds nothing to refund.
+        func isLeftOut(_ sale: InventedShop.Sale) -> Bool {
+            sale.reports.contains { $0.news == .dispute(isLost: true) && $0.time < shop.history?.exportedAt ?? 0 }
+        }
         return shop.people.compactMap { person in
             let (truth, id) = (shop.purchases(of: person), shop.customerID(of: person))
             let found = customers.filter { person.ids.contains($0.id) }
             let rejections = intake.rejected.filter { input, _ in
                 input.record.key.map { person.ids.contains(String(decoding: $0, as: UTF8.self)) }
-                    ?? shop.sales.contains { $0.number == input.record.offset && $0.buyer == person }
+                    ?? shop.sales.contains { $0.number == input.record.offset && $0.buyer == person && !isLeftOut($0) }
             }.map(\.reason)
             let buyers = found.filter { $0.orders > 0 || $0.spend != 0 }
             let areOrdersRight =
@@ -85,8 +89,13 @@ struct Verdict {
         for sale in shop.sales { remove { $0.id == sale.id } }
         let heading =
             "person \(fault.person.index): \(text)\n  \(shop.platform), numbering \(shop.numbering), metadata \(shop.metadata), "
-            + "tracked by \(shop.trackedName) less \(shop.untrackedCents), \(shop.history.map { "\($0)" } ?? "no import")"
+            + "tracked by \(shop.trackedName) less \(shop.untrackedCents), \(shop.history.map(describe) ?? "no import")"
         return ([heading] + shop.sales.map { describe($0, in: shop) }).joined(separator: "\n  ")
+    }
+
+    private static func describe(_ history: InventedShop.History) -> String {
+        "live from \(history.liveFrom), imported \(history.commands) at \(history.exportedAt) "
+            + (history.hasOrderIDs ? "with ids" : "without ids")
     }
 
     private static func describe(_ sale: InventedShop.Sale, in shop: InventedShop) -> String {
