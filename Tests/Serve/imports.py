@@ -229,6 +229,16 @@ def lost_dispute(cents: int) -> dict:
     return {"type": "charge.dispute.closed", "created": int(at(48).timestamp()), "data": {"object": dispute}}
 
 
+def test_a_provider_that_is_added_later_finds_the_earlier_orders(shop: Shop) -> None:
+    shop.start(inputs=SOURCES[:2])
+    append(shop, "woo", anns_order([], 1, transaction_id="ch_000000001"))
+    check(shop, {"7": (1, 4_000)})
+    shop.stop()
+    shop.start(inputs=SOURCES)
+    append(shop, "stripe", lost_dispute(1_000))
+    check(shop, {"7": (1, 3_000)})
+
+
 def test_a_recount_keeps_imported_orders_that_other_sources_have_refunded(shop: Shop) -> None:
     shop.start(inputs=[*SOURCES, {"topic": "segment", "format": "segment"}])
     send(shop, ORDERS, PAYMENTS)
