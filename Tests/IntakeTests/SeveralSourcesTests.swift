@@ -120,7 +120,8 @@ import Worker
             S.order(1, number: "1", total: "5.00", charge: ""), S.order(status: "on-hold", charge: "", updated: 1)
         )
         try expect([S.tracked()], [], first: [unpaid])
-        for sources in [S(), S(settings: "")] {
+        let withoutIdentity = S(settings: "", inputs: [S().inputs[0], "{ topic: web, format: segment, intake: true }"])
+        for sources in [S(), withoutIdentity] {
             try expect([unpaid, S.tracked(user: "7"), unpaid], ["7 1 500"], sources, first: [earlier])
             try expect([unpaid, S.tracked(user: "7"), S.order()], ["7 2 4795"], peak: 2, sources, first: [earlier])
         }
@@ -218,6 +219,8 @@ import Worker
         try expect(byID, ["7 1 1900"], peak: 1)
         let later = S.order(1_018, number: "1015", customer: 8, email: "bo@example.org", placed: 9_000, updated: 9_020)
         try expect([later, S.tracked(order: "1015")], ["8 1 4295", "cookie 1 3800"])
+        let itsCharge = S.charge(number: "1015", email: "bo@example.org", created: 9_010)
+        try expect([later, itsCharge, S.tracked(order: "1015")], ["8 1 4295", "cookie 1 3800"])
     }
 
     @Test func twoShopsMayUseTheSameNumbers() throws {

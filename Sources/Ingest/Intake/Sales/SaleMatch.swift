@@ -64,8 +64,15 @@ struct SaleMatch: Comparable {
     /// A tracker reports at the checkout, but often with a cookie for the buyer.
     private var confirmsPurchase: Bool {
         let isSameDay = gap <= CivilTime.millisecondsPerDay
-        return (isSameAmount || isSameBuyer) && (isNameClear || isSameDay)
-            || isSameShop && isSameDay && (report.hasWeakBuyer || isSimilarAmount)
+        if isSameAmount || isSameBuyer { return isNameClear || isSameDay }
+        // A later payment may have as its number what the tracker meant as another order's id.
+        if better.role == .payments && followsPurchase { return false }
+        return isSameShop && isSameDay && (report.hasWeakBuyer || isSimilarAmount)
+    }
+
+    /// An export's times are too coarse to tell.
+    private var followsPurchase: Bool {
+        !better.isImported && better.occurredAt > report.occurredAt + Self.checkoutWindow
     }
 
     private var isSimilarAmount: Bool {
@@ -76,7 +83,7 @@ struct SaleMatch: Comparable {
     /// means this order. A wrong match would link a stranger's cookie.
     private var mayNameAnotherOrder: Bool {
         guard let drift = better.smallDrift else { return false }
-        if sharesNumber { return !better.isImported && better.occurredAt > report.occurredAt + Self.checkoutWindow }
+        if sharesNumber { return followsPurchase }
         let precedesThatNumber = drift >= Self.steadyDrift && gap <= drift * Self.timePerOrder
         return !(precedesThatNumber && isSimilarAmount)
     }
