@@ -54,6 +54,8 @@ extension Engine {
 private struct Login {
     private let moved: [MovedCustomer.NamedItem]
     private let rules: Ruleset
+    /// The names that moved items have for the attributes.
+    private let names: [String]
     /// The account's address.
     private let own: AddressDigest
     /// The anonymous id's address.
@@ -62,14 +64,14 @@ private struct Login {
     private let hasOlderOrder: Bool
 
     init(_ moved: [MovedCustomer.NamedItem], own: AddressDigest, firstOrderAt: Int64, _ rules: Ruleset) {
-        let attributes = rules.schema.attributes
+        let names = rules.schema.names(of: .attribute)
         func contact(_ field: Int) -> MovedCustomer.NamedItem? {
-            moved.first { $0.item.kind == .attribute && $0.name == attributes[field].name && !$0.text.isEmpty }
+            moved.first { $0.item.kind == .attribute && $0.name == names[field] && !$0.text.isEmpty }
         }
         let email = rules.addressField.flatMap(contact)
         let signedUpAt =
             email?.item.time ?? rules.schema.fields(of: .contact).compactMap(contact).map(\.item.time).max()
-        (self.moved, self.rules, self.own) = (moved, rules, own)
+        (self.moved, self.rules, self.names, self.own) = (moved, rules, names, own)
         theirs = email?.text.withUnsafeBytes(AddressDigest.init(of:)) ?? .absent
         hasOlderOrder = firstOrderAt < signedUpAt ?? .min
     }
@@ -80,7 +82,7 @@ private struct Login {
     func items(for named: MovedCustomer.NamedItem) -> [PortraitItem] {
         if named.item.kind == .anonymous { return [] }
         guard named.item.kind == .attribute || named.item.kind == .statement,
-            let field = rules.schema.attributes.firstIndex(where: { $0.name == named.name })
+            let field = names.firstIndex(of: named.name)
         else { return [named.item] }
         return switch rules.schema.attributes[field].type {
         case .contact where !isSamePerson || field == rules.addressField: contact(named)
