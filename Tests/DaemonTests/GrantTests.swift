@@ -93,6 +93,11 @@ import Testing
         #expect(try consents("native", [grant, link, Self.profile(Self.work)]).suffix(2) == ["granted", "unknown"])
     }
 
+    @Test func aGuestsGrantCountsForAnAccountWithoutAnEmail() throws {
+        let records = [Self.profile(nil, "true", id: Self.ann), Self.profile(nil, nil, #","also":["\#(Self.ann)"]"#)]
+        #expect(try consents("native", records + [Self.profile(Self.work)]).suffix(2) == ["granted", "unknown"])
+    }
+
     @Test func aGrantBelongsToTheAddressOfAnAlias() throws {
         let also = #","also":["\#(Self.ann)"]"#
         let stories = [

@@ -1,5 +1,6 @@
 """The contact ledger (docs/consent.md)."""
 from collections import defaultdict
+from dataclasses import replace
 
 from identity import plain
 from portrait import Statement, latest_explicit
@@ -21,4 +22,5 @@ class Ledger:
         history = self.history(name)
         for consent, statement in statements.items():
             if consent in history or not statement.value:
-                history[consent] = latest_explicit([history.get(consent, statement), statement])
+                latest = latest_explicit([history.get(consent, statement), statement])
+                history[consent] = replace(latest, has_stand_in=False)

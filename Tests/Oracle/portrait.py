@@ -22,6 +22,8 @@ class Statement:
     # has the value None.
     address: str | None = None
     opt_in: str | None = None
+    # True for a grant whose address is only an id. It also counts while the customer has no address.
+    has_stand_in: bool = False
 
 
 class Portrait:
@@ -55,7 +57,8 @@ class Portrait:
         """docs/consent.md, "A grant belongs to an address". Returns all statements, and those about this address."""
         said = self.statements[consent]
         is_bound = consent == CONSENT_BY_EMAIL and self.kinds.get("email") == "contact"
-        return said, [s for s in said if not is_bound or s.address in (None, self.address())]
+        return said, [s for s in said if not is_bound or s.address in (None, self.address())
+                      or s.has_stand_in and not self.address()]
 
     def consents(self):
         return {name: self.attributes.get(name) for name, kind in self.kinds.items() if kind == "consent"}

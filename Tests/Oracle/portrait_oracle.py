@@ -191,8 +191,9 @@ class PortraitOracle(Oracle):
         own = self.portraits[customer.id]
         before = dict(own.attributes)
         for name, statement in self._statements(event).items():
-            if self.kinds[name] == "consent" and statement.value and not statement.address:
-                statement.address = own.address_in_id
+            if self.kinds[name] == "consent" and statement.value and not getattr(event, "address", None):
+                statement.address = statement.address or own.address_in_id
+                statement.has_stand_in = not getattr(event, "call", None)
             own.add_statement(name, statement)
         self._count_consent_cases(event, own, before)
         if not is_new and (has_new_dimensions or any(before.get(n) != v for n, v in own.attributes.items())):

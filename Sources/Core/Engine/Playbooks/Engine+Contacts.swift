@@ -84,7 +84,9 @@ extension Engine {
         for field in rules.consentFields {
             guard let item = items.attribute(field), item.consent != .implied else { continue }
             let name = rules.schema.attributes[field].name
-            let grants = statements(about: field, ordinal).filter { $0.kind == .granted && $0.time == item.time }
+            let grants = statements(about: field, ordinal).filter {
+                $0.kind == .granted && $0.time == item.time && $0.address != .whileMissing
+            }
             history.statements.append(
                 .init(
                     name, at: item.time, isRefusal: item.consent == .refused, address: grants.last?.address ?? .absent))

@@ -4,6 +4,11 @@
 import Model
 import Rules
 
+extension AddressDigest {
+    /// The address of a statement that counts while the customer has no address.
+    static let whileMissing = AddressDigest(rawValue: .max)
+}
+
 extension Engine {
     /// The digest of the customer's email address. If they have no such attribute, their id may be their address.
     func address(of ordinal: Int) -> AddressDigest {
@@ -17,14 +22,10 @@ extension Engine {
     }
 
     /// Returns what an event says by giving a consent the value `kind`.
-    func statement(_ kind: ConsentStatement.Kind, in input: EngineInput) -> ConsentStatement {
+    func statements(_ kind: ConsentStatement.Kind, in input: EngineInput) -> [ConsentStatement] {
         let update = PortraitUpdate(input.portrait)
-        var address = update.address(in: rules.addressField)
-        // An id stands in for a missing address. A `pending` without one is about every address.
-        if address == nil && kind != .pending && rules.edition >= .third {
-            address = update.namedAddress ?? self.address(inID: input.customer)
-        }
-        var said = ConsentStatement(kind, address: address ?? .absent, time: input.occurredAt)
+        let given = update.address(in: rules.addressField)
+        var said = ConsentStatement(kind, address: given ?? .absent, time: input.occurredAt)
         switch kind {
         case .granted where !input.isLiveProfile: said.kind = .implied
         // An order or a backfill may repeat a state that is out of date, so it cannot undo a confirmation.
@@ -33,7 +34,13 @@ extension Engine {
         case .confirmed where !input.isImported: said.time = max(said.time, input.orderState?.pointee.updatedAt ?? .min)
         default: break
         }
-        return [.alias, .stranger].contains(update.anonymousCall) ? said.weakened : said
+        if [.alias, .stranger].contains(update.anonymousCall) { return [said.weakened] }
+        // An id stands in for a missing address. A `pending` without one is about every address.
+        guard given == nil, kind != .pending, rules.edition >= .third else { return [said] }
+        said.address = update.namedAddress ?? address(inID: input.customer)
+        if said.address == .absent || update.anonymousCall != nil { return [said] }
+        // An account may have the address only as an alias, and has then not moved away from it.
+        return [said, ConsentStatement(said.kind, address: .whileMissing, time: said.time)]
     }
 
     /// Applies what an event says about a consent. Returns true if the attribute has changed.
@@ -91,7 +98,8 @@ extension Engine {
     /// Decides which grants count for the customer's present address.
     func settleGrants(_ ordinal: Int) {
         for field in rules.consentFields where !portraits.items(ordinal).statements(about: field).isEmpty {
-            let address = address(of: ordinal)
+            let own = address(of: ordinal)
+            let address = own == .absent ? .whileMissing : own
             forgetSurplusAddresses(field: field, except: address, ordinal)
             let isWithheld =
                 [.granted, .implied].contains(portraits.items(ordinal).attribute(field)?.consent)

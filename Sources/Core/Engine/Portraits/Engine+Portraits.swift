@@ -85,7 +85,9 @@ extension Engine {
                 if setAttribute(value, type, input, ordinal) { hasChanged = true }
             } else if let kind = value.consent {
                 // Many systems send null for unknown values, and that must not erase a refusal.
-                if setConsent(statement(kind, in: input), field: value.field, ordinal) { hasChanged = true }
+                for said in statements(kind, in: input) where setConsent(said, field: value.field, ordinal) {
+                    hasChanged = true
+                }
             }
         }
         if call == .own || call == nil && givesContact { setMark(.anonymous, to: call == .own, ordinal) }
