@@ -64,13 +64,21 @@ def test_sources_are_added_under_traffic(shop: Shop) -> None:
 def test_a_rejected_input_leaves_the_daemon_running(shop: Shop) -> None:
     shop.start()
     shop.check()
-    refusal = shop.rfmd("add source woocommerce --set top.identity=", status=78)
-    expect_words(refusal, "nothing was changed", "went through the intake before")
-    assert "woocommerce" not in shop.config.read_text()
     shop.configure(money={"currency": "USD"})
     expect_words(shop.rfmd("add source woocommerce", status=1), "has not applied it", "currency")
     assert "code=stopping" not in shop.log
     shop.check()
+
+
+def test_a_setting_that_a_start_would_refuse_is_not_saved(shop: Shop) -> None:
+    shop.start()
+    shop.check()
+    shop.stop()
+    del shop.settings["identity"]
+    shop.configure(inputs=[{"topic": "shop.events", "intake": True}], receive={})
+    before = shop.config.read_text()
+    expect_words(shop.rfmd("add source native --set intake=false", status=78), "went through the intake before")
+    expect(shop.config.read_text(), before)
 
 
 def test_a_mistyped_path_is_shown_whatever_else_arrives(shop: Shop) -> None:
