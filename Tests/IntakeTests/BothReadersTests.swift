@@ -111,6 +111,7 @@ import Testing
             "format: native",
             [
                 ("order 6", Self.row("order", #""status":"counts","currency":"JPY","returned":-4"#)),
+                ("order 6", Self.row("order", #""status":"counts","currency":"JPY","returned":">=4""#)),
                 ("order -1", Self.row("order", #""status":"pending","amount":"x","updated_at":"x""#)),
                 ("skipped", Self.row("order", #""status":"pending","occurred_at":"x""#)),
                 ("feedback", Self.row("feedback", #""feedback":"Sent","campaign":" a ","arm":2"#)),

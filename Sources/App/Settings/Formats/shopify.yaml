@@ -89,8 +89,23 @@ events:
       /total_refunded_set: null
       /refunds/*/transactions/*: null
       /refunds/*/order_adjustments/*: null
-  # An order never shows its chargebacks, and may not show the money of every refund. Its total is therefore only a
-  # lower bound. In this event, an edit or an open return has changed the order, but no money has gone back.
+  # A refund without line items, such as a goodwill refund, is not deducted from current_total_price. Its order adjustment
+  # has the amount, which is negative. This buyer paid in another currency, so the total is better than the refund events,
+  # which rfmd can only convert at its own rate.
+  - type: order
+    when:
+      /financial_status: [paid, partially_paid, partially_refunded]
+      /current_total_price: { at_most: /total_price }
+      /refunds/*/transactions/*/currency: { unlike: /currency }
+    fields:
+      amount: /total_price
+      returned:
+        sum: /total_price
+        minus:
+          - /current_total_price
+          - "/[financial_status=partially_refunded]/refunds/[refund_line_items=null]/order_adjustments/[kind=refund_discrepancy]/amount_set/shop_money/amount"
+  # An order never shows its chargebacks, and may not show the money of every refund. The next totals are therefore
+  # only lower bounds. Here, an edit or an open return has changed the order, but no money has gone back.
   - type: order
     lower_bound: true
     when:
@@ -98,8 +113,7 @@ events:
       - { /financial_status: [paid, partially_paid], /refunds/*/transactions: [], /refunds/*/transactions/*: null }
     fields:
       returned: { value: 0 }
-  # A refund without line items, such as a goodwill refund, is not deducted from current_total_price. Its transactions
-  # have the amount, if the buyer paid in the shop's currency.
+  # The order has a refund without line items, and its transactions are in the shop's currency.
   - type: order
     lower_bound: true
     when:
@@ -113,7 +127,7 @@ events:
       returned:
         - sum: ["/refunds/*/transactions/[kind=refund][status=success]/amount", "/refunds/*/transactions/[kind=refund][status=pending]/amount"]
         - { sum: /total_price, minus: /current_total_price }
-  # Otherwise its order adjustment has the amount, which is negative.
+  # Otherwise the totals and the order adjustments show what has gone back.
   - type: order
     lower_bound: true
     when: { /financial_status: [paid, partially_paid, partially_refunded], /current_total_price: { at_most: /total_price } }

@@ -74,9 +74,9 @@ extension FieldReader {
             }
             result.amount = try append(amount, rule, .amount, result.currency)
         }
-        if rule.kind == .order, let returned = try refundedAmount(rule, &result.currency)?.amount {
+        if rule.kind == .order, let (returned, source) = try refundedAmount(rule, &result.currency) {
             result.returned = try append(returned, rule, .returned, result.currency)
-            result.isLowerBound = rule.isLowerBound
+            result.isLowerBound = rule.isLowerBound || scalar(source.paths)?.isLowerBound == true
         }
         return result
     }
@@ -113,7 +113,10 @@ extension FieldReader {
             let amount: Decimal?
             switch source {
             case .at(let path, let options):
-                guard let scalar = scalar(path), scalar.kind != .boolean else { continue }
+                guard var scalar = scalar(path), scalar.kind != .boolean else { continue }
+                if field == .returned && scalar.isLowerBound {
+                    scalar.bytes = .init(rebasing: scalar.bytes.dropFirst(OrderState.lowerBoundPrefix.utf8.count))
+                }
                 amount = try majorUnits(scalar, options, rule, field, &currency)
             case .constant(let text): amount = try? Decimal(text)
             case .sum(let paths, let quantityMembers, let options):
@@ -319,6 +322,10 @@ extension Decimal {
     fileprivate func withSign(_ sign: Int64) -> Decimal {
         Decimal(coefficient: sign * Int64(clamping: coefficient.magnitude), scale: scale)
     }
+}
+
+extension Scalar {
+    fileprivate var isLowerBound: Bool { bytes.starts(with: OrderState.lowerBoundPrefix.utf8) }
 }
 
 extension Decimal {
