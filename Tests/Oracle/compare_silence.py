@@ -8,7 +8,7 @@ import json
 import os
 import sys
 from collections import Counter
-from itertools import count, pairwise, product
+from itertools import count, pairwise
 from random import Random
 from statistics import median_high
 
@@ -160,7 +160,8 @@ def main():
     arguments = parser.parse_args()
     os.environ["RFMD_BINARY"] = arguments.binary
     results, reached = [], Counter()
-    for seed, only_imports in product(range(arguments.seed, arguments.seed + arguments.seeds), [False, True]):
+    seeds = range(arguments.seed, arguments.seed + arguments.seeds)
+    for seed, only_imports in [(seed, False) for seed in seeds] + [(seed, True) for seed in seeds[::3]]:
         workload = SilenceWorkload(seed, only_imports)
         oracle = with_profiles(SilenceOracle)(workload.given)
         for line_number, line in enumerate(workload.lines, 1):

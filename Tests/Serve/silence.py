@@ -103,7 +103,7 @@ def test_operations_shows_the_latest_order_and_what_was_refused(shop: Shop) -> N
     shop.wait_for("the problem on Overview", lambda: source_alerts(shop) == [("orders_unreadable", "shop.events")])
     expect(source()["refused"], [{"reason": "forged", "count": 1}, {"reason": "missing_field", "count": 3}])
     expect_words(
-        shop.rfmd("status"), "should hold orders", "refused 1: the signature or token", "refused 3: missing_field")
+        shop.rfmd("status"), "should hold orders", "refused 1: the sender's secret", "refused 3: missing_field")
     shop.await_log("code=source_stopped")
 
     began = instant(time.time())
@@ -160,6 +160,7 @@ def recount_during_a_hold(shop: Shop) -> None:
     append(shop, [purchase("ann", START), *unreadable, click(START + 11 * DAY)])
     shop.wait_for("the warning", lambda: '"silent"' in shop.rfmd("topic read rfm.churn-warnings"))
     shop.stop()
+    shop.configure(emit_from="first-start")
     before, _ = shop.rfmd("recount --keep-orders").split("deleted:", 1)
     expect_words(before, "actions are waiting for missing orders, and a recount drops them")
 
