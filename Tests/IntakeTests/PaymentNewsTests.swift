@@ -182,10 +182,53 @@ private func row(deletedAt: String) -> String {
         ("wechat-shop", [#"{"errcode":40001,"errmsg":"invalid credential"}"#], ["no_order"]),
     ]
 
-    @Test(arguments: cases + incompleteCases)
+    @Test(arguments: cases + repeatedCases + incompleteCases)
     func recordsLeaveTheirResult(format: String, records: [String], result: [String]) throws {
         let topic = try TopicCase(input: "format: \(format)", records.joined(separator: "\n"))
         #expect(try EngineTopicTests.customers(topic) == result)
+    }
+
+    private static let edit = #"{"refund_line_items":[{"quantity":1}],"transactions":[]}"#
+    private static let failedGoodwill = goodwill.replacing("success", with: "failure")
+
+    /// In these cases, a Shopify order lists two refunds for the same money, or one that has returned none.
+    static let repeatedCases: [(format: String, records: [String], result: [String])] = [
+        (
+            "shopify", [shopify("partially_refunded", current: "80.00", refunds: edit + "," + adjustment)],
+            ["7: 1 orders, 8000"]
+        ),
+        (
+            "shopify",
+            [
+                shopify(
+                    "partially_refunded", current: "80.00",
+                    refunds: edit + #",{"transactions":[{"kind":"refund","amount":"230.00","currency":"SEK"}],"#
+                        + adjustment.dropFirst())
+            ], ["7: 1 orders, 8000"]
+        ),
+        (
+            "shopify",
+            [
+                paid, goodwill.replacing("success", with: "pending"),
+                later(shopify("paid", current: "100.00", refunds: failedGoodwill)),
+            ], ["7: 1 orders, 10000"]
+        ),
+        (
+            "shopify",
+            [
+                paid, goodwill.replacing("success", with: "pending"), goodwill.replacing(#""id":9"#, with: #""id":10"#),
+                later(shopify("partially_refunded", current: "100.00", refunds: failedGoodwill + "," + goodwill)),
+            ], ["7: 1 orders, 8000"]
+        ),
+    ]
+
+    @Test func aRefundWhoseTransactionIsNotListedYetCountsOnce() throws {
+        let records = [Self.paid, Self.itemEvent, shopify("paid", current: "70.00", refunds: Self.edit)]
+        let customers = try EngineTopicTests.customers(
+            TopicCase(input: "format: shopify", records.joined(separator: "\n")))
+        withKnownIssue("The update cannot be told from an edit, which lowers the amount without a refund.") {
+            #expect(customers == ["7: 1 orders, 7000"])
+        }
     }
 
     private static let wooOrder =

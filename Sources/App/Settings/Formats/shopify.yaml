@@ -89,9 +89,20 @@ events:
       /total_refunded_set: null
       /refunds/*/transactions/*: null
       /refunds/*/order_adjustments/*: null
-  # A refund without line items, such as a goodwill refund, is not deducted from current_total_price. Its order adjustment
-  # has the amount, which is negative. This buyer paid in another currency, so the total is better than the refund events,
-  # which rfmd can only convert at its own rate.
+  # This buyer paid in another currency, so the next two totals are exact: rfmd can convert the refund events only at its
+  # own rate. An edit that removes items is listed as a refund without transactions, and lowers current_total_price. The
+  # money goes back in a second refund without line items, which must not be deducted again.
+  - type: order
+    when:
+      /financial_status: partially_refunded
+      /current_total_price: { at_most: /total_price }
+      "/refunds/[refund_line_items=*]/transactions": []
+      /refunds/*/transactions/*/currency: { unlike: /currency }
+    fields:
+      amount: /total_price
+      returned: { sum: /total_price, minus: /current_total_price }
+  # Any other refund without line items, such as a goodwill refund, is not deducted from current_total_price. Its order
+  # adjustment has the amount, which is negative.
   - type: order
     when:
       /financial_status: [paid, partially_paid, partially_refunded]
@@ -104,6 +115,18 @@ events:
         minus:
           - /current_total_price
           - "/[financial_status=partially_refunded]/refunds/[refund_line_items=null]/order_adjustments/[kind=refund_discrepancy]/amount_set/shop_money/amount"
+  # A refund has failed. Its event was counted while it was pending, and only an exact total can undo that.
+  - type: order
+    when:
+      /financial_status: [paid, partially_paid, partially_refunded]
+      /total_price: "*"
+      "/refunds/*/transactions/[kind=refund]/status": [failure, error]
+      /refunds/*/transactions/*/currency: { not: { unlike: /currency } }
+    fields:
+      amount: /total_price
+      returned:
+        - sum: ["/refunds/*/transactions/[kind=refund][status=success]/amount", "/refunds/*/transactions/[kind=refund][status=pending]/amount"]
+        - value: 0
   # An order never shows its chargebacks, and may not show the money of every refund. The next totals are therefore
   # only lower bounds. Here, an edit or an open return has changed the order, but no money has gone back.
   - type: order
@@ -127,6 +150,18 @@ events:
       returned:
         - sum: ["/refunds/*/transactions/[kind=refund][status=success]/amount", "/refunds/*/transactions/[kind=refund][status=pending]/amount"]
         - { sum: /total_price, minus: /current_total_price }
+  # An edit has removed items, and the record does not list the transactions of the refund for them.
+  - type: order
+    lower_bound: true
+    when:
+      /financial_status: partially_refunded
+      /current_total_price: { at_most: /total_price }
+      "/refunds/[refund_line_items=*]/transactions": []
+    fields:
+      amount: /total_price
+      returned:
+        - { sum: /total_price, minus: /current_total_price }
+        - sum: "/refunds/[refund_line_items=null]/order_adjustments/[kind=refund_discrepancy]/amount_set/shop_money/amount"
   # Otherwise the totals and the order adjustments show what has gone back.
   - type: order
     lower_bound: true
