@@ -124,6 +124,17 @@ def test_the_cockpit_needs_no_address_of_the_daemon(shop: Shop) -> None:
     expect([each["topic"] for each in cockpit(shop, "operations")["sources"]["inputs"]], ["shop.events"])
 
 
+def test_the_cockpit_watches_a_first_source_that_is_added_while_it_runs(shop: Shop) -> None:
+    del shop.settings["identity"]
+    shop.settings["receive"]["routes"] = []
+    shop.start(partitions=1)
+    shop.rfmd("add source woocommerce")
+    (shop.folder / "errors.ndjson").write_text('{"code":"woocommerce_rest_cannot_view","data":{"status":401}}\n' * 3)
+    shop.rfmd(f"topic append webhooks.woocommerce < {shop.folder}/errors.ndjson")
+    wanted = [("orders_unreadable", "webhooks.woocommerce")]
+    shop.wait_for("the problem on Overview", lambda: source_alerts(shop) == wanted)
+
+
 def test_a_shop_that_only_imports_gets_the_win_backs_that_its_file_confirms(shop: Shop) -> None:
     """Of three overdue customers, one has ordered, and one became due only after the second file's last order."""
     first, second = START + 14 * DAY, START + 16 * DAY

@@ -10,21 +10,27 @@ import Worker
 final class SourcesFeed: Sendable {
     private let state: Mutex<(options: SourceWatch.Options, report: SourcesReport?)>
     private let thread = FeedThread()
+    private let client: any Brokers
 
     init(_ configuration: Configuration, _ client: any Brokers) {
         state = Mutex((configuration.watchOptions, nil))
-        if configuration.sources.isEmpty { return }
-        let topic = configuration.outputs.intake
-        thread.start("sources") { [self] in
-            SystemThread.lowerPriority()
-            follow(topic, ReconnectingReader { () throws(TransportFailure) in try client.reader("sources") })
-        }
+        self.client = client
+        apply(configuration)
     }
 
     /// Nil until the topic has been read. It has no refusals, and a latest delivery may be up to five minutes behind.
     var report: SourcesReport? { state.withLock { $0.report } }
 
-    func apply(_ configuration: Configuration) { state.withLock { $0.options = configuration.watchOptions } }
+    /// Starts reading as soon as a configuration has a source.
+    func apply(_ configuration: Configuration) {
+        state.withLock { $0.options = configuration.watchOptions }
+        if configuration.sources.isEmpty { return }
+        let topic = configuration.outputs.intake
+        thread.start("sources") { [self, client] in
+            SystemThread.lowerPriority()
+            follow(topic, ReconnectingReader { () throws(TransportFailure) in try client.reader("sources") })
+        }
+    }
 
     /// Does not wait for the thread, which may be blocked on a broker.
     func requestStop() { thread.requestStop() }
