@@ -229,7 +229,9 @@ extension OrderReader {
     }
 
     private func meaning(_ text: String, _ column: Int) -> OrderStatus? {
-        let found = StatusWords.meaning(text)
+        // A payment whose dispute was lost was made and taken back, so the order that it paid is worth nothing too.
+        let isLostDispute = table.columns[column].normalised.contains("dispute") && text.lowercased() == "lost"
+        let found = isLostDispute ? .returned : StatusWords.meaning(text)
         if columns.deliveryStatuses.contains(column) { return cancellationOrReturnStatus(text, found, column) }
         if saleStatuses.contains(ColumnName.normalised(text)) { return .sale }
         // A refund row is not an order, so `--sales` does not exclude it.
