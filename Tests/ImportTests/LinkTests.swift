@@ -142,6 +142,12 @@ import Testing
         #expect(try !passes(orders("Customer ID") { "\($0)" }, buyers: guest, linked: []))
     }
 
+    @Test func guestsMayHaveThePaymentProvidersIDs() throws {
+        let payers = (41...44).map { "cus_\($0)" }
+        let guests = (41...49).map { "10\($0),ucus_\($0)@x.de,2025-03-01T10:00:00Z,10.00\n" }
+        #expect(try passes("Order ID,Email,Order Date,Total\n" + guests.joined(), buyers: payers, linked: payers))
+    }
+
     @Test func aTrialOrderStopsAnImportOnlyUntilItsCustomerIsErased() throws {
         func reconcile(_ erased: ErasedList) throws {
             let importer = try self.importer()

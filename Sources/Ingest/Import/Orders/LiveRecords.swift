@@ -318,7 +318,7 @@ package final class LiveRecords {
         if importer.links.identity != nil && !importer.tables.isEmpty {
             let orders = importer.finalOrders.orders.filter { !importer.isPayment($0.ledgerIndex) }
             fileCustomers = Set(orders.map { ledger.orders[Int($0.ledgerIndex)].customer })
-            fileCustomers = fileCustomers.filter { !CustomerLinks.isPayer(ledger.customers[Int($0)]) }
+            fileCustomers = fileCustomers.filter { !CustomerLinks.isPayer(ledger.customers[Int(matchedIDs[$0] ?? $0)]) }
             liveCustomers = liveCustomers.filter { !CustomerLinks.isPayer($0) }
         }
         var matched: [String: String] = [:]
