@@ -7,7 +7,7 @@ private func utc(_ time: Int) -> String { SeveralSources.time(time) }
 extension InventedShop.Sale {
     fileprivate var chargeID: String { "ch_3Q0000000\(number)" }
     fileprivate var orderKey: String { "wc_order_\(id)" }
-    fileprivate var stripeCustomer: String? { isRenewal || payer.savesCard && !isAsGuest ? payer.payerID : nil }
+    fileprivate var stripeCustomer: String? { isRenewal || payer.savesCard ? payer.payerID : nil }
     fileprivate var chargedAt: Int { reports.first { $0.news == .charge() }?.time ?? placed }
 }
 

@@ -29,7 +29,7 @@ struct InventedShop {
 
         var index: Int
         var kind: Kind
-        /// Whether the shop's gateway makes a Stripe customer of this person's account.
+        /// Whether the shop's gateway makes a Stripe customer of this person, even of a guest.
         var savesCard: Bool
         /// Whether the tracker knows the account, and not only the cookie.
         var isIdentified: Bool
@@ -164,9 +164,9 @@ struct InventedShop {
     func customerID(of person: Person) -> String? {
         let orders = sales.filter { $0.buyer == person && !$0.isRenewal && $0.worth != nil && $0.fate != .unreported }
         if orders.contains(where: { !$0.isAsGuest }) { return person.account }
-        // Paying for someone else may show Stripe a guest's own customer id, or only a subscriber's address.
+        // Paying for someone else may show Stripe only a subscriber's address.
         if sales.contains(where: { $0.payer == person && $0.buyer != person }) { return nil }
         if person.kind == .subscriber { return person.payerID }
-        return person.kind == .guest && !orders.isEmpty ? person.email : nil
+        return person.kind == .guest && !person.savesCard && !orders.isEmpty ? person.email : nil
     }
 }

@@ -124,17 +124,17 @@ final class RestartingIntake {
 
     /// Runs `rfmd import --send` on a copy of the topics in the embedded log, and reads what it has written. Then
     /// replays the dead letters, as the command advises.
-    func send(files: [String], exportedAt: String, at now: Int64) throws {
+    func send(files: [String], at now: Int64) throws {
         guard let log = configuration.localLog() else { throw TextFailure(text: "the configuration has no data") }
         try finishMerges()
         let state = topics.compacted(outputs.intake)
         try fill(log, with: [outputs.intake: state, outputs.events: topics[outputs.events], outputs.requests: []])
-        var invocation = Invocation(command: "import")
-        (invocation.operands, invocation.flags) = (files, ["send"])
-        invocation.values = ["zone": "UTC", "exported": exportedAt]
-        let imported = try ImportedFiles.read(
-            files.map { try DiskFile($0) }, unread: [], invocation, configuration, asking: nil)
-        try ImportSender(configuration, invocation).send(imported.importer) { _ in }
+        var (choices, environment) = (ImportChoices(), ImportEnvironment(now: now, zones: { _ in nil }) { _, _ in })
+        (choices.exportTime, environment.zone, environment.currency) = (now, .utc, "EUR")
+        (environment.identity, environment.schema) = (configuration.identity, configuration.version.schema)
+        let importer = try Importer(files.map { try DiskFile($0) }, choices, environment)
+        if importer.isEmpty { return }
+        try ImportSender(configuration, Invocation(command: "import")).send(importer) { _ in }
         topics[outputs.intake] += try records(of: outputs.intake, in: log, at: now).dropFirst(state.count)
         restart()
         try commit(records(of: outputs.requests, in: log, at: now).map { (outputs.requests, $0) }, at: now)

@@ -21,7 +21,7 @@ import Worker
             let shop = InventedShop(seed: seed)
             let configuration = configurations[shop.platform == .woocommerce ? 0 : 1]
             let steady = try run(shop, configuration, seed: seed)
-            verdict.judge(shop, steady, seed: seed) { try run($0, configuration, seed: seed) }
+            verdict.judge(shop, .success(steady), seed: seed) { try run($0, configuration, seed: seed) }
             let restarted = try run(shop, configuration, seed: seed, restarts: true)
             let difference = difference(steady, restarted, configuration.outputs)
             #expect(difference == nil, "seed \(seed)")
@@ -37,9 +37,7 @@ import Worker
             func play(_ shop: InventedShop) throws -> RestartingIntake {
                 try run(shop, configuration, seed: seed, restarts: true)
             }
-            do { verdict.judge(shop, try play(shop), seed: seed, again: play) } catch {
-                Issue.record(error, "seed \(seed)")
-            }
+            verdict.judge(shop, Result { try play(shop) }, seed: seed, again: play)
         }
         verdict.conclude()
     }
@@ -130,9 +128,7 @@ import Worker
             case .stripeFirst: [payments, orders]
             }
         for files in commands where !files.isEmpty {
-            try intake.send(
-                files: files, exportedAt: SeveralSources.time(history.exportedAt),
-                at: Self.milliseconds(history.exportedAt))
+            try intake.send(files: files, at: Self.milliseconds(history.exportedAt))
         }
     }
 

@@ -14,16 +14,12 @@ struct Verdict {
     /// rejected. A person without any sale need not be a customer.
     static func faults(of shop: InventedShop, _ intake: RestartingIntake) -> [Fault] {
         let customers = intake.customers
-        // An import leaves out a payment whose dispute was lost, so the dispute's dead letter finds nothing to refund.
-        func isLeftOut(_ sale: InventedShop.Sale) -> Bool {
-            sale.reports.contains { $0.news == .dispute(isLost: true) && $0.time < shop.history?.exportedAt ?? 0 }
-        }
         return shop.people.compactMap { person in
             let (truth, id) = (shop.purchases(of: person), shop.customerID(of: person))
             let found = customers.filter { person.ids.contains($0.id) }
             let rejections = intake.rejected.filter { input, _ in
                 input.record.key.map { person.ids.contains(String(decoding: $0, as: UTF8.self)) }
-                    ?? shop.sales.contains { $0.number == input.record.offset && $0.buyer == person && !isLeftOut($0) }
+                    ?? shop.sales.contains { $0.number == input.record.offset && $0.buyer == person }
             }.map(\.reason)
             let buyers = found.filter { $0.orders > 0 || $0.spend != 0 }
             let areOrdersRight =
@@ -45,10 +41,18 @@ struct Verdict {
         }
     }
 
-    /// Records an issue for each fault that no known limit excuses. `again` runs a shop with fewer sales.
+    /// Records an issue for a refused import, and for each fault that no known limit excuses. `again` runs a shop with
+    /// fewer sales.
     mutating func judge(
-        _ shop: InventedShop, _ intake: RestartingIntake, seed: UInt64, again: (InventedShop) throws -> RestartingIntake
+        _ shop: InventedShop, _ result: Result<RestartingIntake, any Error>, seed: UInt64,
+        again: (InventedShop) throws -> RestartingIntake
     ) {
+        guard case .success(let intake) = result else {
+            return Self.report(shop, seed: seed) { smaller in
+                do { _ = try again(smaller) } catch { return "\(error)" }
+                return nil
+            }
+        }
         people += shop.people.count
         excusable += shop.people.count { Self.limit(excusing: ($0, true, ""), in: shop) != nil }
         let ids = Set(shop.people.flatMap(\.ids))
@@ -56,8 +60,14 @@ struct Verdict {
         for fault in Self.faults(of: shop, intake) {
             if let limit = Self.limit(excusing: fault, in: shop) {
                 excused[limit, default: 0] += 1
-            } else {
-                Issue.record("seed \(seed): \(Self.shrink(fault, in: shop, again))")
+                continue
+            }
+            Self.report(shop, seed: seed) { smaller in
+                guard let intake = try? again(smaller),
+                    let remaining = Self.faults(of: smaller, intake).first(where: { $0.person == fault.person }),
+                    Self.limit(excusing: remaining, in: smaller) == nil
+                else { return nil }
+                return "person \(fault.person.index): \(remaining.text)"
             }
         }
     }
@@ -70,27 +80,21 @@ struct Verdict {
         }
     }
 
-    /// Removes sales for as long as the person's fault remains, and describes what is left.
-    private static func shrink(
-        _ fault: Fault, in shop: InventedShop, _ again: (InventedShop) throws -> RestartingIntake
-    ) -> String {
-        var (shop, text) = (shop, fault.text)
-        func remove(_ isRemoved: (InventedShop.Sale) -> Bool) {
-            var smaller = shop
-            smaller.sales.removeAll(where: isRemoved)
-            guard smaller.sales.count < shop.sales.count, let intake = try? again(smaller),
-                let remaining = faults(of: smaller, intake).first(where: { $0.person == fault.person }),
-                limit(excusing: remaining, in: smaller) == nil
-            else { return }
-            (shop, text) = (smaller, remaining.text)
+    /// Removes sales for as long as the shop has the `problem`, and records an issue with what is left.
+    private static func report(_ shop: InventedShop, seed: UInt64, problem: (InventedShop) -> String?) {
+        var (shop, text) = (shop, problem(shop) ?? "the problem does not repeat")
+        for size in [16, 8, 4, 2, 1] {
+            for start in stride(from: 0, to: shop.sales.count, by: size).reversed() {
+                var smaller = shop
+                smaller.sales.removeSubrange(start..<min(start + size, shop.sales.count))
+                if let remaining = problem(smaller) { (shop, text) = (smaller, remaining) }
+            }
         }
-        remove { $0.buyer != fault.person }
-        remove { $0.buyer != fault.person && $0.payer != fault.person }
-        for sale in shop.sales { remove { $0.id == sale.id } }
         let heading =
-            "person \(fault.person.index): \(text)\n  \(shop.platform), numbering \(shop.numbering), metadata \(shop.metadata), "
-            + "tracked by \(shop.trackedName) less \(shop.untrackedCents), \(shop.history.map(describe) ?? "no import")"
-        return ([heading] + shop.sales.map { describe($0, in: shop) }).joined(separator: "\n  ")
+            "\(shop.platform), numbering \(shop.numbering), metadata \(shop.metadata), tracked by \(shop.trackedName) "
+            + "less \(shop.untrackedCents), \(shop.history.map(describe) ?? "no import")"
+        let lines = ["seed \(seed): \(text)", heading] + shop.sales.map { describe($0, in: shop) }
+        Issue.record("\(lines.joined(separator: "\n  "))")
     }
 
     private static func describe(_ history: InventedShop.History) -> String {
