@@ -232,6 +232,31 @@ extension BrokerTests {
             #expect(deadLetter.header("__rfmd.errors.exception.message")?.contains("intake: true") == true)
         }
 
+        @Test func customersKeepTheirShardsWhenTheOnlyDirectInputMovesToTheIntake() throws {
+            let fixture = try makeFixture("moved")
+            let (producer, names) = (try fixture.producer(), (0..<24).map { "c\($0)" })
+            func shard(of key: [UInt8]) -> Int32 {
+                key.withUnsafeBytes { KeyPartitioner.crc32.partition(of: $0, among: Int32(fixture.partitions)) }
+            }
+            func send(_ event: String) throws {
+                for name in names {
+                    let record = NewRecord(name, click(name, event + name, now()))
+                    try producer.send([record], to: fixture.inputs[0], partition: shard(of: Array(name.utf8)))
+                }
+            }
+            try send("first")
+            let direct = try fixture.startDaemon().awaitReady()
+            try fixture.awaitDrained(direct)
+            try direct.stop()
+            let daemon = try fixture.startDaemon { enableIntake(fixture, &$0) }.awaitReady()
+            try send("second")
+            try wait(for: "the events", seconds: 60) { try mappedEventIDs(fixture).count == names.count }
+            try daemon.stop()
+            for record in try fixture.read(fixture.outputs.events) {
+                #expect(record.partition.partition == shard(of: record.key ?? []))
+            }
+        }
+
         /// Without the intake, the shards reject some of this input's records. After the test sets `intake: true` and
         /// replays the dead letters, every record has been counted once. This also holds if the group's offsets have
         /// expired.

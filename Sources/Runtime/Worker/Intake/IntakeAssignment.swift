@@ -80,9 +80,7 @@ final class IntakeAssignment {
             var (state, erased) = try IntakeAssignment.load(options, reader, member, now: ports.clock.now())
             try IntakeAssignment.check(state, options, reader, pause)
             var partitionedInputs = options.directInputs
-            if state.partitioner == nil
-                && (options.identity != nil || options.erasure != nil || options.watch.holdsActions)
-            {
+            if state.partitioner == nil {
                 partitionedInputs += try IntakeAssignment.formerDirectInputs(options, ports, member, reader)
             }
             let detected = try PartitionerDetector(reader, progress: member.pollWhileBusy, pause: pause).partitioner(
