@@ -105,9 +105,13 @@ events:
   # adjustment has the amount, which is negative.
   - type: order
     when:
-      /financial_status: [paid, partially_paid, partially_refunded]
-      /current_total_price: { at_most: /total_price }
-      /refunds/*/transactions/*/currency: { unlike: /currency }
+      - /financial_status: [paid, partially_paid, partially_refunded]
+        /current_total_price: { at_most: /total_price }
+        /refunds/*/transactions/*/currency: { unlike: /currency }
+      - /financial_status: partially_refunded
+        /current_total_price: { at_most: /total_price }
+        /presentment_currency: { unlike: /currency }
+        /refunds/*/transactions/*: null
     fields:
       amount: /total_price
       returned:
