@@ -16,8 +16,8 @@ private func update(
 }
 
 /// An update whose total may lack refund events.
-private func update(_ second: Int64, atLeast returned: Int64) -> Event {
-    var event = update(second, returned: returned)
+private func update(_ second: Int64, atLeast returned: Int64, isImport: Bool = false) -> Event {
+    var event = update(second, returned: returned, isImport: isImport)
     event.orderState.isLowerBound = true
     return event
 }
@@ -108,6 +108,10 @@ private func merged(_ old: [Event], into surviving: [Event]) throws -> Engine {
             ("and precedes it", [update(3, atLeast: 10), refund(2, 60)], 40),
             ("a refund fails under a lower bound", [update(1, atLeast: 60), update(2, atLeast: 0)], 100),
             ("a lower bound undoes nothing in its second", [update(1, atLeast: 60), update(1, atLeast: 0)], 40),
+            (
+                "an import corrects one with a lower bound",
+                [refund(2, 60, isImport: true), update(5, atLeast: 0, isImport: true), export], 100
+            ),
             ("an import lacks a lower bound", [update(1, atLeast: 60), export], 40),
             ("a lost dispute is won", [update(1), refund(2, 100), refund(3, 0), refund(2, 100)], 100),
             ("and won again", [update(1), refund(20, 0), refund(25, 0), refund(22, 100)], 100),

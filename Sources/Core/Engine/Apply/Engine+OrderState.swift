@@ -66,8 +66,9 @@ extension Engine {
 
         let wasNeverPaid = existing == nil || find(.failed, of: key, row) != nil
         if state.isFailure && !refunds.hasRefund && wasNeverPaid && rules.edition >= .second { marks.insert(.failed) }
-        let keepsLiveReduction = existing == nil ? refunds.hasDoubtfulRefund : stored.map(version.confirmsLiveReduction)
-        if keepsLiveReduction == true { marks.remove(.imported) }
+        // Of the refunds that have waited for a new order, only the live ones are stored as doubtful so far.
+        let followsLiveRefund = existing == nil && input.isImported && refundTotal(nil, of: key, row).hasDoubtfulRefund
+        if followsLiveRefund || stored.map(version.confirmsLiveReduction) == true { marks.remove(.imported) }
 
         let paid = rate.map { Entry(paid: remaining.clampedToOrderLimit, rateIndex: $0.index, order: key) }
         var order = existing?.pointee ?? entry(.order, key: key, time: input.occurredAt, value: 0)

@@ -86,7 +86,8 @@ struct OrderRecords {
         var (kept, other) = keepsLater ? (later, earlier) : (earlier, later)
         if let time = other.order.map({ $0.readDay * CivilTime.millisecondsPerDay }) { kept.order?.markRead(at: time) }
         if other.order != nil && !other.marks.contains(.failed) { kept.marks.remove(.failed) }
-        if kept.version.confirmsLiveReduction(other.version) { kept.marks.remove(.imported) }
+        let hasLiveWaitingRefund = other.order == nil && other.refunds.contains { $0.applied.flags.contains(.doubtful) }
+        if hasLiveWaitingRefund || kept.version.confirmsLiveReduction(other.version) { kept.marks.remove(.imported) }
         let addsLines = !isReopened && kept.latest == nil
         // Until its first refund, the total of an order in a foreign currency is the sum of its lines, each converted
         // to the base currency separately.
@@ -187,7 +188,6 @@ struct OrderRecords {
         if edition >= .third { adoptTotals(of: other, isLater: isLater) }
         guard var united = order else { return }
         let refunded = refundTotal
-        if refunded.hasDoubtfulRefund && other.order == nil { marks.remove(.imported) }
         if refunded.hasRefund { united.flags.insert(.refunded) }
         if edition >= .third && wasVoidedByRefund { united.flags.remove(.voided) }
         if refunded.isFullRefund { united.flags.insert(.voided) }
