@@ -92,7 +92,9 @@ class PortraitOracle(Oracle):
         return super()._was_forgotten(customer, event)
 
     def _creates_customer(self, event):
-        return not event.is_visit and super()._creates_customer(event)
+        """A visit under an alias counts for the survivor, which is not anonymous."""
+        is_visitor = event.is_visit and event.named_id == event.customer_id
+        return not is_visitor and super()._creates_customer(event)
 
     def _remove(self, name):
         """Keeps the id's refusals."""
@@ -193,7 +195,7 @@ class PortraitOracle(Oracle):
         for name, statement in self._statements(event).items():
             if self.kinds[name] == "consent" and statement.value and not getattr(event, "address", None):
                 statement.address = statement.address or own.address_in_id
-                statement.has_stand_in = not getattr(event, "call", None)
+                statement.has_stand_in = bool(statement.address) and not getattr(event, "call", None)
             own.add_statement(name, statement)
         self._count_consent_cases(event, own, before)
         if not is_new and (has_new_dimensions or any(before.get(n) != v for n, v in own.attributes.items())):
