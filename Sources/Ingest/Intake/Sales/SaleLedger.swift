@@ -26,6 +26,8 @@ package final class SaleLedger {
 
     /// Bounds the work for a name that many sales share, such as a reference that is always `cash`.
     private static let maxSalesPerName = 256
+    /// Amounts are indexed by the minute too, because a billing run has more equal sales in an hour than a name finds.
+    private static let amountPeriods = [60_000, SaleMatch.likelyWindow]
 
     /// If `isStored` is false, the ledger lives only in memory and collects no changes.
     package init(isStored: Bool = true) { self.isStored = isStored }
@@ -89,7 +91,7 @@ package final class SaleLedger {
     /// recognised by its source's own id. The ledger must index amounts.
     package func renamed(_ report: SaleReport) -> SaleReport? {
         if report.isImported || sale(of: report) != nil { return nil }
-        return sales(named: report.names + [Self.amountName(report)], by: [report.role]).flatMap(\.reports).first {
+        return sales(named: report.names + Self.amountNames(report), by: [report.role]).flatMap(\.reports).first {
             let isRecognised =
                 $0.role == .shop && !$0.numbers.isEmpty && ($0.shop, $0.ownID) == (report.shop, report.ownID)
             return $0.role == report.role && $0.occurredAt == report.occurredAt && $0.id != report.id && !isRecognised
@@ -195,17 +197,20 @@ package final class SaleLedger {
         }
         let found = proven.sorted { $0.match > $1.match }.map(\.sale)
         guard indexesAmounts else { return found }
-        let covered = Set(([sale] + found).flatMap(\.reports).map(\.role))
-        return found + likelyMatches(of: report, in: sale, without: covered, isSameBuyer)
+        return Self.amountPeriods.reduce(found) { found, period in
+            let covered = Set(([sale] + found).flatMap(\.reports).map(\.role))
+            return found + likelyMatches(of: report, in: sale, within: period, without: covered, isSameBuyer)
+        }
     }
 
     /// Returns the sales with the same buyer, amount and time, at most one for each role that is still missing.
     private func likelyMatches(
-        of report: SaleReport, in sale: Sale, without covered: Set<SaleRole>, _ isSameBuyer: (SaleReport) -> Bool
+        of report: SaleReport, in sale: Sale, within period: Int64, without covered: Set<SaleRole>,
+        _ isSameBuyer: (SaleReport) -> Bool
     ) -> [Sale] {
         var covered = covered
         var found: [Sale] = []
-        let names = (-1...1).map { Self.amountName(report, hoursLater: $0) }
+        let names = (-1...1).map { Self.amountName(report, period, periodsLater: $0) }
         let gap = { (other: Sale) in abs(other.reports[0].occurredAt - report.occurredAt) }
         let candidates = sales(named: names, by: SaleRole.allCases.filter { !covered.contains($0) })
         for other in candidates.sorted(by: { gap($0) < gap($1) })
@@ -265,7 +270,7 @@ package final class SaleLedger {
     private func hashes(of sale: Sale?) -> Set<UInt64> {
         var hashes: Set<UInt64> = []
         for report in sale?.reports ?? [] {
-            let amounts = indexesAmounts ? [Self.amountName(report)] : []
+            let amounts = indexesAmounts ? Self.amountNames(report) : []
             for name in report.names + amounts {
                 hashes.insert(Self.hash(name, report.role))
             }
@@ -273,8 +278,10 @@ package final class SaleLedger {
         return hashes
     }
 
-    private static func amountName(_ report: SaleReport, hoursLater: Int64 = 0) -> String {
-        "\(report.amount) \(report.currency) \(report.occurredAt / SaleMatch.likelyWindow + hoursLater)"
+    private static func amountNames(_ report: SaleReport) -> [String] { amountPeriods.map { amountName(report, $0) } }
+
+    private static func amountName(_ report: SaleReport, _ period: Int64, periodsLater: Int64 = 0) -> String {
+        "\(report.amount) \(report.currency) \(period) \(report.occurredAt / period + periodsLater)"
     }
 
     private static func hash(_ name: String, _ role: SaleRole) -> UInt64 {
