@@ -14,7 +14,8 @@ import Testing
         """
 
     private func read(
-        _ lists: [String], orders: String? = nil, customers: String? = nil, exported: String? = nil,
+        _ lists: [String], orders: String? = nil, payments: String? = nil, customers: String? = nil,
+        exported: String? = nil,
         _ change: (inout ImportEnvironment) -> Void = { _ in }
     ) throws(Refusal) -> Importer {
         var environment = ImportEnvironment(now: 1_796_083_200_000, zones: SystemZones.load, progress: { _, _ in })
@@ -25,7 +26,8 @@ import Testing
         var choices = ImportChoices()
         choices.exportTime = exported.flatMap { CivilTime.parse($0) }
         return try Importer(
-            orders.map { [MemoryFile($0)] } ?? [], customers: customers.map { MemoryFile("list.csv", Array($0.utf8)) },
+            [orders, payments].compactMap { $0.map { MemoryFile($0) } },
+            customers: customers.map { MemoryFile("list.csv", Array($0.utf8)) },
             optOuts: lists.map { MemoryFile("list.csv", Array($0.utf8)) }, choices, environment)
     }
 
@@ -43,6 +45,8 @@ import Testing
         "\nAbgemeldet\n\n\"ann@x.de\"\nmailto:bo@x.de\n", "ann@x.de, bo@x.de", "ann@x.de;\nbo@x.de;\n",
         "Email\nLee, Ann <ann@x.de>\nbo@x.de\n", "Email,First Name\nann@x.de,Ann\nbo@x.de,Bo\n",
         "Opt-outs\nSender;Recipient\nshop@x.de;ann@x.de\nshop@x.de;bo@x.de\n",
+        "'ann@x.de'; Bo (bo@x.de)", "\u{202A}ann@x.de\u{202C}\nEmail:bo@x.de.\n", "ann@x.de，bo@x.de\u{200B}",
+        "Name,Email\nAnn,ann@x.de\nLee, Bo,bo@x.de\n", "Email,Work email\nann@x.de,\n,bo@x.de\n",
         // Mailchimp and Klaviyo.
         "Email Address,First Name,MEMBER_RATING,OPTIN_TIME,UNSUB_TIME,UNSUB_CAMPAIGN_TITLE,UNSUB_REASON,NOTES\n"
             + "ann@x.de,Ann,2,2023-01-02 08:00:00,2024-02-03 09:00:00,Spring,NORMAL,\"referred by cy@x.de\"\n"
@@ -84,6 +88,16 @@ import Testing
             $0.identity = nil
         }
         #expect(refusals(importer).map(\.id) == ["7", "bo@x.de"])
+    }
+
+    @Test func anOptOutReachesTheProvidersSubscriberWithoutIdentity() throws {
+        let payments = """
+            id,Created date (UTC),Amount,Currency,Status,Customer ID,Customer Email
+            ch_000000001,2025-09-20 06:00:00,9.00,eur,Paid,cus_Di,Di@x.de
+            ch_000000002,2025-09-21 06:00:00,9.00,eur,Paid,cus_Ann,ann@x.de
+            """
+        let importer = try read(["ann@x.de\ndi@x.de"], orders: Self.orders, payments: payments) { $0.identity = nil }
+        #expect(Set(refusals(importer).map(\.id)) == ["7", "cus_Di", "di@x.de"])
     }
 
     @Test func rowsWithoutAnAddressAreReported() throws {

@@ -209,7 +209,7 @@ extension Importer {
         }
     }
 
-    private func payerAddress(of payment: FinalOrder) -> String? {
+    func payerAddress(of payment: FinalOrder) -> String? {
         ledger.names.payerAddresses[payment.ledgerIndex].map(links.prefixes.customer)
     }
 

@@ -200,8 +200,8 @@ package final class Importer {
         ledger.add(environment.prefixes)
         knownCustomers.add(environment.prefixes)
         linkGuests()
-        try addOptOuts()
         matchPaymentsInFiles()
+        try addOptOuts()
         try refuseOverlap()
     }
 

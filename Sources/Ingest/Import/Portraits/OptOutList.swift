@@ -28,18 +28,19 @@ struct OptOutList {
         }
     }
 
-    /// Returns the addresses in the column that has the most. Without a header of several columns, every cell counts.
+    /// Returns the addresses in the column that has the most. Every cell counts in a row that has none there, and in a
+    /// table without a header of several columns.
     private mutating func read(_ table: Table) throws(Refusal) -> Set<String> {
         var header: [String] = []
-        var columns: [Int: Set<String>] = [:]
+        var all: [(row: Int, column: Int, address: String)] = []
         try table.rows.rewind()
         while let row = try table.rows.next() {
             let cells = row.texts
             let found = cells.map(Self.addresses)
             if found.allSatisfy(\.isEmpty) {
-                if columns.isEmpty && header.isEmpty && row.filledCount > 1 {
+                if all.isEmpty && header.isEmpty && row.filledCount > 1 {
                     header = cells.map { $0.lowercased() }
-                } else if !row.isBlank && !(columns.isEmpty && header.isEmpty) {
+                } else if !row.isBlank && !(all.isEmpty && header.isEmpty) {
                     rowsWithoutAddress.append(row.number)
                 }
                 continue
@@ -53,16 +54,22 @@ struct OptOutList {
                         + "opted out. Export only those who have opted out, or pass the file with --customers")
             }
             for (column, addresses) in found.enumerated() {
-                columns[header.isEmpty ? 0 : column, default: []].formUnion(addresses)
+                all += addresses.map { (row.number, header.isEmpty ? 0 : column, $0) }
             }
         }
-        return columns.max { ($0.value.count, $1.key) < ($1.value.count, $0.key) }?.value ?? []
+        let counts = Dictionary(grouping: all, by: \.column).mapValues { Set($0.map(\.address)).count }
+        let best = counts.max { ($0.value, $1.key) < ($1.value, $0.key) }?.key
+        let rowsWithBest = Set(all.filter { $0.column == best }.map(\.row))
+        return Set(all.filter { $0.column == best || !rowsWithBest.contains($0.row) }.map(\.address))
     }
 
-    /// A cell may have several addresses, or a name beside its address.
+    /// A cell may have several addresses, or other text beside its address. What was copied from a mail program may
+    /// have single quotes, or invisible characters.
     private static func addresses(in cell: String) -> [String] {
         guard cell.utf8.contains(UInt8(ascii: "@")) else { return [] }
-        return cell.split { $0.isWhitespace || ",;<>\"".contains($0) }
+        let visible = String(cell.unicodeScalars.filter { $0.properties.generalCategory != .format })
+        return visible.split { $0.isWhitespace || ",;:<>()[]\"，；：（）、。".contains($0) }
+            .map { $0.drop(while: \.isQuoteOrDot).reversed().drop(while: \.isQuoteOrDot).reversed() }
             .filter { $0.dropFirst().dropLast().contains("@") }.compactMap { CustomerText.identifier(String($0)) }
     }
 
@@ -75,13 +82,17 @@ struct OptOutList {
     }
 }
 
+extension Character {
+    fileprivate var isQuoteOrDot: Bool { "'‘’“”„.".contains(self) }
+}
+
 extension Importer {
     /// The consents that an opt-out refuses. They are those that an unsubscribe withdraws.
     var optOutFields: [Int] {
         schema.fields(of: .consent).filter { [nil, schema.attributes[$0].name].contains(environment.contactConsent) }
     }
 
-    /// Adds a refusal for each listed address. Call it after the guests have been linked to their accounts.
+    /// Adds a refusal for each listed address. Call it after the guests and the payers have been linked.
     func addOptOuts() throws(Refusal) {
         let fields = optOutFields
         if fields.isEmpty && !optOuts.isEmpty {
@@ -91,8 +102,15 @@ extension Importer {
         }
         // A time that is too late can only outweigh a grant, so it never makes anybody contactable.
         let time = min(choices.exportTime ?? environment.now, environment.now)
+        // Without `identity`, nothing links an address to a subscriber whom only the payment provider knows.
+        var payers: [String: Set<Int32>] = [:]
+        for order in finalOrders.orders where links.identity == nil && !optOuts.isEmpty {
+            guard let address = payerAddress(of: order) else { continue }
+            payers[address, default: []].insert(ledger.orders[Int(order.ledgerIndex)].customer)
+        }
         for address in optOuts.flatMap(\.addresses) {
-            for customer in customers(withAddress: address) {
+            let paying = payers[links.prefixes.customer(address)] ?? []
+            for customer in paying.union(customers(withAddress: address)).sorted() {
                 for field in fields { portraits.addRefusal(of: field, by: customer, at: time) }
             }
         }
