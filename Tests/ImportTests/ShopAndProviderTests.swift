@@ -206,4 +206,52 @@ import Testing
         let separate = try read(Self.shop, payments) { $0.keepsSalesApart = true }
         #expect(orders(separate).count == 4 && separate.doubts.isEmpty)
     }
+
+    private static let plainHeader = "Order ID,Order Date,Total,Email\n"
+
+    @Test func aBillingRunCountsOnce() throws {
+        let rows = (0..<300).map { (id: 1_000 + $0, time: "2026-10-20 06:\(10 + $0 / 10):\(10 + $0 % 10)") }
+        let shop = rows.map { "\($0.id),\($0.time),29.00,p\($0.id)@x.de\n" }
+        let payments = rows.map { "ch_0000\($0.id),\($0.time),29.00,0,eur,,,Paid,cus_\($0.id),p\($0.id)@x.de,\n" }
+        let importer = try read(Self.plainHeader + shop.joined(), Self.header + payments.joined()) {
+            $0.overlap = .likely
+        }
+        #expect(orders(importer).count == 300)
+    }
+
+    @Test(arguments: [false, true]) func equalSalesInAnotherZoneAreRefused(links: Bool) throws {
+        let shop = Self.plainHeader + (20...25).map { "10\($0),2026-10-\($0) 12:00:00,\($0).00,p\($0)@x.de\n" }.joined()
+        let payments =
+            Self.header
+            + (20...25).map { "ch_000000\($0),2026-10-\($0) 10:00:00,\($0).00,0,eur,,,Paid,cus_\($0),p\($0)@x.de,\n" }
+            .joined()
+        for (overlap, advice) in [(nil, "add --overlap likely"), (SaleOverlap.likely, "check --zone")] {
+            let refusal = #expect(throws: Refusal.self) {
+                try read(shop, payments, links: links) { $0.overlap = overlap }
+            }
+            #expect(refusal?.message.contains(advice) == true)
+        }
+        #expect(orders(try read(shop, payments, links: links) { $0.overlap = .all }).count == 6)
+    }
+
+    @Test func aPaymentOutweighsAFailedOrder() throws {
+        let payments = Self.header + "ch_000000002,2026-10-21 10:00:30,20.00,0,eur,,,Paid,,bo@x.de,"
+        let importer = try read(Self.shop.replacing("completed,20.00", with: "failed,20.00"), payments)
+        withKnownIssue("the import does not tell a failed order from a cancelled one") {
+            #expect(orders(importer).contains("2502 bo@x.de 2000"))
+        }
+    }
+
+    @Test func squaresExportNeedsItsPaymentIDs() throws {
+        let shop = Self.shop.replacing("ch_000000002", with: "Pay00000002")
+        let square = """
+            Date,Time,Total Collected,Transaction ID,Payment ID,Event Type,Customer ID
+            2026-10-21,10:00:30,20.00,Tx000000002,Pay00000002,Payment,CUST8BIRCH
+            2026-10-23,10:00:30,5.00,Tx000000003,Pay00000003,Payment,CUST9MAPLE
+            """
+        let refusal = #expect(throws: Refusal.self) { try read(shop, square) }
+        #expect(refusal?.message.contains("add --order 'Payment ID'") == true)
+        let joined = try read(shop, square) { $0.columns[.order] = "Payment ID" }
+        #expect(orders(joined) == ["2400 7 3500", "2502 bo@x.de 2000", "2510 8 3000", "Pay00000003 CUST9MAPLE 500"])
+    }
 }

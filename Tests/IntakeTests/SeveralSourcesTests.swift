@@ -202,6 +202,13 @@ import Worker
         try expect([S.order(), S.charge("ch_2", refunded: 4_295, at: 900)], ["7 1 4295"])
     }
 
+    @Test func aTopUpBelongsToTheOrderThatWasRaised() throws {
+        let (topUp, raised) = (S.charge("ch_2", cents: 1_000, created: 600), S.order(total: "52.95", updated: 700))
+        withKnownIssue("an order names only one charge") {
+            try expect([topUp, raised], ["7 1 5295"], first: [S.order(), S.charge()])
+        }
+    }
+
     @Test func aTrackersNumberReplacesNoOrderWithThatID() throws {
         let older = [S.order(2_502, number: "1800", total: "5.00", charge: ""), S.tracked(order: "1800", total: "5")]
         try expect([S.order(), S.tracked(), S.charge()], ["7 2 4795"], peak: 2, first: older)
