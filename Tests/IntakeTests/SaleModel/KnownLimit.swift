@@ -10,12 +10,23 @@ enum KnownLimit: String, CaseIterable {
     case equalSalesWithinAnHour = "overlap: likely cannot tell apart a buyer's equal sales within an hour"
     case exportLacksTrackedID = "an export without ids cannot show whose order a purchase names"
     case saleStaysWithItsPayer = "an import does not take a sale away from a payer with another address"
+    case anonymousExportedPayment = "an import leaves out a payment without a customer, with its refund and its dispute"
+    case numberOfAFailedOrder = "an export without ids repeats an order that the webhooks have shown only as failed"
+    case lookalikeStopsImport = "an import is refused because a buyer has two equal sales on one day"
+    case chargeStopsImport = "an export without ids is refused although its order names the live charge"
+
+    /// True if the limit excuses a refused import, and no wrong customer.
+    var isRefusal: Bool { self == .lookalikeStopsImport || self == .chargeStopsImport }
 
     /// False if the limit excuses only a further customer without orders.
     var affectsOrders: Bool { self != .cookieOfAnUnpaidOrder }
 
     func applies(to sale: InventedShop.Sale, in shop: InventedShop) -> Bool {
         let news = shop.deliveries(of: sale).map(\.report.news).filter { $0 != .signUp }
+        let importedAt = shop.history?.exportedAt ?? 0
+        var beforeImport: [InventedShop.News] {
+            shop.deliveries(of: sale).filter { $0.arrival < importedAt }.map(\.report.news)
+        }
         let namesID = shop.trackedName == .id && shop.numbering != .same
         func hasLookalike(within seconds: Int, _ condition: (InventedShop.Sale) -> Bool) -> Bool {
             shop.sales.contains {
@@ -44,12 +55,22 @@ enum KnownLimit: String, CaseIterable {
         case .exportLacksTrackedID:
             return namesID && shop.history?.hasOrderIDs == false && news.contains { $0.topic == "web" }
                 && !news.contains { $0.topic == "shop" }
+        case .anonymousExportedPayment:
+            return shop.history != nil && !sale.isRenewal && !sale.chargeHasAddress && !sale.payer.savesCard
+                && [.refundedInStripe, .disputeLost, .disputeWon].contains(sale.fate) && !news.contains(.charge())
+        case .numberOfAFailedOrder:
+            return shop.history?.hasOrderIDs == false && shop.numbering != .same
+                && beforeImport.contains(.order(.failed))
+                && !beforeImport.contains(.order(.processing, isCharged: true))
+        case .lookalikeStopsImport: return hasLookalike(within: InventedShop.day) { $0.buyer == sale.buyer }
+        case .chargeStopsImport:
+            return shop.history?.hasOrderIDs == false && beforeImport.contains(.charge())
+                && !beforeImport.contains { $0.topic == "shop" && $0 != .signUp }
         case .saleStaysWithItsPayer:
             guard let history = shop.history, sale.payer != sale.buyer else { return false }
-            let deliveries = shop.deliveries(of: sale)
-            let hasCounted = deliveries.contains { $0.arrival < history.exportedAt && $0.report.news.topic == "stripe" }
-            return sale.placed < history.exportedAt && (hasCounted || history.commands == .stripeFirst)
-                && !deliveries.contains { $0.arrival >= history.exportedAt && $0.report.news.topic == "shop" }
+            let hasCounted = history.commands == .stripeFirst || beforeImport.contains { $0.topic == "stripe" }
+            return sale.placed < importedAt && hasCounted
+                && !shop.deliveries(of: sale).contains { $0.arrival >= importedAt && $0.report.news.topic == "shop" }
         }
     }
 
