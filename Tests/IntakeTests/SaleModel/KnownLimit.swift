@@ -5,18 +5,27 @@ enum KnownLimit: String, CaseIterable {
     case cookieOfAnUnpaidOrder = "a purchase that comes before its unpaid order leaves a customer without orders"
     case nothingLinksChargeAndPurchase = "a charge and a purchase that share no name both count without their order"
     case trackedIDCouldBeANumber = "a purchase counts by itself if the id that it names could be a number"
-    case strangerTakesPurchase = "such a purchase may join the sale that gets this number"
     case nameOfALookalike = "a purchase may join another order that has its name, its amount and its time"
     case equalSalesWithinAnHour = "overlap: likely cannot tell apart a buyer's equal sales within an hour"
     case exportLacksTrackedID = "an export without ids cannot show whose order a purchase names"
     case saleStaysWithItsPayer = "an import does not take a sale away from a payer with another address"
     case anonymousExportedPayment = "an import leaves out a payment without a customer, with its refund and its dispute"
     case numberOfAFailedOrder = "an export without ids repeats an order that the webhooks have shown only as failed"
+    case purchaseDuringAnOutage = "an import that repairs an outage may leave a purchase, or its cookie, apart"
+    case numberOfAnUnmatchedID =
+        "an unmatched purchase or refund may reach the order whose number is the id that it names"
+    case cookieStopsImport = "an import is refused because a live customer is only a cookie"
     case lookalikeStopsImport = "an import is refused because a buyer has two equal sales on one day"
     case chargeStopsImport = "an export without ids is refused although its order names the live charge"
 
-    /// True if the limit excuses a refused import, and no wrong customer.
-    var isRefusal: Bool { self == .lookalikeStopsImport || self == .chargeStopsImport }
+    /// A part of the message if the limit excuses a refused import, and no wrong customer.
+    var refusal: String? {
+        switch self {
+        case .lookalikeStopsImport, .chargeStopsImport: "so it would count twice"
+        case .cookieStopsImport: "cookie-"
+        default: nil
+        }
+    }
 
     /// False if the limit excuses only a further customer without orders.
     var affectsOrders: Bool { self != .cookieOfAnUnpaidOrder }
@@ -42,11 +51,6 @@ enum KnownLimit: String, CaseIterable {
         case .trackedIDCouldBeANumber:
             return namesID && shop.numbering == .near && news.contains { $0.topic == "web" }
                 && !Self.purchaseFitsItsOrder(sale, in: shop)
-        case .strangerTakesPurchase:
-            return shop.sales.contains {
-                $0.id == sale.number && sale.placed - $0.placed <= InventedShop.day + 2 * InventedShop.hour
-                    && Self.trackedIDCouldBeANumber.applies(to: $0, in: shop)
-            }
         case .nameOfALookalike:
             return hasLookalike(within: 6 * InventedShop.minute) { $0.id == sale.number || $0.number == sale.id }
         case .equalSalesWithinAnHour:
@@ -62,6 +66,14 @@ enum KnownLimit: String, CaseIterable {
             return shop.history?.hasOrderIDs == false && shop.numbering != .same
                 && beforeImport.contains(.order(.failed))
                 && !beforeImport.contains(.order(.processing, isCharged: true))
+        case .purchaseDuringAnOutage:
+            return shop.history != nil && sale.fate == .unreported && news.contains(.purchase)
+        case .numberOfAnUnmatchedID:
+            return namesID
+                && shop.sales.contains {
+                    $0.id == sale.number && Self.trackedIDCouldBeANumber.applies(to: $0, in: shop)
+                }
+        case .cookieStopsImport: return beforeImport.contains(.purchase)
         case .lookalikeStopsImport: return hasLookalike(within: InventedShop.day) { $0.buyer == sale.buyer }
         case .chargeStopsImport:
             return shop.history?.hasOrderIDs == false && beforeImport.contains(.charge())

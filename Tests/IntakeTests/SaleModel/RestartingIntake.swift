@@ -129,7 +129,9 @@ final class RestartingIntake {
         try finishMerges()
         let state = topics.compacted(outputs.intake)
         try fill(log, with: [outputs.intake: state, outputs.events: topics[outputs.events], outputs.requests: []])
-        var (choices, environment) = (ImportChoices(), ImportEnvironment(now: now, zones: { _ in nil }) { _, _ in })
+        var (choices, environment) = (
+            ImportChoices(), ImportEnvironment(now: now, zones: { _ in nil }, progress: { _, _ in })
+        )
         (choices.exportTime, environment.zone, environment.currency) = (now, .utc, "EUR")
         (environment.identity, environment.schema) = (configuration.identity, configuration.version.schema)
         let importer = try Importer(files.map { try DiskFile($0) }, choices, environment)

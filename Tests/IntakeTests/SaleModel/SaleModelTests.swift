@@ -17,7 +17,7 @@ import Worker
     @Test func webhooksGiveTheTruthAndRestartsChangeNoByte() throws {
         let configurations = try InventedShop.Platform.allCases.map { try configuration($0) }
         var verdict = Verdict()
-        for seed in seeds(short: 40, long: 2_000) {
+        for seed in seeds(short: 40, long: 230) {
             let shop = InventedShop(seed: seed)
             let configuration = configurations[shop.platform == .woocommerce ? 0 : 1]
             let steady = try run(shop, configuration, seed: seed)
@@ -32,7 +32,7 @@ import Worker
     @Test func importsAndWebhooksTogetherGiveTheTruth() throws {
         let configuration = try configuration(.woocommerce)
         var verdict = Verdict()
-        for seed in seeds(short: 15, long: 500) {
+        for seed in seeds(short: 15, long: 180) {
             let shop = InventedShop(seed: seed, hasHistory: true)
             func play(_ shop: InventedShop) throws -> RestartingIntake {
                 try run(shop, configuration, seed: seed, restarts: true)

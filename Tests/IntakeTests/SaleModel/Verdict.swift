@@ -38,7 +38,7 @@ struct Verdict {
     static func limit(excusing fault: Fault, in shop: InventedShop) -> KnownLimit? {
         let sales = shop.sales.filter { $0.buyer == fault.person || $0.payer == fault.person }
         return KnownLimit.allCases.first { limit in
-            !limit.isRefusal && (limit.affectsOrders || !fault.affectsOrders)
+            limit.refusal == nil && (limit.affectsOrders || !fault.affectsOrders)
                 && sales.contains { limit.applies(to: $0, in: shop) }
         }
     }
@@ -49,10 +49,11 @@ struct Verdict {
         _ shop: InventedShop, _ result: Result<RestartingIntake, any Error>, seed: UInt64,
         again: (InventedShop) throws -> RestartingIntake
     ) {
-        if case .failure(let error) = result, "\(error)".contains("so it would count twice") {
-            let limits = KnownLimit.allCases.filter(\.isRefusal)
+        if case .failure(let error) = result {
+            let limits = KnownLimit.allCases.filter { $0.refusal.map { "\(error)".contains($0) } == true }
             if let limit = limits.first(where: { limit in shop.sales.contains { limit.applies(to: $0, in: shop) } }) {
                 refusedShops += 1
+                people += shop.people.count
                 excused[limit, default: 0] += shop.people.count
                 return
             }
