@@ -200,6 +200,13 @@ private func row(deletedAt: String) -> String {
         (
             "shopify",
             [
+                shopify("partially_refunded", current: "80.00", refunds: edit + "," + adjustment)
+                    .replacing(#""currency""#, with: #""presentment_currency":"SEK","currency""#)
+            ], ["7: 1 orders, 8000"]
+        ),
+        (
+            "shopify",
+            [
                 shopify(
                     "partially_refunded", current: "80.00",
                     refunds: edit + #",{"transactions":[{"kind":"refund","amount":"230.00","currency":"SEK"}],"#

@@ -94,10 +94,14 @@ events:
   # money goes back in a second refund without line items, which must not be deducted again.
   - type: order
     when:
-      /financial_status: partially_refunded
-      /current_total_price: { at_most: /total_price }
-      "/refunds/[refund_line_items=*]/transactions": []
-      /refunds/*/transactions/*/currency: { unlike: /currency }
+      - /financial_status: partially_refunded
+        /current_total_price: { at_most: /total_price }
+        "/refunds/[refund_line_items=*]/transactions": []
+        /refunds/*/transactions/*/currency: { unlike: /currency }
+      - /financial_status: partially_refunded
+        /current_total_price: { at_most: /total_price }
+        "/refunds/[refund_line_items=*]/transactions": []
+        /presentment_currency: { unlike: /currency }
     fields:
       amount: /total_price
       returned: { sum: /total_price, minus: /current_total_price }
