@@ -33,6 +33,7 @@ class Request:
 
 @dataclass
 class Owner:
+    """The id that an order's newest update has named. It may be an alias, whose survivor has an erasure of its own."""
     customer_id: str
     updated_at: int
 
@@ -177,7 +178,7 @@ class IdentityOracle(PlaybookOracle):
     def _move_order(self, event: Event, number: int) -> None:
         owner = self.owners.get(event.order_id)
         previous = owner and self.people.survivor(owner.customer_id)
-        self.owners[event.order_id] = Owner(event.customer_id, event.updated_at)
+        self.owners[event.order_id] = Owner(event.named_id, event.updated_at)
         if owner and previous != event.customer_id:
             gone = copy(event)
             gone.customer_id, gone.gone, gone.attributes, gone.dimensions = previous, True, {}, {}
