@@ -359,6 +359,8 @@ class IdentityOracle(PlaybookOracle):
         for original, read_at in records:
             event, self.clock = copy(original), read_at
             event.customer_id = name
+            # `_unite` hands the consents over. Read again, a lifted refusal would reach the survivor's address.
+            event.attributes = {key: value for key, value in event.attributes.items() if self.kinds[key] != "consent"}
             vars(event).pop("feedback", None)
             self._deliver(event, 0)
             self.visitors.pop(name, None)
