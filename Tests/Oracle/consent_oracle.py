@@ -202,24 +202,24 @@ class ConsentOracle(IdentityOracle):
         super()._unite(old, survivor)
         self._record(survivor.id)
 
-    def _refusals_after_erasure(self, names: list[str]) -> dict[str, Statement]:
+    def _statements_after_erasure(self, names: list[str]) -> dict[str, Statement]:
         """docs/consent.md, "After an erasure": the latest refusal under any id stands, unless a later grant came from
         an id that had refused before."""
         said: dict[str, list[Statement]] = defaultdict(list)
         for name in names:
             for consent, statement in self.ledger.history(name).items():
                 said[consent].append(statement)
-        latest = {consent: latest_explicit(statements) for consent, statements in said.items()}
-        return {consent: statement for consent, statement in latest.items() if not statement.value}
+        return {consent: latest_explicit(statements) for consent, statements in said.items()}
 
     def _erase_person(self, survivor: str, cutoff: int) -> None:
         names = self.people.ids(survivor)
-        refusals = self._refusals_after_erasure(names)
+        kept = self._statements_after_erasure(names)
+        refusals = {consent: statement for consent, statement in kept.items() if not statement.value}
         super()._erase_person(survivor, cutoff)
         self.reached["erasure of someone who refused"] += bool(refusals)
         for name in names:
             self.addresses.pop(name, None)
-            self.ledger.add(name, refusals)
+            self.ledger.add(name, kept)
             self.inherited.add(name, refusals)
             self.lifted_at |= {(plain(name), consent): each.time
                                for consent, each in self.inherited.history(name).items() if each.value}
