@@ -122,6 +122,8 @@ class ConsentOracle(IdentityOracle):
         super()._drop(event)
         refusals = {name: statement for name, statement in self._explicit(event).items() if not statement.value}
         event.customer_id = self.people.survivor(event.customer_id)
+        if event.customer_id not in self.customers and refusals.keys() - self.ledger.refusals(event.customer_id).keys():
+            self.reached["refusal after an erasure: an unknown id"] += 1
         self._spread(event, refusals)
         self._notify(event.customer_id, refusals, event, "refusal after an erasure")
 
@@ -177,6 +179,9 @@ class ConsentOracle(IdentityOracle):
         if statements and isinstance(event, Event) and self._is_customer(name):
             self._move_clock(self.clock_after(event))
         self._add_to_ledger(name, statements, event, author or name)
+        if (erasure := self.people.erasure_of(name)) and erasure.returned_at is None:
+            # If the id orders again, it begins with what the ledger holds then.
+            return
         if not self._is_customer(name):
             statements = {consent: each for consent, each in statements.items()
                           if each.time >= self.lifted_at.get((plain(name), consent), each.time)}
