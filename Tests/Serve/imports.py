@@ -218,6 +218,57 @@ def test_repair_of_an_order_that_the_tracker_has_named_by_its_id(shop: Shop) -> 
     check(shop, SHOP_TOTALS)
 
 
+def anns_purchase(name: str, total: int) -> dict:
+    return {
+        "type": "track", "event": "Order Completed", "messageId": "m1", "anonymousId": "cookie",
+        "timestamp": f"{at(0.01):%FT%TZ}", "properties": {"order_id": name, "total": total, "currency": "EUR"}}
+
+
+def exports_of_anns_sale(names: str, values: str, number: str) -> tuple[str, str]:
+    return (
+        f"{names},Order Status,Order Date,Customer User ID,Email (Billing),Order Total Amount,Transaction ID\n"
+        f"{values},processing,{DAY:%F} 10:00,7,ann@example.org,40.00,ch_000000001\n",
+        "id,Created date (UTC),Amount,Amount Refunded,Currency,Status,Customer ID,Customer Email,order_id (metadata)\n"
+        f"ch_000000001,{DAY:%F} 10:00:30,40.00,0.00,eur,Paid,cus_Ann,ann@example.org,{number}\n")
+
+
+def test_both_exports_repair_a_charge_and_a_purchase_that_share_no_name(shop: Shop) -> None:
+    shop.start(inputs=[*SOURCES, {"topic": "segment", "format": "segment"}])
+    charge = anns_charge(0, 0)
+    del charge["data"]["object"]["metadata"]
+    append(shop, "stripe", charge)
+    append(shop, "segment", anns_purchase("2502", 36))
+    check(shop, {"cus_Ann": (1, 4_000), "cookie": (1, 3_600)})
+    send(shop, *exports_of_anns_sale("Order Number", "2502", ""))
+    check(shop, {"7": (1, 4_000)})
+
+
+def test_both_exports_repair_a_charge_and_a_purchase_that_count_once(shop: Shop) -> None:
+    shop.start(inputs=[*SOURCES, {"topic": "segment", "format": "segment"}])
+    append(shop, "stripe", anns_charge(0, 0))
+    await_intake(shop)
+    append(shop, "segment", anns_purchase("2502", 40))
+    check(shop, {"cus_Ann": (1, 4_000)})
+    send(shop, *exports_of_anns_sale("Order ID,Order Number", "2509,2502", "2502"))
+    check(shop, {"7": (1, 4_000)})
+
+
+def test_a_repair_gives_a_cookies_purchase_to_its_buyer(shop: Shop) -> None:
+    shop.start(inputs=[*SOURCES, {"topic": "segment", "format": "segment"}])
+    append(shop, "segment", anns_purchase("2502", 36))
+    check(shop, {"cookie": (1, 3_600)})
+    send(shop, ORDERS)
+    check(shop, SHOP_TOTALS)
+
+
+def test_a_repair_by_number_finds_an_order_that_had_failed(shop: Shop) -> None:
+    shop.start(inputs=SOURCES)
+    append(shop, "woo", anns_order([], 0, status="failed"))
+    send(shop, ORDERS)
+    append(shop, "woo", anns_order(["5.00"], 25))
+    check(shop, SHOP_TOTALS)
+
+
 def recount(shop: Shop) -> None:
     shop.stop()
     shop.rfmd("recount --keep-orders")

@@ -160,7 +160,7 @@ extension Importer {
         if sale.orderID != ownID(index) { ledger.names.saleIDs[index] = sale.orderID }
         paymentsByOrder[index] = members.last?.ledgerIndex
         // The order must reach the customer who has it, even if no link unites them with the buyer in the files.
-        if let holder, holder.id != ownID(index) {
+        if let holder, holder.report.id != ownID(index) || holder.report.role == .tracker && !holder.report.isWaiting {
             ledger.orders[Int(index)].customer = ledger.customer(holder.customer)
             ledger.orders[Int(index)].isAlreadyKnown = true
         }
@@ -194,11 +194,11 @@ extension Importer {
         }
     }
 
-    /// Links whoever paid for a sale to its buyer, unless their addresses differ.
+    /// Links whoever paid for a sale to its buyer, unless their addresses differ. A tracker's cookie is linked too.
     private func linkPayers(of sale: Sale, _ reporter: SaleReporter) {
         let buyers = sale.buyers(nil) { report in reporter.buyer(of: report).map { Array($0.utf8) } }
         guard let buyer = buyers.first, buyer.report.role == .shop else { return }
-        for payer in buyers where payer.report.role == .payments && payer.isWeak {
+        for payer in buyers where payer.report.role != .shop && payer.isWeak {
             let address = reporter.order(of: payer.report).flatMap(payerAddress).map { [Array($0.utf8)] } ?? []
             // Without `identity`, the links do not hold the addresses of the shop's accounts.
             guard aliases.mayBeOnePerson([payer.id] + address, [buyer.id], isBuyerKnown: links.identity != nil)

@@ -10,8 +10,6 @@ enum KnownLimit: String, CaseIterable {
     case exportLacksTrackedID = "an export without ids cannot show whose order a purchase names"
     case saleStaysWithItsPayer = "an import does not take a sale away from a payer with another address"
     case anonymousExportedPayment = "an import leaves out a payment without a customer, with its refund and its dispute"
-    case numberOfAFailedOrder = "an export without ids repeats an order that the webhooks have shown only as failed"
-    case purchaseDuringAnOutage = "an import that repairs an outage may leave a purchase, or its cookie, apart"
     case numberOfAnUnmatchedID =
         "an unmatched purchase or refund may reach the order whose number is the id that it names"
     case cookieStopsImport = "an import is refused because a live customer is only a cookie"
@@ -62,12 +60,6 @@ enum KnownLimit: String, CaseIterable {
         case .anonymousExportedPayment:
             return shop.history != nil && !sale.isRenewal && !sale.chargeHasAddress && !sale.payer.savesCard
                 && [.refundedInStripe, .disputeLost, .disputeWon].contains(sale.fate) && !news.contains(.charge())
-        case .numberOfAFailedOrder:
-            return shop.history?.hasOrderIDs == false && shop.numbering != .same
-                && beforeImport.contains(.order(.failed))
-                && !beforeImport.contains(.order(.processing, isCharged: true))
-        case .purchaseDuringAnOutage:
-            return shop.history != nil && sale.fate == .unreported && news.contains(.purchase)
         case .numberOfAnUnmatchedID:
             return namesID
                 && shop.sales.contains {

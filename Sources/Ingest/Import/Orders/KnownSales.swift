@@ -31,11 +31,13 @@ package struct KnownSales {
 
     func buyer(of report: SaleReport) -> String? { owners[report.shop]?[report.id]?.customer }
 
-    /// Returns the customer for whom rfmd has counted a sale, and the id of the report that named them.
-    func holder(of sale: Sale, _ identity: IdentityPolicy?) -> (id: String, customer: String)? {
+    /// Returns the customer for whom rfmd has counted a sale, and the report that named them.
+    func holder(of sale: Sale, _ identity: IdentityPolicy?) -> (report: SaleReport, customer: String)? {
         let buyers = sale.buyers(identity) { report in
-            (buyer(of: report) ?? (isOnlyShop ? owner(of: report.id)?.customer : nil)).map { Array($0.utf8) }
+            // An order may be registered under another shop's name, but so is a tracker's purchase with the same id.
+            let isOnlyReport = isOnlyShop && sale.reports.count { $0.id == report.id } == 1
+            return (buyer(of: report) ?? (isOnlyReport ? owner(of: report.id)?.customer : nil)).map { Array($0.utf8) }
         }
-        return buyers.first.map { ($0.report.id, String(decoding: $0.id, as: UTF8.self)) }
+        return buyers.first.map { ($0.report, String(decoding: $0.id, as: UTF8.self)) }
     }
 }

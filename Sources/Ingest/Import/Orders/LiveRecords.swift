@@ -75,9 +75,12 @@ package final class LiveRecords {
             if !isExportTimeKnown { refundedAsOf[order.ledgerIndex] = order.updatedAt }
         }
         for order in countedOrders + importer.finalOrders.cancellations {
-            let id = ledger.orders[Int(order.ledgerIndex)].id
-            orderIndexes[id] = orderIndexes[id] == nil ? order.ledgerIndex : -1
-            if let id = ledger.names.saleIDs[order.ledgerIndex] { orderIndexes[id] = order.ledgerIndex }
+            if let id = ledger.names.saleIDs[order.ledgerIndex] {
+                orderIndexes[id] = order.ledgerIndex
+            } else {
+                let id = ledger.orders[Int(order.ledgerIndex)].id
+                orderIndexes[id] = orderIndexes[id] == nil ? order.ledgerIndex : -1
+            }
         }
         for index in ledger.sharedNumbers.suffixes.keys { unusedSuffixes[importer.ownID(index)] = index }
     }

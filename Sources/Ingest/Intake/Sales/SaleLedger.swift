@@ -119,7 +119,9 @@ package final class SaleLedger {
             for name in names {
                 let id = source.prefix + name
                 guard let owner = owner(id, source.shop), !owner.isNobody,
-                    role == .payments || isBuyer(owner), sales(named: id, by: [role]).isEmpty
+                    role == .payments || isBuyer(owner), sales(named: id, by: [role]).isEmpty,
+                    // The owner may be that of a tracker's purchase with this name.
+                    !sales(named: id).flatMap(\.reports).contains(where: { ($0.id, $0.shop) == (id, source.shop) })
                 else { continue }
                 var earlier = SaleReport(role: role, shop: source.shop, id: id, occurredAt: report.occurredAt)
                 (earlier.ownID, earlier.status) = (name, role == .shop ? .unknown : .counts)

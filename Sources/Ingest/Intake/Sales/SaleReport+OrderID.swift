@@ -54,7 +54,8 @@ extension SaleReport {
         if !isSameKindOfName && (smallDrift != nil || other.smallDrift != nil) {
             isSame = isNearInTime && SaleMatch.isBeyondDoubt(isSameAmount, isSameBuyer, gap: gap)
         } else if isNearInTime {
-            isSame = isSameAmount || isSameBuyer || hasID && gap == 0
+            // A failed order has left neither its amount nor its buyer.
+            isSame = isSameAmount || isSameBuyer || hasID && gap == 0 || other.hasFailed && isSameKindOfName
         } else {
             // An export may date an order by its payment or its delivery.
             isSame = isImported && isSameKindOfName && isSameAmount && isSameBuyer && gap <= SaleMatch.numberWindow

@@ -46,7 +46,7 @@ package struct SaleReport: Equatable, Sendable {
     /// True if the source calls the order gone and gives no amount, as WooCommerce's format does for a declined card.
     var hasFailed = false
     /// True if the sale must not count on the strength of this report.
-    var isWaiting = false
+    package var isWaiting = false
     /// True if the report was only written down for a later import or source (`SaleLedger.note`).
     var isNote = false
     /// The highest amount with which another record has counted. A shop may report a refund as a lower amount.
