@@ -71,6 +71,7 @@ extension Importer {
     /// after `use`, and before the files are compared with the live records.
     package func matchSales(with known: KnownSales) -> String {
         if known.sales.isEmpty && !hasOtherNames { return "" }
+        liveSales = LiveSales(known)
         let (inFiles, ids) = (joinResult, SaleReporter(self, known).adoptKnownIDs())
         combineReports(with: known)
         var text = ""
@@ -121,6 +122,7 @@ extension Importer {
     private func combineReports(with known: KnownSales) {
         var reporter = SaleReporter(self, known)
         reporter.enterAll()
+        liveSales.addJoins(of: reporter)
         let sales = reporter.joined.values.sorted { ($0.orderID, $0.key) < ($1.orderID, $1.key) }
         (ledger.names.saleIDs, paymentsByOrder) = ([:], [:])
         let combined = sales.map { combinedOrder(of: $0, reporter) }

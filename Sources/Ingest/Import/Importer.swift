@@ -100,6 +100,7 @@ package final class Importer {
     /// The final orders as each table reports them, before payments are joined to the orders that they paid.
     private(set) var reportedOrders: FinalOrders
     var joinResult = JoinResult()
+    package internal(set) var liveSales = LiveSales()
     /// One of the payments of each order that has been joined, by ledger index.
     var paymentsByOrder: [Int32: Int32] = [:]
     package var latestOrderTime: Int64? { finalOrders.orders.last?.time }

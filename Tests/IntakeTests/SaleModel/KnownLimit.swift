@@ -12,18 +12,6 @@ enum KnownLimit: String, CaseIterable {
     case anonymousExportedPayment = "an import leaves out a payment without a customer, with its refund and its dispute"
     case numberOfAnUnmatchedID =
         "an unmatched purchase or refund may reach the order whose number is the id that it names"
-    case cookieStopsImport = "an import is refused because a live customer is only a cookie"
-    case lookalikeStopsImport = "an import is refused because a buyer has two equal sales on one day"
-    case chargeStopsImport = "an export without ids is refused although its order names the live charge"
-
-    /// A part of the message if the limit excuses a refused import, and no wrong customer.
-    var refusal: String? {
-        switch self {
-        case .lookalikeStopsImport, .chargeStopsImport: "so it would count twice"
-        case .cookieStopsImport: "cookie-"
-        default: nil
-        }
-    }
 
     /// False if the limit excuses only a further customer without orders.
     var affectsOrders: Bool { self != .cookieOfAnUnpaidOrder }
@@ -65,11 +53,6 @@ enum KnownLimit: String, CaseIterable {
                 && shop.sales.contains {
                     $0.id == sale.number && Self.trackedIDCouldBeANumber.applies(to: $0, in: shop)
                 }
-        case .cookieStopsImport: return beforeImport.contains(.purchase)
-        case .lookalikeStopsImport: return hasLookalike(within: InventedShop.day) { $0.buyer == sale.buyer }
-        case .chargeStopsImport:
-            return shop.history?.hasOrderIDs == false && beforeImport.contains(.charge())
-                && !beforeImport.contains { $0.topic == "shop" && $0 != .signUp }
         case .saleStaysWithItsPayer:
             guard let history = shop.history, sale.payer != sale.buyer else { return false }
             let hasCounted = history.commands == .stripeFirst || beforeImport.contains { $0.topic == "stripe" }

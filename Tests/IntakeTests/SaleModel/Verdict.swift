@@ -8,7 +8,6 @@ struct Verdict {
 
     private var people = 0
     private var excusable = 0
-    private var refusedShops = 0
     private var excused: [KnownLimit: Int] = [:]
 
     /// Returns the people who are not exactly one customer with their orders and their spend, or whose records were
@@ -38,8 +37,7 @@ struct Verdict {
     static func limit(excusing fault: Fault, in shop: InventedShop) -> KnownLimit? {
         let sales = shop.sales.filter { $0.buyer == fault.person || $0.payer == fault.person }
         return KnownLimit.allCases.first { limit in
-            limit.refusal == nil && (limit.affectsOrders || !fault.affectsOrders)
-                && sales.contains { limit.applies(to: $0, in: shop) }
+            (limit.affectsOrders || !fault.affectsOrders) && sales.contains { limit.applies(to: $0, in: shop) }
         }
     }
 
@@ -49,15 +47,6 @@ struct Verdict {
         _ shop: InventedShop, _ result: Result<RestartingIntake, any Error>, seed: UInt64,
         again: (InventedShop) throws -> RestartingIntake
     ) {
-        if case .failure(let error) = result {
-            let limits = KnownLimit.allCases.filter { $0.refusal.map { "\(error)".contains($0) } == true }
-            if let limit = limits.first(where: { limit in shop.sales.contains { limit.applies(to: $0, in: shop) } }) {
-                refusedShops += 1
-                people += shop.people.count
-                excused[limit, default: 0] += shop.people.count
-                return
-            }
-        }
         guard case .success(let intake) = result else {
             return Self.report(shop, seed: seed) { smaller in
                 do { _ = try again(smaller) } catch { return "\(error)" }
@@ -86,7 +75,6 @@ struct Verdict {
     func conclude() {
         // A single shop may be excused entirely.
         #expect(people < 100 || excusable * 4 < people, "the known limits would excuse too many people")
-        #expect(people < 100 || refusedShops * 160 < people, "more than one import in ten was refused")
         for (limit, count) in excused {
             withKnownIssue("\(limit.rawValue)") { Issue.record("\(count) of \(people) people") }
         }

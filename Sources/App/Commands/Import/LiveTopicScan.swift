@@ -137,7 +137,8 @@ final class LiveTopicScan {
         var example = ""
         importer.forEachEvent { event in
             guard !event.isAlreadyKnown, case .event = decoder.decode(event.json),
-                let (purchase, id) = self.purchase(decoder), let known = liveOnlyOrders[purchase]
+                let (purchase, id) = self.purchase(decoder), let known = liveOnlyOrders[purchase],
+                importer.liveSales.mayRepeat(known.id, as: id)
             else { return }
             count += 1
             if hasSameMinute { return }

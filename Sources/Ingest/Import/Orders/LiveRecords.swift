@@ -317,12 +317,13 @@ package final class LiveRecords {
     private func mismatch(_ matchedIDs: [Int32: Int32]) -> String? {
         var fileCustomers = importer.tables.isEmpty ? Set(importer.portraits.profiles.map(\.customer)) : importer.buyers
         var liveCustomers = sampledLiveIDs
-        // With `identity`, a payment provider's customers need not have the shop's kind of id, because they are linked.
+        // With `identity`, payers and cookies need not have the shop's kind of id, because they are linked.
         if importer.links.identity != nil && !importer.tables.isEmpty {
+            func isLinked(_ id: String) -> Bool { CustomerLinks.isPayer(id) || importer.liveSales.cookies.contains(id) }
             let orders = importer.finalOrders.orders.filter { !importer.isPayment($0.ledgerIndex) }
             fileCustomers = Set(orders.map { ledger.orders[Int($0.ledgerIndex)].customer })
-            fileCustomers = fileCustomers.filter { !CustomerLinks.isPayer(ledger.customers[Int(matchedIDs[$0] ?? $0)]) }
-            liveCustomers = liveCustomers.filter { !CustomerLinks.isPayer($0) }
+            fileCustomers = fileCustomers.filter { !isLinked(ledger.customers[Int(matchedIDs[$0] ?? $0)]) }
+            liveCustomers = liveCustomers.filter { !isLinked($0) }
         }
         var matched: [String: String] = [:]
         for (fileCustomer, liveID) in matchedIDs where fileCustomers.contains(fileCustomer) {

@@ -52,6 +52,14 @@ package final class SaleLedger {
         }
     }
 
+    /// Returns the purchases that name only a cookie, and whose paid order another source has yet to report.
+    package var purchasesOfCookies: [SaleReport] {
+        stored.keys.flatMap { key -> [SaleReport] in
+            guard let reports = self[key]?.reports, !reports.contains(where: \.isPaidOrder) else { return [] }
+            return reports.filter { $0.role == .tracker && $0.hasWeakBuyer && !$0.isNote }
+        }
+    }
+
     /// Returns the sales in which a report of one of these roles has `name` as an id, a number or a reference.
     package func sales(named name: String, by roles: [SaleRole] = SaleRole.allCases) -> [Sale] {
         sales(named: [name], by: roles)

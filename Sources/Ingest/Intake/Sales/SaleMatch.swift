@@ -94,6 +94,15 @@ struct SaleMatch: Comparable {
     }
 }
 
+extension Sale {
+    /// Returns true if the two have different references of one kind, such as two charges, and so are two sales.
+    package func contradicts(_ other: Sale) -> Bool {
+        var (own, others) = (reports[0], other.reports[0])
+        (own.references, others.references) = (reports.flatMap(\.allReferences), other.reports.flatMap(\.allReferences))
+        return own.contradicts(others)
+    }
+}
+
 extension SaleReport {
     /// Returns true if nothing but the buyer remains to be compared for `overlap: likely`.
     func resembles(_ other: SaleReport) -> Bool {

@@ -1,0 +1,66 @@
+// Tests `rfmd import --send` after a few webhooks of a shop, its payment provider and its tracker.
+import Settings
+import TestSupport
+import Testing
+import Worker
+
+@testable import Config
+
+@Suite struct LateImportTests {
+    private typealias S = SeveralSources
+    private let folder: TemporaryFolder
+
+    init() throws { folder = try TemporaryFolder() }
+
+    private func order(_ number: String = "2502", account: Int = 7, charge: String = "ch_000000001") -> String {
+        """
+        Order Number,Order Status,Order Date,Customer User ID,Email (Billing),Order Total Amount,Currency,Transaction ID
+        \(number),processing,\(S.time(0)),\(account),ann@example.org,42.95,EUR,\(charge)
+        """
+    }
+
+    private func payments(_ rows: String...) -> String {
+        "id,Created date (UTC),Amount,Amount Refunded,Currency,Status,Customer ID,Customer Email,Dispute Status\n"
+            + rows.joined(separator: "\n")
+    }
+
+    /// Delivers the webhooks, and then sends each command's files. Returns the customers who have orders.
+    private func buyers(after webhooks: [S.Record], importing commands: [String]...) throws -> [String] {
+        let intake = RestartingIntake(try S(settings: "data: \(folder.url("data").path)\nidentity: {}").configuration)
+        let now = Int64(S.start + S.day) * 1_000
+        try intake.commit(webhooks.map { ($0.topic, CopiedRecord(value: Array($0.json.utf8))) }, at: now)
+        for files in commands {
+            try intake.send(files: files.enumerated().map { try folder.write($1, to: "\($0).csv") }, at: now)
+        }
+        try intake.finishMerges()
+        return intake.customers.filter { $0.orders > 0 }.map { "\($0.id) \($0.orders) \($0.spend)" }
+    }
+
+    @Test func anOrderTakesThePlaceOfItsChargeAndItsPurchase() throws {
+        let webhooks = [S.charge("ch_000000001"), S.tracked()]
+        #expect(try buyers(after: webhooks, importing: [order()]) == ["7 1 4295"])
+    }
+
+    @Test func anEqualSaleWithAnotherChargeStopsNoImport() throws {
+        let renewal = payments("ch_000000002,\(S.time(5)),42.95,0,eur,Paid,cus_1,ann@example.org,")
+        #expect(try buyers(after: [S.order(charge: "ch_000000001")], importing: [renewal]) == ["7 2 8590"])
+    }
+
+    @Test func aSaleThatWouldCountTwiceStillStopsTheImport() throws {
+        let payment = payments("ch_000000001,\(S.time(5)),42.95,0,eur,Paid,cus_1,ann@example.org,")
+        let cases = [
+            ([S.order(charge: "")], [payment]),
+            ([S.order(charge: "ch_000000001"), S.charge("ch_000000001")], [order("X-1"), payment]),
+        ]
+        for (webhooks, files) in cases {
+            let failure = #expect(throws: (any Error).self) { try buyers(after: webhooks, importing: files) }
+            #expect("\(String(describing: failure))".contains("so it would count twice"))
+        }
+    }
+
+    @Test func aStrangersCookieStopsNoImport() throws {
+        let purchase = S.tracked(order: "2600")
+        let found = try buyers(after: [purchase], importing: [order(account: 0)])
+        #expect(found == ["ann@example.org 1 4295", "cookie 1 3800"])
+    }
+}
