@@ -63,6 +63,15 @@ import Testing
         #expect(orders(try read(Self.shop, payments)).contains("2510 8 \(cents)"))
     }
 
+    @Test func anAnonymousPaymentsLostDisputeTakesBackTheShopsOrder() throws {
+        let payments = """
+            id,Created date (UTC),Amount,Amount Refunded,Currency,Status,Customer Email,Dispute Status,order_id (metadata)
+            ch_000000003,2026-10-22 10:00:30,30.00,0.00,eur,Paid,,lost,2504
+            ch_000000005,2026-10-23 08:00:00,9.00,0.00,eur,Paid,di@x.de,,
+            """
+        #expect(orders(try read(Self.shop, payments)).contains("2510 8 0"))
+    }
+
     // MARK: WooCommerce's plugins
 
     @Test func aGuestIsIdentifiedByTheBillingAddress() throws {

@@ -153,6 +153,8 @@ extension Importer {
         guard var order = reporter.order(of: state.lead) ?? members.first(where: { addsRefund && $0.returned > 0 })
         else { return join }
         let index = order.ledgerIndex
+        let isAnonymous = reportedOrders.anonymousPayments[index] != nil
+        if isAnonymous && holder == nil { return join }
         // The files may have an older state than the ledger.
         join.isCancelled = state.status != .counts
         (order.amount, order.returned) = (state.amount, join.isCancelled ? 0 : state.returned)
@@ -162,7 +164,10 @@ extension Importer {
         if sale.orderID != ownID(index) { ledger.names.saleIDs[index] = sale.orderID }
         paymentsByOrder[index] = members.last?.ledgerIndex
         // The order must reach the customer who has it, even if no link unites them with the buyer in the files.
-        if let holder, holder.report.id != ownID(index) || holder.report.role == .tracker && !holder.report.isWaiting {
+        if let holder,
+            isAnonymous || holder.report.id != ownID(index)
+                || holder.report.role == .tracker && !holder.report.isWaiting
+        {
             ledger.orders[Int(index)].customer = ledger.customer(holder.customer)
             ledger.orders[Int(index)].isAlreadyKnown = true
         }

@@ -9,7 +9,6 @@ enum KnownLimit: String, CaseIterable {
     case equalSalesWithinAnHour = "overlap: likely cannot tell apart a buyer's equal sales within an hour"
     case exportLacksTrackedID = "an export without ids cannot show whose order a purchase names"
     case saleStaysWithItsPayer = "an import does not take a sale away from a payer with another address"
-    case anonymousExportedPayment = "an import leaves out a payment without a customer, with its refund and its dispute"
     case numberOfAnUnmatchedID =
         "an unmatched purchase or refund may reach the order whose number is the id that it names"
 
@@ -45,9 +44,6 @@ enum KnownLimit: String, CaseIterable {
         case .exportLacksTrackedID:
             return namesID && shop.history?.hasOrderIDs == false && news.contains { $0.topic == "web" }
                 && !news.contains { $0.topic == "shop" }
-        case .anonymousExportedPayment:
-            return shop.history != nil && !sale.isRenewal && !sale.chargeHasAddress && !sale.payer.savesCard
-                && [.refundedInStripe, .disputeLost, .disputeWon].contains(sale.fate) && !news.contains(.charge())
         case .numberOfAnUnmatchedID:
             return namesID
                 && shop.sales.contains {

@@ -1,4 +1,5 @@
 // Tests `rfmd import --send` after a few webhooks of a shop, its payment provider and its tracker.
+import Foundation
 import Settings
 import TestSupport
 import Testing
@@ -62,5 +63,16 @@ import Worker
         let purchase = S.tracked(order: "2600")
         let found = try buyers(after: [purchase], importing: [order(account: 0)])
         #expect(found == ["ann@example.org 1 4295", "cookie 1 3800"])
+    }
+
+    @Test func anAnonymousPaymentsRefundReachesItsOrder() throws {
+        let export = payments(
+            "ch_000000001,\(S.time(5)),42.95,10.00,eur,Paid,,,",
+            "ch_000000002,\(S.time(6)),9.00,0,eur,Paid,cus_2,bo@example.org,",
+            "ch_000000003,\(S.time(7)),5.00,0,eur,Paid,,,")
+        let expected = ["7 1 3295", "cus_2 1 900"]
+        #expect(try buyers(after: [], importing: [order(), export]) == expected)
+        #expect(try buyers(after: [], importing: [export], [order()]) == expected)
+        #expect(try buyers(after: [S.order(charge: "ch_000000001")], importing: [export]) == expected)
     }
 }

@@ -35,6 +35,8 @@ struct FinalOrders {
     private(set) var partlyReturned: [FinalOrder] = []
     /// The cancelled orders, sorted by time. They may have counted in an earlier export.
     private(set) var cancellations: [FinalOrder] = []
+    /// A provider's payments that name no buyer, by ledger index. They are no orders, but may belong to a shop's.
+    private(set) var anonymousPayments: [Int32: FinalOrder] = [:]
     /// The dated refunds, sorted by time.
     private(set) var returns: [FinalRefund] = []
     /// Indexes into `returns`, keyed by the refunded order and by the ledger entry or cell that the refund came from.
@@ -55,6 +57,9 @@ struct FinalOrders {
             if order.isReplaced { reconciliation.leaveOut(order, as: .duplicate) }
             if order.isReplaced || order.isReturn { continue }
             switch finalState(order, index, tables[Int(order.table)]) {
+            case .success(let payment) where order.customer < 0:
+                reconciliation.leaveOut(order, as: .noCustomer)
+                if order.currency >= 0 { anonymousPayments[payment.ledgerIndex] = payment }
             case .success(let order): orders.append(order)
             case .failure(let reason):
                 reconciliation.leaveOut(order, as: reason == .gone && order.isPayment ? .payment : reason)
@@ -198,7 +203,7 @@ struct FinalOrders {
         if order.status == .gone || order.isCancelled, returned + order.deducted == 0 {
             return .failure(.gone)
         }
-        guard order.customer >= 0 else { return .failure(.noCustomer) }
+        guard order.customer >= 0 || columns.listsPayments else { return .failure(.noCustomer) }
         guard let time = order.time, time > Limits.earliestTime else { return .failure(.noTime) }
         guard time <= now + CivilTime.millisecondsPerDay else { return .failure(.future) }
         guard order.amount.rows > 0 else { return .failure(.noAmount) }
@@ -211,6 +216,10 @@ struct FinalOrders {
         if order.status == .returned && returned == 0 { returned = amount }
         if let left = remaining(order, parsed), left < amount { returned = max(returned, amount - left) }
         guard amount >= 0, amount <= Limits.amountMinorUnits else { return .failure(.noAmount) }
+        let state = FinalOrder(
+            ledgerIndex: Int32(index), time: time, amount: amount, returned: min(returned, amount),
+            updatedAt: max(parsed.exportTime, time))
+        if order.customer < 0 { return .success(state) }
         reconciliation.orders.rows += Int(order.rows + (isRefund ? 0 : order.returnRows))
         reconciliation.refunds.rows += Int(isRefund ? order.returnRows : 0)
         reconciliation.adjust(.shipping, by: shipping, in: order.currency)
@@ -218,10 +227,7 @@ struct FinalOrders {
         reconciliation.leaveOut(order.amount.sum - amountOfRows, of: order, as: .repeated)
         reconciliation.leaveOut(entry.sumOfRows - (order.amount.sum - order.deducted), of: order, as: .reversed)
         reconciliation.leaveOut(min(0, amount - returned), of: order, as: .excessRefund)
-        return .success(
-            FinalOrder(
-                ledgerIndex: Int32(index), time: time, amount: amount, returned: min(returned, amount),
-                updatedAt: max(parsed.exportTime, time)))
+        return .success(state)
     }
 
     /// Returns the amount that remains after refunds, or nil if the rows do not give it.

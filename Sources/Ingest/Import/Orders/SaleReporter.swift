@@ -18,7 +18,9 @@ struct SaleReporter {
     init(_ importer: Importer, _ known: KnownSales) { (self.importer, self.known) = (importer, known) }
 
     var entries: [Entry] {
-        importer.reportedOrders.orders.map { ($0, .counts) } + importer.reportedOrders.cancellations.map { ($0, .gone) }
+        let reported = importer.reportedOrders
+        let anonymous = reported.anonymousPayments.sorted { $0.key < $1.key }.map(\.value)
+        return (reported.orders + anonymous).map { ($0, .counts) } + reported.cancellations.map { ($0, .gone) }
     }
 
     /// Returns nil for a report that is not from the files.
@@ -26,11 +28,18 @@ struct SaleReporter {
 
     /// Returns the buyer that the files name, or else the one that the intake has stored.
     func buyer(of report: SaleReport) -> String? {
-        order(of: report).map { importer.ledger.customerID(ofOrder: $0.ledgerIndex) } ?? known.buyer(of: report)
+        order(of: report).flatMap(namedBuyer) ?? known.buyer(of: report)
+    }
+
+    /// Returns nil for an anonymous payment.
+    private func namedBuyer(of order: FinalOrder) -> String? {
+        let index = order.ledgerIndex
+        return importer.reportedOrders.anonymousPayments[index] == nil
+            ? importer.ledger.customerID(ofOrder: index) : nil
     }
 
     func isBuyer(_ id: String?, of order: FinalOrder) -> Bool {
-        id.map(importer.person) == importer.person(importer.ledger.customerID(ofOrder: order.ledgerIndex))
+        id != nil && id.map(importer.person) == namedBuyer(of: order).map(importer.person)
     }
 
     func report(of entry: Entry) -> SaleReport {
@@ -49,7 +58,8 @@ struct SaleReporter {
         report.currency = row.currency < 0 ? "" : ledger.currencies[Int(row.currency)].code
         (report.amount, report.returned) = (order.amount, order.returned)
         report.overlap = importer.overlap
-        report.hasWeakBuyer = isPayment && CustomerLinks.isPayer(ledger.customerID(ofOrder: index))
+        report.isAnonymous = namedBuyer(of: order) == nil
+        report.hasWeakBuyer = isPayment && namedBuyer(of: order).map(CustomerLinks.isPayer) == true
         return report
     }
 

@@ -42,7 +42,7 @@ package struct SaleReport: Equatable, Sendable {
     /// True if the buyer had ordered before this sale.
     var hasRepeatBuyer = false
     /// True for a payment that names no buyer.
-    var isAnonymous = false
+    package var isAnonymous = false
     /// True if the source calls the order gone and gives no amount, as WooCommerce's format does for a declined card.
     var hasFailed = false
     /// True if the sale must not count on the strength of this report.
