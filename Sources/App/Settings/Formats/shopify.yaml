@@ -123,12 +123,14 @@ events:
         minus:
           - /current_total_price
           - "/[financial_status=partially_refunded]/refunds/[refund_line_items=null]/order_adjustments/[kind=refund_discrepancy]/amount_set/shop_money/amount"
-  # A refund has failed. Its event was counted while it was pending, and only an exact total can undo that.
+  # A refund has failed as a whole. Its event was counted while it was pending, and only an exact total can undo that.
   - type: order
     when:
       /financial_status: [paid, partially_paid, partially_refunded]
       /total_price: "*"
       "/refunds/*/transactions/[kind=refund]/status": [failure, error]
+      "/refunds/[transactions/*/status=failure]/transactions/*/status": { not: [success, pending] }
+      "/refunds/[transactions/*/status=error]/transactions/*/status": { not: [success, pending] }
       /refunds/*/transactions/*/currency: { not: { unlike: /currency } }
     fields:
       amount: /total_price
