@@ -46,8 +46,10 @@ enum KnownLimit: String, CaseIterable {
                 && !news.contains { $0.topic == "shop" }
         case .numberOfAnUnmatchedID:
             return namesID
-                && shop.sales.contains {
-                    $0.id == sale.number && Self.trackedIDCouldBeANumber.applies(to: $0, in: shop)
+                && shop.sales.filter { $0.id == sale.number }.contains { other in
+                    let news = shop.deliveries(of: other).map(\.report.news)
+                    return Self.trackedIDCouldBeANumber.applies(to: other, in: shop)
+                        || news.contains(.trackedRefund) && !news.contains(.purchase)
                 }
         case .saleStaysWithItsPayer:
             guard let history = shop.history, sale.payer != sale.buyer else { return false }
