@@ -108,6 +108,7 @@ import Testing
     @Test(arguments: [
         ("Customer ID,Name\n7,Ann\n", "has no email address"),
         ("Email,Status\nann@x.de,unsubscribed\nbo@x.de,Subscribed\n", "row 3 says 'subscribed'"),
+        ("Email,Accepts Email Marketing\nann@x.de,no\nbo@x.de,Yes\n", "row 3 says 'yes'"),
     ])
     func anotherKindOfFileIsRefused(list: String, problem: String) {
         let refusal = #expect(throws: Refusal.self) { try read([list]) }

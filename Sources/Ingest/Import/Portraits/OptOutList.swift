@@ -31,7 +31,7 @@ struct OptOutList {
     /// Returns the addresses in the column that has the most. Every cell counts in a row that has none there, and in a
     /// table without a header of several columns.
     private mutating func read(_ table: Table) throws(Refusal) -> Set<String> {
-        var header: [String] = []
+        var (header, optIns) = ([String](), [Int]())
         var all: [(row: Int, column: Int, address: String)] = []
         try table.rows.rewind()
         while let row = try table.rows.next() {
@@ -40,17 +40,16 @@ struct OptOutList {
             if found.allSatisfy(\.isEmpty) {
                 if all.isEmpty && header.isEmpty && row.filledCount > 1 {
                     header = cells.map { $0.lowercased() }
+                    let polarities = cells.map { ConsentHeader($0).polarity }
+                    if !polarities.contains(.optOut) { optIns = cells.indices.filter { polarities[$0] == .optIn } }
                 } else if !row.isBlank && !(all.isEmpty && header.isEmpty) {
                     rowsWithoutAddress.append(row.number)
                 }
                 continue
             }
-            // Klaviyo still calls somebody subscribed whom it has suppressed.
-            if cells.contains(where: { $0.lowercased() == "subscribed" }),
-                !header.contains(where: { $0.contains("suppress") })
-            {
+            if let word = Self.agreement(in: cells, header, optIns) {
                 throw Refusal(
-                    "--opt-outs: \(table.name), row \(row.number) says 'subscribed', but everybody in the file would be "
+                    "--opt-outs: \(table.name), row \(row.number) says '\(word)', but everybody in the file would be "
                         + "opted out. Export only those who have opted out, or pass the file with --customers")
             }
             for (column, addresses) in found.enumerated() {
@@ -61,6 +60,15 @@ struct OptOutList {
         let best = counts.max { ($0.value, $1.key) < ($1.value, $0.key) }?.key
         let rowsWithBest = Set(all.filter { $0.column == best }.map(\.row))
         return Set(all.filter { $0.column == best || !rowsWithBest.contains($0.row) }.map(\.address))
+    }
+
+    /// Returns the word with which a row says that its person agrees to marketing. `optIns` are the columns that ask.
+    private static func agreement(in cells: [String], _ header: [String], _ optIns: [Int]) -> String? {
+        // Klaviyo still calls somebody subscribed whom it has suppressed.
+        if header.contains(where: { $0.contains("suppress") }) { return nil }
+        if cells.contains(where: { $0.lowercased() == "subscribed" }) { return "subscribed" }
+        let answers = optIns.filter(cells.indices.contains).map { cells[$0].lowercased() }
+        return answers.allSatisfy(["yes", "true"].contains) ? answers.first : nil
     }
 
     /// A cell may have several addresses, or other text beside its address. What was copied from a mail program may
