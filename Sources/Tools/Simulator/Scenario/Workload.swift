@@ -1,6 +1,7 @@
 // Generates the input of a simulated run: purchases, refunds, clicks, order updates, duplicates, late and unusable
 // records, and idle periods. Some runs have an intake, the stage that maps and repartitions records. In those runs,
 // part of the input goes to the intake's source topics.
+import Codec
 import Intake
 import Model
 import Worker
@@ -52,6 +53,7 @@ final class Workload {
 
     private func sendBurst() {
         if world.options.waitsForOrders && random.one(in: 4) { sendUnusableOrders() }
+        if world.options.waitsForOrders { announceImport() }
         let records = (0..<random.int(1...6)).flatMap { _ -> [Record] in
             if let identity { return makeRecords(identity) }
             var record = makeRecord()
@@ -71,6 +73,16 @@ final class Workload {
         let order = #"{"type":"purchase","event_id":"x","customer_id":"c1","amount":"1","occurred_at":"\#(tomorrow)"}"#
         let record = Record(topic: World.outputs.events, value: order, source: random.pick(world.sourcePartitions))
         for _ in 0..<3 { append(record, producer: 0) }
+    }
+
+    /// Stands in for the intake, which announces an import only once a shop has had a rhythm for days.
+    private func announceImport() {
+        let now = world.scheduler.now
+        let record = ControlRecord(.ordersImported, time: now - random.int64(0...10_000))
+        for log in world.cluster.logs(of: World.outputs.events) where log.previousLogs.isEmpty {
+            let value = world.cluster.arena.store(record.encoded)
+            log.append(LogEntry(timestamp: now, key: nil, value: value, headers: []), producer: 0)
+        }
     }
 
     private struct Record {
