@@ -3,7 +3,7 @@
 # `make check` and `make test` use the development build in .build/debug, which optimises only the hot modules.
 # `make build` makes the fully optimised .build/release/rfmd, for production, packages and benchmarks.
 SHELL := /bin/bash
-PACKAGES := librdkafka-dev libsimdjson-dev libyaml-dev libxxhash-dev libzstd-dev liblz4-dev libsystemd-dev libcurl4-openssl-dev libmicrohttpd-dev libzip-dev libexpat1-dev libuchardet-dev libsqlite3-dev libpq-dev libsodium-dev libssl-dev zlib1g-dev pkg-config tzdata python3
+PACKAGES := librdkafka-dev libsimdjson-dev libyaml-dev libxxhash-dev libzstd-dev liblz4-dev libsystemd-dev libcurl4-openssl-dev libmicrohttpd-dev libzip-dev libexpat1-dev libfreexl-dev libuchardet-dev libsqlite3-dev libpq-dev libsodium-dev libssl-dev zlib1g-dev pkg-config tzdata python3
 # An unpacked Swift toolchain needs these to run and to link.
 PACKAGES += binutils libcurl4 libncurses6 libsqlite3-0 libstdc++-12-dev libxml2 zlib1g
 DEB_PACKAGES := build-essential debhelper

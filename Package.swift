@@ -74,7 +74,7 @@ let package = Package(
         // Ingest: turns records and files of any shape into native events.
         library("Ingest/Intake", ["Model", "Codec", "CSimdJSON", "CSodium"], optimised),
         library(
-            "Ingest/Import", ["CUchardet", "CZip", "CExpat", "Model", "Codec", "Intake"],
+            "Ingest/Import", ["CUchardet", "CZip", "CZlib", "CExpat", "CFreeXL", "Model", "Codec", "Intake"],
             optimised),
         library("Ingest/Registry", ["CCurl", "Model", "Intake", "HTTPClient"]),
 
@@ -172,6 +172,7 @@ let package = Package(
         debianLibrary("CSystemd", pkgConfig: "libsystemd", package: "libsystemd-dev"),
         debianLibrary("CZip", pkgConfig: "libzip", package: "libzip-dev"),
         debianLibrary("CExpat", pkgConfig: "expat", package: "libexpat1-dev"),
+        debianLibrary("CFreeXL", pkgConfig: "freexl", package: "libfreexl-dev"),
         debianLibrary("CUchardet", pkgConfig: "uchardet", package: "libuchardet-dev"),
         debianLibrary("CSQLite", pkgConfig: "sqlite3", package: "libsqlite3-dev"),
         debianLibrary("CPostgres", pkgConfig: "libpq", package: "libpq-dev"),

@@ -1,0 +1,3 @@
+// Exposes FreeXL to Swift.
+#pragma once
+#include <freexl.h>
