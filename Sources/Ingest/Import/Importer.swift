@@ -25,6 +25,8 @@ package struct ImportEnvironment {
     /// If true, `schema` is ignored. Instead, the import reads every standard attribute and dimension whose column name
     /// it recognises, such as `region` or `category`.
     package var detectsStandardFields = false
+    /// If set, the import is refused when its archives and workbooks together unpack to more bytes than this.
+    package var maxUnpackedBytes: Int?
     /// Called with a table's name and the number of rows read so far.
     package var progress: (String, Int) -> Void
 
