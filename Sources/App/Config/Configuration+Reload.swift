@@ -100,6 +100,7 @@ extension Configuration {
             outputs.allOutputs(ladders: ladders, using: optional, hasIntake: true).map(\.topic)
         }
         compare("cockpit.editing") { $0.settings.cockpit.allowsEditing }
+        compare("cockpit.uploads") { $0.settings.cockpit.uploads }
         // An edit can put any topic to use.
         let renamed = settings.outputs.topics.mapValues(\.value) != running.settings.outputs.topics.mapValues(\.value)
         if topics(outputs) != topics(started ?? running.outputs) || settings.cockpit.allowsEditing && renamed {

@@ -101,16 +101,16 @@ package enum SettingsLoader {
         settings.kafka = kafka(&root, secrets, isRequired: needsKafka && settings.data == nil)
         settings.schemaRegistry = schemaRegistry(&root, secrets)
         settings.listen = listen(&root)
-        settings.cockpit = cockpit(&root)
         settings.deliver = deliver(&root)
         settings.destinations = destinations(&root)
         settings.receive = receive(&root)
         settings.snapshots = snapshots(&root)
         settings.backup = backup(&root, hasData: settings.data != nil)
-        applyDataFolder(to: &settings, root.problems)
         settings.identity = identity(&root)
         settings.visitors = visitors(&root)
         settings.erasure = erasure(&root, settings.snapshots)
+        settings.cockpit = cockpit(&root, routesCustomers: settings.routesCustomers)
+        applyDataFolder(to: &settings, root.problems)
         // Read the rules before the inputs, because an input's valid fields depend on the declared attributes and
         // dimensions.
         readRules(&root, into: &settings)

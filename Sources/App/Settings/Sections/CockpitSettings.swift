@@ -25,6 +25,8 @@ package struct CockpitSettings: Sendable {
     package var publishesAlerts = false
     /// Whether managers can change rules and playbooks in the cockpit. The daemon and the sender read this too.
     package var allowsEditing = false
+    /// Whether managers can upload order files in the cockpit. The daemon reads this too.
+    package var uploads = false
     package var lists: [ListSettings] = []
     package var report = ReportSettings()
 
@@ -44,7 +46,7 @@ package struct ListSettings: Sendable {
 }
 
 extension SettingsLoader {
-    static func cockpit(_ root: inout Section) -> CockpitSettings {
+    static func cockpit(_ root: inout Section, routesCustomers: Bool) -> CockpitSettings {
         var cockpit = CockpitSettings()
         guard var section = root.section("cockpit") else { return cockpit }
         cockpit.listen = section.nonEmpty("listen") ?? cockpit.listen
@@ -67,6 +69,12 @@ extension SettingsLoader {
         cockpit.acceptsFollowUpMarks = section.flag("ticks") ?? cockpit.acceptsFollowUpMarks
         cockpit.publishesAlerts = section.flag("alerts") ?? cockpit.publishesAlerts
         cockpit.allowsEditing = section.flag("editing") ?? cockpit.allowsEditing
+        cockpit.uploads = section.flag("uploads") ?? cockpit.uploads
+        if cockpit.uploads && !routesCustomers {
+            section.problems.add(
+                section.locationOfKey("uploads"), section.fullKey("uploads"),
+                "needs 'identity' or 'erasure', because uploads pass through the intake: add the line 'identity: {}'")
+        }
         cockpit.lists = section.items("lists").enumerated().map {
             list(Section($1, path: "\(section.fullKey("lists"))[\($0)]", problems: section.problems))
         }
