@@ -179,6 +179,18 @@ static const rfmd_asset assets[] = {
     {"Page/uplift.js", (const unsigned char[]){
 #embed "../../Serve/Cockpit/Page/uplift.js"
     , 0}},
+    {"Page/upload.css", (const unsigned char[]){
+#embed "../../Serve/Cockpit/Page/upload.css"
+    , 0}},
+    {"Page/upload.js", (const unsigned char[]){
+#embed "../../Serve/Cockpit/Page/upload.js"
+    , 0}},
+    {"Page/upload-preview.js", (const unsigned char[]){
+#embed "../../Serve/Cockpit/Page/upload-preview.js"
+    , 0}},
+    {"Page/upload-questions.js", (const unsigned char[]){
+#embed "../../Serve/Cockpit/Page/upload-questions.js"
+    , 0}},
     {"Page/why.js", (const unsigned char[]){
 #embed "../../Serve/Cockpit/Page/why.js"
     , 0}},

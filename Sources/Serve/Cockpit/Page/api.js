@@ -57,14 +57,16 @@ export class Refusal extends Error {
   }
 }
 export const url = (path, query = {}) => `v1/${path}${search(query)}`;
-// `told`: what is sent with it, if anything is.
+// `told` is the request's body, if it has one. An ArrayBuffer is sent as it is, and anything else as JSON.
 export async function ask(path, query, told, method = told === undefined ? 'GET' : 'POST') {
+  const isBytes = told instanceof ArrayBuffer,
+    type = isBytes ? 'application/octet-stream' : 'application/json';
   let response;
   try {
     response = await fetch(url(path, query), {
       method,
-      headers: { Accept: 'application/json', ...(told === undefined ? {} : { 'Content-Type': 'application/json' }) },
-      body: told === undefined ? undefined : JSON.stringify(told),
+      headers: { Accept: 'application/json', ...(told === undefined ? {} : { 'Content-Type': type }) },
+      body: told === undefined || isBytes ? told : JSON.stringify(told),
       // A backtest replays the shop's history, which can take minutes on a busy machine.
       signal: AbortSignal.timeout?.(path === 'backtest' ? 300000 : 30000),
     });
@@ -79,6 +81,7 @@ export async function ask(path, query, told, method = told === undefined ? 'GET'
 // Who asks, and what he may do here.
 export let session = { name: null, may: [], people: false, ticks: false, history: false };
 export const may = what => session.may.includes(what);
+export const mayUpload = () => Boolean(session.uploads && session.can_manage);
 export const isFiles = () => session.source?.kind === 'files';
 export const isDemo = () => session.source?.kind === 'demo';
 

@@ -1,6 +1,20 @@
 // The shell: which view, how fresh it is, language and light.
 // A view is { load(address), render(answer, address), figures(answer, address): whether there are any, every: ms }.
-import { address, ask, href, change, learn, loadSegments, session, hasContacts, isDemo, isFiles, Refusal } from './api.js';
+// While an answer `isChanging`, it is asked for every `pace` ms.
+import {
+  address,
+  ask,
+  href,
+  change,
+  learn,
+  loadSegments,
+  session,
+  hasContacts,
+  isDemo,
+  isFiles,
+  mayUpload,
+  Refusal,
+} from './api.js';
 import { h, t, icon, language, zh, clock, day, isPresent, tip } from './ui.js';
 import overview from './overview.js';
 import followUp from './follow-up.js';
@@ -12,15 +26,27 @@ import portraits from './portraits.js';
 import campaigns from './campaigns.js';
 import rules from './rules.js';
 import operations from './operations.js';
+import upload from './upload.js';
 import { loading, empty, refused } from './states.js';
 import { fileBadge, sourceNotice } from './source.js';
 import { nobody, scopeBar } from './selection.js';
 import { segmentBar } from './segments.js';
 import { leave } from './entry.js';
 
-const VIEWS = { overview, 'follow-up': followUp, tiers, customers, revenue, portraits, campaigns, rules, operations };
+const VIEWS = {
+  overview,
+  'follow-up': followUp,
+  tiers,
+  customers,
+  revenue,
+  portraits,
+  campaigns,
+  rules,
+  operations,
+  upload,
+};
 // The views of the keys 1 to 9, which do not follow the order of the menu.
-const SHORTCUTS = [...Object.keys(VIEWS).filter(view => view !== 'campaigns'), 'campaigns'];
+const SHORTCUTS = [...Object.keys(VIEWS).filter(view => view !== 'campaigns' && view !== 'upload'), 'campaigns'];
 // These views follow the filter by attribute and tag.
 const FILTERED = [overview, followUp, tiers, customers, revenue, portraits, campaigns];
 // On a phone the others are behind a button.
@@ -50,6 +76,8 @@ let shown = null,
   isLost = false,
   isKnown = false,
   version = null,
+  // The time up to which the orders are known, in a shop that lives on files.
+  knownUntil = null,
   waiting = null,
   turn = 0,
   timer = 0,
@@ -204,6 +232,7 @@ function frame() {
 }
 // Who is here, and the way out.
 function greet() {
+  for (const link of app.querySelectorAll('[data-view=upload]')) link.hidden = !mayUpload();
   for (const attribute of ['placeholder', 'aria-label'])
     document.getElementById('search').setAttribute(attribute, t(hasContacts() ? 'search.names' : 'search'));
   for (const place of document.querySelectorAll('.me'))
@@ -286,8 +315,8 @@ function tell() {
   document
     .getElementById('fresh')
     .replaceChildren(
-      isKnown && isFiles()
-        ? fileBadge()
+      isKnown && (isFiles() || (knownUntil && !isOld))
+        ? fileBadge(knownUntil ?? session.source.until)
         : at
           ? h(
               'span',
@@ -354,7 +383,7 @@ function show(next) {
 // The same figures, but for the moment at which they were asked for.
 const isSameAnswer = (a, b) => JSON.stringify({ ...a, as_of: null }) === JSON.stringify({ ...b, as_of: null });
 
-const IN_USE = '.plot:hover, .feed:hover, :is(.scope, .segments) select:focus:hover';
+const IN_USE = '.plot:hover, .feed:hover, .upload button:active, :is(.scope, .segments) select:focus:hover';
 // `quiet`: nobody asked. Then a list is not reordered under the hand of him who reads it, nor what he selects or points at taken away.
 async function draw({ quiet = false, back = null } = {}) {
   const a = here(),
@@ -380,8 +409,9 @@ async function draw({ quiet = false, back = null } = {}) {
     }
     // A segment stays as it is shown until the user acts, so that they export the customers that they see.
     if (FILTERED.includes(view) && !(quiet && isWhole)) await loadSegments(a.q).catch(whoMayEnter);
-    const answer = await view.load(a).catch(whoMayEnter);
+    const [answer, status] = await Promise.all([view.load(a), session.uploads && ask('status')]).catch(whoMayEnter);
     if (mine !== turn) return;
+    knownUntil = answer?.orders_known_until ?? status?.orders_known_until;
     if (answer?.rules_version && version && answer.rules_version !== version) await learn();
     version = answer?.rules_version ?? version;
     const isEmpty = answer && !view.figures(answer, a) && !(await ask('status')).shards.some(x => x.customers);
@@ -401,7 +431,7 @@ async function draw({ quiet = false, back = null } = {}) {
       waiting = next;
       tell();
     } else show(next);
-    again(isChanging(answer) ? 2000 : isEmpty ? 5000 : 10000);
+    again(isChanging(answer) ? (view.pace ?? 2000) : isEmpty ? 5000 : 10000);
   } catch (error) {
     if (mine !== turn) return;
     if (!(error instanceof Refusal)) throw error;

@@ -1,5 +1,5 @@
 // How are we doing, and what needs us now?
-import { names, session, ask, href, behind, isDemo, isFiles, scope } from './api.js';
+import { names, session, ask, href, behind, isDemo, isFiles, mayUpload, scope } from './api.js';
 import {
   h,
   t,
@@ -28,6 +28,7 @@ import { during, period, periodBar, periodName } from './periods.js';
 import { beginsWithData, originDetails, originOf, originTag, runningNotice } from './reconstruction.js';
 import { shiftCard, shiftNotes, shiftSentence } from './shift.js';
 import { hasNonBuyers, nonBuyersNote } from './prospects.js';
+import { doubtNotice, knownOrdersNotice, uploadLink } from './source.js';
 import { ring } from './ring.js';
 
 const worth = (x, unit) =>
@@ -279,14 +280,16 @@ export default {
   every: 30000,
   async load({ q }) {
     const where = scope(q);
-    const [x, queue, newest] = await Promise.all([
+    const [x, queue, newest, uploads] = await Promise.all([
       ask('overview', { period: period(q), compare: q.compare === 'year' ? 'year' : null, where }),
       ask('follow-up', { limit: 3, where }),
       session.history ? ask('changes', { limit: 30, where }) : null,
+      mayUpload() ? ask('uploads') : null,
     ]);
     const { rows, incomplete_customers } = queue;
     const trend = await past(x.reconstruction, where);
-    return { ...x, queue, rows, incomplete_customers, trend, changes: newest };
+    const lastUpload = uploads?.latest.find(entry => entry.state === 'sent');
+    return { ...x, queue, rows, incomplete_customers, trend, changes: newest, lastUpload };
   },
   figures: x => hasNonBuyers(x) || x.ladders.some(l => sum(l.rungs, 'customers')),
   render(x, { q }) {
@@ -302,7 +305,14 @@ export default {
     return h(
       'div',
       { class: 'stack' },
-      h('header', {}, h('h1', {}, h('span', {}, first)), second && h('p', { class: 'lead' }, second)),
+      h(
+        'header',
+        { class: 'who' },
+        h('div', {}, h('h1', {}, h('span', {}, first)), second && h('p', { class: 'lead' }, second)),
+        x.orders_known_until ? null : uploadLink('button'),
+      ),
+      doubtNotice(x.lastUpload),
+      knownOrdersNotice(x),
       periodBar('overview', q, isCompared ? x : { period: x.period }, choices(t('compare'), compare)),
       runningNotice(x.reconstruction),
       figures(x, q),

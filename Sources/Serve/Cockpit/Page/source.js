@@ -1,5 +1,5 @@
-// Says where the customers come from, if that is not a running daemon: from files, or from the demo.
-import { session, href, isDemo, isFiles } from './api.js';
+// Says where the customers come from, if that is not a live shop: from files, or from the demo.
+import { session, href, isDemo, isFiles, mayUpload } from './api.js';
 import { h, t, rich, icon, card, table, day, dated } from './ui.js';
 
 const MAX_NAMES = 3;
@@ -14,13 +14,13 @@ function fileNames() {
 /** @returns {string} The day as of which the files are shown. */
 const until = () => day(session.source.until, true);
 
-/** @returns {HTMLElement} What the top bar shows for files, in place of the data's freshness. */
-export const fileBadge = () =>
+/** @type {(time: string) => HTMLElement} What the top bar shows for files, in place of the data's freshness. */
+export const fileBadge = time =>
   h(
     'span',
     { class: 'fresh' },
     icon('file', 14),
-    h('time', { datetime: session.source.until }, t('fresh.at', { time: until() })),
+    h('time', { datetime: time }, t('fresh.at', { time: day(time, true) })),
   );
 
 /** @returns {HTMLElement | null} The strip above every view, or null for a daemon. */
@@ -34,15 +34,58 @@ export function sourceNotice() {
   return strip('file', rich('source.files', words), [t('source.files.note'), ' ', link]);
 }
 
+/** @type {(kind: string) => ?HTMLElement} The way to the upload, for those who may use it. */
+export const uploadLink = kind =>
+  mayUpload() ? h('a', { class: kind, href: href('upload') }, icon('upload', 14), t('nav.upload')) : null;
+
+/** @type {(overview: {orders_known_until: ?string, orders_are_stale: boolean}) => ?HTMLElement} */
+export function knownOrdersNotice({ orders_known_until: time, orders_are_stale: isStale }) {
+  if (!time || isFiles()) return null;
+  const sentences = [
+    t('known.until', { day: day(time) }),
+    isStale && t('known.stale'),
+    !mayUpload() && t(session.uploads ? 'known.manager' : 'known.import'),
+  ];
+  return h(
+    'div',
+    { class: `strip known ${isStale ? 'warned' : ''}` },
+    icon('file'),
+    h('p', {}, sentences.filter(Boolean).join(' ')),
+    uploadLink('button'),
+  );
+}
+
+/** @type {(lastUpload: ?{doubts_amount: boolean}) => ?HTMLElement} Says that the import doubts the amounts. */
+export function doubtNotice(lastUpload) {
+  if (!(isFiles() ? session.source.reading : lastUpload)?.doubts_amount) return null;
+  return h(
+    'div',
+    { class: 'strip warned doubt' },
+    icon('alert'),
+    h('p', {}, h('b', {}, t('doubt.title')), ' ', t(isFiles() ? 'doubt.files' : 'doubt.upload')),
+    isFiles() && h('a', { class: 'button', href: href('operations') }, t('reading.check')),
+  );
+}
+
 // Separates the thousands in a total such as `EUR 1234.50 + USD 30.00`, without rounding it.
 const grouped = total => total.replace(/(?<= )\d+/g, digits => BigInt(digits).toLocaleString('en'));
 
-/** @returns {HTMLElement} The orders' total, and the totals that other columns would give. */
-function totalCard({ total, warnings, rivals }) {
+/**
+ * @param {{total: string, warnings: string[], rivals: Object[]}} reading
+ * @param {(answers: string[]) => void} [choose] Reads the files again with a rival's answers.
+ * @returns {HTMLElement} The orders' total, and the totals that other columns would give.
+ */
+export function totalCard({ total, warnings, rivals }, choose) {
+  const chooser = ({ formula, answers }) => {
+    const label = t('rival.choose') + t('colon') + formula;
+    return h('button', { class: 'button', 'aria-label': label, onclick: () => choose(answers) }, t('rival.choose'));
+  };
   const columns = [
     { head: t('reading.rival'), cell: rival => rival.formula },
     { head: t('rival.total'), cell: rival => grouped(rival.total ?? t('rival.unknown')) },
-    { head: t('rival.options'), cell: rival => h('code', {}, rival.options) },
+    choose
+      ? { head: h('span', { class: 'sr' }, t('rival.choose')), num: true, cell: chooser }
+      : { head: t('rival.options'), cell: rival => h('code', {}, rival.options) },
   ];
   return card(
     { title: t('reading.total', { total: grouped(total) }), kind: 'reading' },
@@ -77,8 +120,12 @@ function columnsCard({ name, columns }) {
   );
 }
 
-const readingCards = reading =>
-  reading && [totalCard(reading), reading.order && orderCard(reading.order), reading.tables.map(columnsCard)];
+/** @type {(reading: {order: ?Object, tables: Object[]}) => Array} One order worked out, and the columns' roles. */
+export const cellCards = ({ order, tables }) => [order && orderCard(order), tables.map(columnsCard)];
+
+/** @type {(report: string, note?: string) => HTMLElement} The report as the terminal shows it. */
+export const reportCard = (report, note) =>
+  card({ title: t('report'), note, kind: 'report' }, h('pre', { lang: 'en', tabindex: 0 }, report));
 
 /** @returns {HTMLElement} The Operations view for files. */
 export const fileReport = () =>
@@ -86,9 +133,6 @@ export const fileReport = () =>
     'div',
     { class: 'stack' },
     h('header', {}, h('h1', {}, t('report.title'))),
-    readingCards(session.source.reading),
-    card(
-      { title: t('report'), note: session.source.files.join(t('comma')), kind: 'report' },
-      h('pre', { lang: 'en', tabindex: 0 }, session.source.report),
-    ),
+    session.source.reading && [totalCard(session.source.reading), cellCards(session.source.reading)],
+    reportCard(session.source.report, session.source.files.join(t('comma'))),
   );

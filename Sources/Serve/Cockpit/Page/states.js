@@ -1,7 +1,8 @@
 // What stands in a view's place when there are no figures, or none yet.
-import { address, href, isDemo, isFiles, rfmd, service, session, unscoped } from './api.js';
+import { address, href, isDemo, isFiles, mayUpload, rfmd, service, session, unscoped } from './api.js';
 import { h, t, small, icon } from './ui.js';
 import { form } from './entry.js';
+import { uploadLink } from './source.js';
 
 const bone = (width, height) => h('i', { class: 'bone', style: { width, height: `${height}px` } });
 export const loading = () =>
@@ -29,19 +30,20 @@ const notice = (kind, name, title, text, ...more) =>
 const commands = text => h('pre', { tabindex: 0 }, text);
 const EVENT =
   '{"type":"purchase", "event_id":"e1", "customer_id":"c7", "amount":"123.45", "occurred_at":"2026-12-20T14:30:00+08:00"}';
-export const empty = () =>
-  isFiles()
-    ? notice('', 'file', t('empty.files'), h('a', { class: 'text', href: href('operations') }, t('report')))
-    : notice(
-        '',
-        'wait',
-        t('empty.title'),
-        t('empty.text'),
-        commands(rfmd('import orders.csv --send --fit')),
-        h('p', {}, t('empty.connect')),
-        commands(EVENT),
-        session.commands?.input && commands(`${rfmd(`topic append ${session.commands.input}`)} < events.ndjson`),
-      );
+export function empty() {
+  if (isFiles())
+    return notice('', 'file', t('empty.files'), h('a', { class: 'text', href: href('operations') }, t('report')));
+  const importing = commands(rfmd('import orders.csv --send --fit')),
+    connecting = [
+      h('p', {}, t('empty.connect')),
+      commands(EVENT),
+      session.commands?.input && commands(`${rfmd(`topic append ${session.commands.input}`)} < events.ndjson`),
+    ];
+  if (!mayUpload()) return notice('', 'wait', t('empty.title'), t('empty.text'), importing, connecting);
+  const others = h('div', {}, h('p', {}, t('empty.text')), importing, connecting),
+    fold = h('details', { class: 'about' }, h('summary', {}, icon('right', 12), t('empty.others')), others);
+  return notice('', 'upload', t('empty.title'), t('empty.upload'), uploadLink('primary'), fold);
+}
 export function refused(error, again) {
   const { restored, customers: all } = error.problem ?? {};
   if (error.status === 401 && error.problem.people) return form(again);

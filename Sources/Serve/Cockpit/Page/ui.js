@@ -38,6 +38,11 @@ function words(key, values) {
 }
 const shown = value => (typeof value === 'number' ? num(value) : (value ?? ''));
 export const t = (key, values) => words(key, values).replace(/\{(\w+)\}/g, (_, name) => shown(values?.[name]));
+// The same for a key that the server has named. It is null if the catalog lacks the key, or `values` lacks a value.
+export function translation(key, values = {}) {
+  const names = key in catalog && [...words(key, values).matchAll(/\{(\w+)\}/g)];
+  return names && names.every(([, name]) => values[name]) ? t(key, values) : null;
+}
 // The same with elements in it.
 export const rich = (key, values) =>
   words(key, values)
@@ -269,6 +274,7 @@ const ICONS = {
   left: 'M10 4 6 8l4 4',
   alert: 'M8 2 14.5 13.5h-13zM8 6.5v3.5M8 11.8v.1',
   csv: 'M8 2.5v7M5 7l3 3 3-3M2.5 13.5h11',
+  upload: 'M8 10V3M5 5.5l3-3 3 3M2.5 10.5v3h11v-3',
   out: 'M6.5 3.5h-3v9h9v-3M9 2.5h4.5V7M13.2 2.8 7.5 8.500',
   sun:
     'M8 11a3 3 0 1 0 0-6 3 3 0 0 0 0 6z' +

@@ -1,0 +1,66 @@
+// What an upload's files contain and what they would change, shown before the manager confirms.
+import { h, t, icon, card, table, day, dated, exactMoney, num } from './ui.js';
+import { cellCards, reportCard, totalCard } from './source.js';
+
+/** @typedef {{orders: number, amount: string}} Part Some of the orders, and their sum after refunds. */
+
+/** @type {(name: string, value: string, note?: string) => HTMLElement} */
+const fact = (name, value, note) =>
+  h('div', { class: 'fact' }, h('dt', {}, name), h('dd', {}, value, note && h('small', {}, note)));
+
+/** @type {(changed: Part & {examples: Object[]}) => ?HTMLElement} */
+function changedOrders({ orders, examples }) {
+  const columns = [
+    { head: t('role.order'), cell: order => h('bdi', {}, order.order_id) },
+    { head: t('change'), cell: order => t(`contents.change.${order.kind}`) },
+    { head: t('contents.before'), num: true, cell: order => exactMoney(order.before) },
+    { head: t('contents.after'), num: true, cell: order => exactMoney(order.after) },
+  ];
+  const caption = t('contents.examples', { a: examples.length, n: orders });
+  return examples.length ? [h('h3', {}, caption), table(columns, examples, { caption, kind: 'plain' })] : null;
+}
+
+/** @type {(comparison: {new: Part, changed: Part, known: Part, is_announced: boolean}) => HTMLElement} */
+function comparisonCard(comparison) {
+  const part = name => {
+    const { orders, amount } = comparison[name];
+    return fact(t(`contents.${name}`), num(orders), orders ? exactMoney(amount) : null);
+  };
+  const hasNews = comparison.new.orders + comparison.changed.orders > 0,
+    effect = !hasNews ? 'contents.nothing' : comparison.is_announced ? 'contents.announced' : 'contents.silent';
+  return card(
+    { title: t('contents.comparison'), note: t('contents.comparison.note'), kind: 'comparison' },
+    h('dl', {}, ['new', 'changed', 'known'].map(part)),
+    changedOrders(comparison.changed),
+    h('p', { class: 'strip' }, icon('info'), t(effect)),
+  );
+}
+
+/** @type {(result: Object, choose: (answers: string[]) => void) => Array} `choose` reads with a rival's amount. */
+export function preview(result, choose) {
+  const { orders, customers, first_order: first, last_order: last, rows, rows_left_out: leftOut } = result,
+    { reading, comparison } = result,
+    caution = words => h('p', { class: 'strip warned' }, icon('alert'), words);
+  const facts = [
+    fact(t('contents.orders'), num(orders)),
+    fact(t('people'), num(customers)),
+    last && fact(t('contents.last'), dated(last), t('contents.first', { day: dated(first) })),
+    fact(t('contents.left'), num(leftOut), t('contents.left.note', { n: rows })),
+  ];
+  return [
+    reading.doubts_amount && caution(t('contents.doubt')),
+    comparison.has_gap && caution(t('contents.gap', { a: day(comparison.known_until), b: dated(first) })),
+    h('section', { class: 'card facts', 'aria-label': t('report.title') }, h('dl', {}, facts)),
+    totalCard(reading, choose),
+    comparisonCard(comparison),
+  ];
+}
+
+/** @type {(result: {reading: Object, report: string}) => HTMLElement} */
+export const readingDetails = ({ reading, report }) =>
+  h(
+    'details',
+    { class: 'about' },
+    h('summary', {}, icon('right', 12), t('reading.check')),
+    h('div', {}, cellCards(reading), reportCard(report)),
+  );
