@@ -7,6 +7,7 @@ import urllib.parse
 import sources
 from playwright.sync_api import Route
 from see_risks import Answer, alter, expect_text
+from see_sources import addresses, show
 from visit import Place, Visit, expect
 
 LIMITS = {"bytes": 5 * 2**20, "unpacked_bytes": 50 * 2**20, "files": 3, "piece_bytes": 16}
@@ -31,9 +32,11 @@ QUESTIONS = [
         "no-sales", {value: [f"no-sales={value}"] for value in ("Draft", "a=<u>")},
         column="State", takes_list=True, answers_if_none=["no-sales=unknown-ones-count"]),
     question("currency", {}, suggestion="CNY"),
+    question("table", {"none": ["table=a=b.csv=refunds,c.csv=none"]}),
     question("of-a-later-release", {"this": ["of-a-later-release=this"]}),
 ]
-ANSWERS = ["amount=Price", "quantity=Qty", "dates=dmy", "no-sales=a=<u>", "currency=CNY", "of-a-later-release=this"]
+ANSWERS = ["amount=Price", "quantity=Qty", "dates=dmy", "no-sales=a=<u>", "currency=CNY"]
+ANSWERS += ["table=a=b.csv=refunds,c.csv=none", "of-a-later-release=this"]
 RIVAL = {"formula": "Net", "options": "--amount Net", "total": "CNY 9876.50", "answers": ["amount=Net"]}
 REFUND = {"order_id": "1001", "customer_id": "17", "kind": "refund", "before": "50.00", "after": "20.00"}
 COMPARISON = {
@@ -125,9 +128,10 @@ def whole_upload(language: str, theme: str, width: int, words: list[str], place:
         expect(uploads.received == [file["buffer"] for file in FILES], f"the server got {uploads.received}")
         expect_text(visit, "main form", asked, "03/04/2025", "What about of-a-later-release?")
         look(visit, "questions")
-        for choice in ("Price × Qty", "a=<u>", "this"):
+        for choice in ("Price × Qty", "a=<u>"):
             page.press(f"label:has-text('{choice}') input", "Space")
-        page.press("[name=question-1] >> nth=0", "Space")
+        for index in (1, 4, 5):
+            page.press(f"[name=question-{index}] >> nth=0", "Space")
         page.press("main form .primary", "Enter")
         uploads.finish(".comparison", state="ready", result=RESULT)
         expect(uploads.current["answers"] == ANSWERS, f"the answers are {uploads.current['answers']}")
@@ -162,9 +166,9 @@ def own_upload_with_remembered_answers(place: Place) -> None:
     """An open upload survives a reload. Its answers can be given again, and it can be cancelled."""
     with Visit(place) as visit:
         result = RESULT | {"comparison": COMPARISON | {"is_announced": False, "has_gap": True}}
-        uploads = Uploads(visit, state="ready", result=result, answers=["dates=mdy"], remembered=True)
+        uploads = Uploads(visit, state="ready", result=result, answers=["dates=mdy", ANSWERS[5]], remembered=True)
         visit.open("upload", ".answers")
-        expect_text(visit, ".answers", "remembered", "Dates: The month comes first")
+        expect_text(visit, ".answers", "remembered", "Dates: The month comes first", "a=b.csv (Subtract them")
         expect_text(visit, "main", "nothing is announced", "A file may be missing", "Mar 2, 2025")
         visit.page.click("text=Answer again")
         uploads.finish("fieldset", state="asking", result={"message": "", "questions": QUESTIONS[2:3]})
@@ -201,16 +205,22 @@ def own_upload_refusals(place: Place) -> None:
 
 def own_upload_notices_on_overview(place: Place) -> None:
     """Overview says up to which day the orders are known, and that their amounts are in doubt."""
-    for language, width, is_stale, day in (("en-US", 1280, False, "Mar 9, 2025"), ("zh-CN", 390, True, "2025年3月9日")):
+    for language, width, is_stale, day, *waits in (
+        ("en-US", 1280, False, "Mar 9, 2025", "needs a file that reaches", "If the next files have no order"),
+        ("zh-CN", 390, True, "2025年3月9日", "才会有下一批结果", "如果之后的文件里没有新订单"),
+    ):
         with Visit(place, language, width=width) as visit:
             Uploads(visit).latest = [EARLIER | {"doubts_amount": is_stale}]
             known = {"orders_known_until": "2025-03-08T17:00:00Z", "orders_are_stale": is_stale}
-            alter(visit, "overview", lambda answer, known=known: answer.update(known))
+            alter(visit, "(overview|status)", lambda answer, known=known: answer.update(known))
             visit.open("overview", ".known a[href='#/upload']")
             for selector in (".known", "#fresh"):
                 expect_text(visit, selector, day)
             expect(visit.page.locator(".known.warned, .doubt").count() == 2 * is_stale, "the warnings are wrong")
             look(visit, "overview")
+            for address, words in zip(("campaigns", addresses(place)[-1]), waits, strict=True):
+                show(visit, address)
+                expect(words in visit.page.text_content("main"), f"{address} does not wait for a file")
             visit.quiet()
     with Visit(place, state="files") as visit:
         alter(visit, "session", lambda answer: answer["source"]["reading"].update(doubts_amount=True))

@@ -85,6 +85,10 @@ export const mayUpload = () => Boolean(session.uploads && session.can_manage);
 export const isFiles = () => session.source?.kind === 'files';
 export const isDemo = () => session.source?.kind === 'demo';
 
+// In a shop that lives on files, the time up to which the orders are known. Otherwise it is null.
+export let knownUntil = null;
+export const setKnownUntil = time => (knownUntil = time ?? null);
+
 // Command lines for the server. `rfmd serve` supplies its own.
 export const rfmd = words => `${session.commands?.program ?? 'rfmd'} ${words}${session.commands?.options ?? ''}`;
 export const service = (verb, unit = 'rfmd') =>

@@ -1,5 +1,5 @@
 // The Campaigns view: which playbooks and campaigns pay. It also has the card of a customer's playbooks.
-import { names, ask, href, isFiles, scope, Refusal } from './api.js';
+import { names, ask, href, isFiles, knownUntil, scope, Refusal } from './api.js';
 import { h, t, small, about, icon, card, table, num, pct, money, day, clock, playbookName } from './ui.js';
 import { audience } from './audience.js';
 import { cardsOf, isChanging, statusNotes } from './campaign-status.js';
@@ -73,13 +73,19 @@ function entryDates({ first_entry_at: first, last_entry_at: last }) {
   return day(first) === day(last) ? day(first) : t('range', { a: day(first), b: day(last) });
 }
 
+/** @type {(time: string) => string} */
+function nextResult(time) {
+  if (Date.parse(time) <= (knownUntil ? Date.parse(knownUntil) : Date.now())) return t('campaign.measuring');
+  return t(knownUntil ? 'campaign.next.file' : 'campaign.next', { day: day(time) });
+}
+
 /** @type {(campaign: Campaign) => HTMLElement} How far the measuring is. */
 function progress({ entered, measured, unmeasurable, held_out_sharing_inbox: shared, next_result_at: next, window_days: n }) {
   const words = paragraph(
     t('campaign.measured', { a: measured, b: entered, days: t('n.days', { n }) }),
     unmeasurable && t('campaign.unmeasurable', { n: unmeasurable }),
     shared && t('campaign.shared', { n: shared }),
-    next && (Date.parse(next) <= Date.now() ? t('campaign.measuring') : t('campaign.next', { day: day(next) })),
+    next && nextResult(next),
   );
   return h('p', { class: 'small footnote' }, words);
 }

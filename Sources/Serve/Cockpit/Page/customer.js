@@ -1,5 +1,5 @@
 // Why does he stand where he stands, and what happens next?
-import { names, session, ask, href, outside, days } from './api.js';
+import { names, session, ask, href, outside, days, knownUntil } from './api.js';
 import {
   h,
   s,
@@ -367,7 +367,7 @@ export default {
     const left = [
       c.ladders.map(stand => pending(stand, c)),
       riskCard(c),
-      card({ title: t('next'), note: t('next.note') }, next(c, ladder)),
+      card({ title: t('next'), note: t(knownUntil ? 'next.files' : 'next.note') }, next(c, ladder)),
       playbooksCard(c),
       ladder && c.orders_kept.length ? card({ title: t('life'), note: t('life.note') }, life(c, ladder)) : null,
       c.past ? changes(c.past, c.as_of, { title: t('happened'), note: begun(c.past.since), isOne: true }) : null,

@@ -12,6 +12,8 @@ import {
   hasContacts,
   isDemo,
   isFiles,
+  knownUntil,
+  setKnownUntil,
   mayUpload,
   Refusal,
 } from './api.js';
@@ -76,8 +78,6 @@ let shown = null,
   isLost = false,
   isKnown = false,
   version = null,
-  // The time up to which the orders are known, in a shop that lives on files.
-  knownUntil = null,
   waiting = null,
   turn = 0,
   timer = 0,
@@ -409,12 +409,12 @@ async function draw({ quiet = false, back = null } = {}) {
     }
     // A segment stays as it is shown until the user acts, so that they export the customers that they see.
     if (FILTERED.includes(view) && !(quiet && isWhole)) await loadSegments(a.q).catch(whoMayEnter);
-    const [answer, status] = await Promise.all([view.load(a), session.uploads && ask('status')]).catch(whoMayEnter);
+    const [answer, status] = await Promise.all([view.load(a), ask('status')]).catch(whoMayEnter);
     if (mine !== turn) return;
-    knownUntil = answer?.orders_known_until ?? status?.orders_known_until;
+    setKnownUntil(status.orders_known_until);
     if (answer?.rules_version && version && answer.rules_version !== version) await learn();
     version = answer?.rules_version ?? version;
-    const isEmpty = answer && !view.figures(answer, a) && !(await ask('status')).shards.some(x => x.customers);
+    const isEmpty = answer && !view.figures(answer, a) && !status.shards.some(x => x.customers);
     if (mine !== turn) return;
     isLost = false;
     const next = { address: a, view, answer, at: Date.now(), hash: location.hash };

@@ -25,10 +25,16 @@ const parsed = answer => answer.split(/=(.*)/s, 2);
 /** @type {(option: string, value: string) => ?string} The words for a value that is not a text from the file. */
 const valueName = (option, value) => translation(`answer.${option}.${value}`);
 
+/** @type {(option: string, value: string) => string} The option `table` has a list of `NAME=ROLE`. */
+const valueText = (option, value) =>
+  option === 'table'
+    ? value.replace(/=([a-z-]+)(?=,|$)/g, (_, role) => t('aside', { x: valueName(option, role) ?? role }))
+    : (valueName(option, value) ?? value);
+
 /** @type {(choice: Choice) => Array} */
 function choiceLabel({ name, detail, example, answers }) {
   const [[option, value], ...others] = answers.map(parsed),
-    words = CONSENT_OPTIONS.includes(option) ? t(`answer.${option}`) : valueName(option, value);
+    words = CONSENT_OPTIONS.includes(option) ? t(`answer.${option}`) : valueName(option, name);
   if (words) return [words];
   if (option === 'sales' && name === 'yes') return [t('question.yes')];
   const [, quantity] = others.find(([other]) => other === 'quantity') ?? [],
@@ -92,7 +98,7 @@ export function answersCard({ answers, remembered }, reset) {
   const isList = option => option.endsWith('sales') || CONSENT_OPTIONS.includes(option),
     values = new Map();
   for (const [option, value] of answers.map(parsed))
-    values.set(option, [...((isList(option) && values.get(option)) || []), valueName(option, value) ?? value]);
+    values.set(option, [...((isList(option) && values.get(option)) || []), valueText(option, value)]);
   const line = ([option, texts]) => {
     const subject = option in ROLES ? t(`role.${ROLES[option]}`) : (translation(`answer.${option}`) ?? option);
     return h('p', {}, subject, t('colon'), h('b', {}, h('bdi', {}, texts.join(t('comma')))));
