@@ -65,6 +65,14 @@ import Testing
         "POST /v1/campaigns/{id}/recipients": .editor,
         "DELETE /v1/campaigns/{id}": .editor,
 
+        "GET /v1/uploads": .manager,
+        "POST /v1/uploads": .manager,
+        "GET /v1/uploads/{id}": .manager,
+        "DELETE /v1/uploads/{id}": .manager,
+        "POST /v1/uploads/{id}/bytes": .manager,
+        "POST /v1/uploads/{id}/read": .manager,
+        "POST /v1/uploads/{id}/confirm": .manager,
+
         "GET /link": .administrator,
         "GET /people": .administrator,
         "POST /people": .administrator,
@@ -134,7 +142,7 @@ import Testing
         for (line, role) in RouteTests.expectedRoles where role != .administrator && line != "GET /enter" {
             let viewerStatus = status(line, from: RouteTests.viewer)
             let editorStatus = status(line, from: RouteTests.editor)
-            #expect(!refusals.contains(editorStatus), "\(line)")
+            #expect(role == .manager ? editorStatus == 403 : !refusals.contains(editorStatus), "\(line)")
             let expected: UInt32 = role == .editor ? 403 : editorStatus
             #expect(viewerStatus == expected, "\(line)")
         }
@@ -172,7 +180,7 @@ import Testing
     }
 
     @Test func withoutASessionOnlyThePageAndSigningInAreAvailable() {
-        for (line, role) in RouteTests.expectedRoles where role == .viewer || role == .editor {
+        for (line, role) in RouteTests.expectedRoles where (Role.viewer ... .manager).contains(role) {
             #expect(status(line, from: nil) == 401, "\(line)")
         }
         #expect(status("GET /v1/unknown", from: nil) == 401)

@@ -117,6 +117,7 @@ def import_twice(shop: Shop) -> None:
         expect(found, EXPORT_TOTALS)
     text = shop.config.read_text()
     expect_words(text, 'currency: "EUR"', 'zone: "Europe/Berlin"', "identity:", "erasure:", "editing: true", "backup:")
+    expect_words(text, "uploads: true")
     assert "kafka" not in text.lower() and len(text.splitlines()) < 45
     expect(shop.data.stat().st_mode & 0o777, 0o700)
     expect_words(shop.rfmd("serve --currency USD", status=64), "--currency differs from money.currency")

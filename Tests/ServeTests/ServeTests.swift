@@ -18,6 +18,7 @@ import Testing
     @Test func damagedFileNamesARestoreThatWorks() throws { try run("damage") }
     @Test func importsCountEachSaleOnceBesideWebhooks() throws { try run("imports") }
     @Test func addConnectsARunningShopWithoutRefusingAWebhook() throws { try run("adding") }
+    @Test func uploadsAreConfirmedConfinedAndDeleted() throws { try run("uploads") }
     @Test func oneInboxGetsACampaignOnce() throws { try run("inboxes") }
 
     @Test func recountWarnsOfWaitingActionsAndKeepsThem() throws {

@@ -14,6 +14,7 @@ public func rfmdMain() -> Never {
     ProcessSetup.reserveStandardStreams()
     ProcessSetup.installCrashHandler()
     ZoneLoader.prepareEnvironment()
+    ProcessSetup.applyParentsLimits()
     signal(SIGPIPE, SIG_IGN)
     let code = runCommand(Array(CommandLine.arguments.dropFirst()))
     #if COUNTED

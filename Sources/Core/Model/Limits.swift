@@ -39,6 +39,21 @@ package enum Limits {
     /// The maximum total size of a workbook's shared strings, in bytes.
     package static let importSharedBytes = 1 << 30
 
+    // Uploads.
+
+    /// The maximum total size of an upload's files, in bytes.
+    package static let uploadBytes = 128 << 20
+    /// The maximum total size of an upload's workbooks and archives once they are unpacked, in bytes.
+    package static let uploadUnpackedBytes = 512 << 20
+    /// The maximum number of files in an upload.
+    package static let uploadFiles = 100
+    /// The maximum total size of the answers to an import's questions, in bytes.
+    package static let uploadAnswerBytes = 64 << 10
+    /// How long the import of an upload may use the processor, and how long it may report no progress, in seconds.
+    package static let uploadImportSeconds = 900
+    /// How long an upload is kept while nobody continues it, in seconds.
+    package static let uploadIdleSeconds = 3_600
+
     // State.
 
     /// The maximum number of customers per shard.

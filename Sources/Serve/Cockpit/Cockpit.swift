@@ -35,6 +35,8 @@ package final class Cockpit: Sendable {
         package var commands: ServerCommands?
         /// Nil unless `cockpit.editing` is on.
         package var editor: (any RuleEditor)?
+        /// Nil unless `cockpit.uploads` is on.
+        package var uploads: (any UploadService)?
         package var version: String
         /// When the cockpit started, in milliseconds.
         package var startedAt: Int64

@@ -1,4 +1,4 @@
-// Creates folders so that they survive a power cut.
+// Creates folders so that they survive a power cut, and measures the space that is left for them.
 import Glibc
 
 package enum Folder {
@@ -12,5 +12,11 @@ package enum Folder {
             FileOwner.handOver(folder, in: "\(folder)/..")
         }
         return true
+    }
+
+    /// The space that an ordinary user may still fill on the disk of `path`, in bytes.
+    package static func freeBytes(at path: String) -> Int64? {
+        var status = statvfs()
+        return statvfs(path, &status) == 0 ? Int64(status.f_bavail * status.f_frsize) : nil
     }
 }

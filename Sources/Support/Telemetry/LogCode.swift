@@ -177,4 +177,10 @@ package enum LogCode: String, Sendable, CaseIterable {
     case deliveryEventsLost = "delivery_events_lost"
     case deliveryTopicReplaced = "delivery_topic_replaced"
     case deliveryRecordSkipped = "delivery_record_skipped"
+
+    // MARK: Uploads
+
+    case uploadConfirmed = "upload_confirmed"
+    case uploadEnded = "upload_ended"
+    case uploadNotRecorded = "upload_not_recorded"
 }

@@ -88,6 +88,9 @@ struct KafkaRequirements {
             commands.append("# rfmd cockpit and rfmd deliver read the merged and erased customer ids")
             add(["Read"], "topic", [outputs.identity] + erased)
         }
+        if configuration.settings.cockpit.uploads {
+            commands.append("# rfmd cockpit imports uploads, which the ACLs above allow (docs/import.md#kafka-acls)")
+        }
         if configuration.settings.cockpit.publishesAlerts {
             commands.append("# rfmd cockpit creates the alerts topic and publishes to it")
             add(["Create", "Write", "DescribeConfigs"], "topic", [outputs.alerts])

@@ -23,13 +23,13 @@ package struct ServiceFile {
     }
 
     enum Kind: Equatable {
-        case history, ticks, alerts, campaigns, segments, users, tokens
+        case history, ticks, alerts, campaigns, segments, uploads, users, tokens
         case queue(destination: String, deduplicates: Bool)
 
         /// What people enter into such a store, which no topic can bring back. A restore's plan names it.
         var entries: String? {
             switch self {
-            case .history, .alerts: nil
+            case .history, .alerts, .uploads: nil
             case .ticks: "follow-up marks and their notes"
             case .campaigns: "campaigns that were made from a list or a file, with their members, costs and results"
             case .segments: "saved segments"
@@ -49,7 +49,7 @@ package struct ServiceFile {
     /// The one list of the cockpit's stores. Backups, restores and their plans all derive from it.
     static let cockpitStores: KeyValuePairs<String, Kind> = [
         "history.db": .history, "ticks.db": .ticks, "alerts.db": .alerts, "campaigns.db": .campaigns,
-        "segments.db": .segments, "people": .users, "tokens": .tokens,
+        "segments.db": .segments, "uploads.db": .uploads, "people": .users, "tokens": .tokens,
     ]
 
     static func all(_ settings: Settings) -> [ServiceFile] {

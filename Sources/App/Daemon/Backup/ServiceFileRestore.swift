@@ -288,7 +288,7 @@ package final class ServiceFileRestore {
     private func remove(_ erased: ErasedList, from path: String, _ kind: ServiceFile.Kind, now: Int64) throws {
         let lookup: ErasureLookup = { [zone = configuration.version.zone] in erased.erasure(of: $0, in: zone) }
         switch kind {
-        case .users, .tokens, .alerts, .segments: return
+        case .users, .tokens, .alerts, .segments, .uploads: return
         case .ticks: try FollowUpStore(path).removeErased(lookup)
         case .history:
             let store = try history(path)

@@ -45,7 +45,8 @@ package struct CockpitProcess {
         let service: CockpitService
         do throws(TextFailure) {
             service = try CockpitService(
-                configuration, monitor, logger, commands: commands, senderStatus: { sender.fetch() })
+                configuration, monitor, logger, configPath: configPath, commands: commands,
+                senderStatus: { sender.fetch() })
         } catch {
             defer { pathAdvice.map(printError) }
             return fail(error.text)

@@ -29,6 +29,7 @@ package final class CockpitService {
     private let fits = FitCatalog()
     private let fitWatcher: FitWatcher?
     private let editor: CockpitEditor?
+    private let uploads: UploadCoordinator?
     private var alerts: AlertPublisher?
     private var feed: HistoryFeed?
     /// Starts the trial feed, which consumes the trials topic. A trial is one customer's entry into an automated
@@ -43,10 +44,10 @@ package final class CockpitService {
     private static var reportFolder: String { getenv("STATE_DIRECTORY").map { String(cString: $0) } ?? "/tmp" }
 
     /// Starts serving requests immediately, before the followers have started. If `page` is given, requests are served
-    /// through it instead of on the configured address and socket.
+    /// through it instead of on the configured address and socket. Uploads need `configPath`, which their import reads.
     package init(
         _ configuration: Configuration, _ monitor: DaemonMonitor, _ logger: Logger, source: DataSource = .daemon,
-        commands: ServerCommands? = nil, page: ((Cockpit) -> Void)? = nil,
+        configPath: String? = nil, commands: ServerCommands? = nil, page: ((Cockpit) -> Void)? = nil,
         senderStatus: Cockpit.Options.SenderStatusFetcher? = nil
     ) throws(TextFailure) {
         let settings = configuration.settings.cockpit
@@ -64,22 +65,26 @@ package final class CockpitService {
         let live = LiveConfiguration(configuration)
         editor = settings.allowsEditing ? CockpitEditor(live, fits, client, logger) : nil
         options.editor = editor
+        let acceptsUploads = settings.uploads && stores.isWritable
+        uploads =
+            acceptsUploads ? configPath.map { UploadCoordinator(configuration.settings, configPath: $0, logger) } : nil
+        options.uploads = uploads
         fitWatcher = configuration.rules.needsFit || editor != nil ? .started(fits, client, configuration.outputs) : nil
         options.heldBackRefit = { fits.current?.fits.heldBack?.movedRatio }
         options.onAbortedExport = { [logger] in logger.warning(.exportAborted, "export aborted", [("reason", $0)]) }
         options.segments = stores.segments
         options.onSegmentChange = { [logger] user, old, new in
             let versions = [("before", old), ("after", new)].map { ($0, $1.map { "\($0.name): \($0.rule)" } ?? "") }
-            logger.notice(.segmentChanged, "segment changed", [("person", user ?? "by link or socket")] + versions)
+            logger.notice(.segmentChanged, "segment changed", [("person", user ?? Logger.namelessPerson)] + versions)
         }
         options.onCampaignChange = { [logger] user, method, name in
-            let fields = [("person", user ?? "by link or socket"), ("method", method), ("campaign", name)]
+            let fields = [("person", user ?? Logger.namelessPerson), ("method", method), ("campaign", name)]
             logger.notice(.campaignChanged, "campaign changed", fields)
         }
         options.onExport = { [logger] user, query, rows in
             logger.notice(
                 .customersExported, "customer list exported",
-                [("person", user ?? "by link or socket"), ("question", query), ("customers", String(rows))])
+                [("person", user ?? Logger.namelessPerson), ("question", query), ("customers", String(rows))])
         }
         cockpit = Cockpit(shards, options, followUpStore: stores.followUps, campaignRecorder: stores.campaigns)
         trials = stores.campaigns.map { TrialFeedSetup(configuration, logger, $0) }
@@ -172,6 +177,7 @@ package final class CockpitService {
         nextMaintenanceAt = TrustedClock.monotonic() + 1_000
         listeners?.poll()
         monitor.sample()
+        uploads?.expire(now: TrustedClock.monotonic())
         if let edited = editor?.edited { stores.campaigns?.apply(edited.campaigns) }
         editor?.retireInBackground(cockpit)
         cockpit.refreshDisplayFitIfDue()
@@ -182,6 +188,7 @@ package final class CockpitService {
     }
 
     package func stop() {
+        uploads?.stop()
         alerts?.requestStop()
         sources.requestStop()
         feed?.stop()
@@ -189,4 +196,9 @@ package final class CockpitService {
         fitWatcher?.requestStop()
         shards.stop()
     }
+}
+
+extension Logger {
+    /// How the log names a user who came by a sign-in link, or through the Unix socket.
+    static let namelessPerson = "by link or socket"
 }

@@ -20,6 +20,7 @@ struct CockpitStores {
     private let logger: Logger
     /// A lock on the folder, so that no other cockpit writes there. It is nil if the folder is not writable.
     private let lock: FileLock?
+    var isWritable: Bool { lock != nil }
 
     /// Opens the stores. If the folder is not writable, the cockpit still serves queries, but has no history and
     /// accepts no follow-up marks or campaigns.
@@ -31,6 +32,8 @@ struct CockpitStores {
         if lock == nil {
             (followUps, history, campaigns) = (nil, nil, nil)
         } else {
+            // A crash may have left an upload's files, even if uploads have since been turned off.
+            UploadFolder(settings).delete()
             do throws(DatabaseFailure) {
                 let limits = HistoryStore.Limits(
                     days: Int64(settings.historyDays), bytes: Int64(settings.historyBytes))

@@ -48,6 +48,9 @@ package enum ProcessSetup {
         _ = raise(number)
     }
 
+    /// Applies the limits under which a service has started this process, if there are any.
+    package static func applyParentsLimits() { ChildProcess.Limits.inherited?.apply() }
+
     /// Makes the allocator keep freed memory. librdkafka allocates a megabyte or more for every response and several
     /// small blocks for every message, and frees them soon after. If that memory were returned to the system, the
     /// kernel would zero the same pages again and again (docs/development/performance.md).

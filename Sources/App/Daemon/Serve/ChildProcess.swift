@@ -1,15 +1,51 @@
 // Runs one of rfmd's own commands in a child process that gives way to the services, and collects what it prints.
 import Glibc
 import Model
+import Worker
 
 final class ChildProcess: Sendable {
+    /// Limits for a child that reads untrusted files. `posix_spawn` cannot set them, so the child finds them in its
+    /// environment, and applies them before it runs its command.
+    struct Limits {
+        var memoryBytes: Int
+        /// Processor time.
+        var seconds: Int
+
+        private static let variable = "RFMD_CHILD_LIMITS"
+
+        fileprivate var environment: [String] {
+            ["\(Self.variable)=\(memoryBytes),\(seconds)", "SWIFT_BACKTRACE=enable=no"]
+        }
+
+        static var inherited: Limits? {
+            let numbers = getenv(variable).map { String(cString: $0).split(separator: ",").compactMap { UInt64($0) } }
+            guard let numbers, numbers.count == 2 else { return nil }
+            return Limits(memoryBytes: Int(clamping: numbers[0]), seconds: Int(clamping: numbers[1]))
+        }
+
+        /// Also forbids a core file, which would hold the files' contents, and ends this process with its parent.
+        func apply() {
+            for (resource, value) in [(RLIMIT_DATA, memoryBytes), (RLIMIT_CPU, seconds), (RLIMIT_CORE, 0)] {
+                var limit = rlimit(rlim_cur: rlim_t(value), rlim_max: rlim_t(value))
+                // This fails only if a lower limit is already in force.
+                setrlimit(__rlimit_resource_t(resource.rawValue), &limit)
+            }
+            SystemThread.detached("parent-watch") {
+                // Only the parent holds the other end of standard output.
+                var output = pollfd(fd: STDOUT_FILENO, events: 0, revents: 0)
+                while poll(&output, 1, -1) <= 0 {}
+                _exit(ExitCode.failure)
+            }
+        }
+    }
+
     private let process: pid_t
     private let output: Int32
 
     private static let maxOutputBytes = 4_096
 
     /// The default `program` is the running executable, even if an upgrade has since replaced its file.
-    init(program: String = "/proc/self/exe", _ arguments: [String]) throws(TextFailure) {
+    init(program: String = "/proc/self/exe", _ arguments: [String], limits: Limits? = nil) throws(TextFailure) {
         var ends: [Int32] = [0, 0]
         guard socketpair(AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0, &ends) == 0 else {
             throw TextFailure(text: String(cString: strerror(errno)))
@@ -26,9 +62,12 @@ final class ChildProcess: Sendable {
         posix_spawnattr_setsigmask(&attributes, &noSignals)
         posix_spawnattr_setflags(&attributes, Int16(POSIX_SPAWN_SETSIGMASK))
         var pointers = (["rfmd"] + arguments).map { strdup($0) } + [nil]
-        defer { for pointer in pointers { free(pointer) } }
+        let added = (limits?.environment ?? []).map { strdup($0) }
+        defer { for pointer in pointers + added { free(pointer) } }
+        // Of two variables with the same name, the first counts.
+        var environment = added + sequence(first: environ) { $0.pointee == nil ? nil : $0 + 1 }.map(\.pointee)
         var process: pid_t = 0
-        let code = posix_spawn(&process, program, &actions, &attributes, &pointers, environ)
+        let code = posix_spawn(&process, program, &actions, &attributes, &pointers, &environment)
         guard code == 0 else {
             close(ends[0])
             throw TextFailure(text: String(cString: strerror(code)))
@@ -45,15 +84,22 @@ final class ChildProcess: Sendable {
 
     func terminate() { kill(process, SIGTERM) }
 
-    /// Returns whether the exit code was 0, and the end of the output. A child is killed once it has printed nothing for
-    /// `patience` seconds, as happens when it writes to a network share that has gone.
+    /// Returns whether the exit code was 0, and the end of the output.
     func waitForExit(patience: Int) -> (hasSucceeded: Bool, output: String) {
-        var (text, block) = (ArraySlice<UInt8>(), [UInt8](repeating: 0, count: Self.maxOutputBytes))
+        var text = ArraySlice<UInt8>()
+        let ending = waitForExit(patience: patience) { text = (text + $0).suffix(Self.maxOutputBytes) }
+        return (ending.hasSucceeded, String(decoding: text, as: UTF8.self) + (ending.cause ?? ""))
+    }
+
+    /// Passes on the output as it arrives. `cause` is nil unless the child was killed. That happens once it has printed
+    /// nothing for `patience` seconds, as when it writes to a network share that has gone.
+    func waitForExit(patience: Int, onOutput: (ArraySlice<UInt8>) -> Void) -> (hasSucceeded: Bool, cause: String?) {
+        var block = [UInt8](repeating: 0, count: Self.maxOutputBytes)
         var (timeout, ending) = (timeval(tv_sec: patience, tv_usec: 0), String?.none)
         setsockopt(output, SOL_SOCKET, SO_RCVTIMEO, &timeout, socklen_t(MemoryLayout<timeval>.size))
         while case let count = read(output, &block, block.count), count != 0 {
             if count > 0 {
-                text = (text + block[..<count]).suffix(Self.maxOutputBytes)
+                onOutput(block[..<count])
             } else if errno != EINTR {
                 kill(process, SIGKILL)
                 ending = "it was ended after \(patience) s without progress"
@@ -64,6 +110,6 @@ final class ChildProcess: Sendable {
         while waitpid(process, &status, 0) < 0 && errno == EINTR {}
         let signal = status & 0x7F
         if signal != 0 { ending = ending ?? "it was ended by signal \(signal)" }
-        return (status == 0, String(decoding: text, as: UTF8.self) + (ending ?? ""))
+        return (status == 0, ending)
     }
 }

@@ -33,11 +33,7 @@ struct DataFolder: Sendable {
         }
     }
 
-    /// The space that an ordinary user may still fill, in bytes.
-    var freeBytes: Int64? {
-        var status = statvfs()
-        return statvfs(path, &status) == 0 ? Int64(status.f_bavail * status.f_frsize) : nil
-    }
+    var freeBytes: Int64? { Folder.freeBytes(at: path) }
 
     // MARK: Network file systems
 

@@ -25,6 +25,7 @@ extension Cockpit {
             json.bool("can_manage", principal.canManage)
             json.strings("may", principal.canEdit ? ["look", "tick", "export"] : ["look"])
             json.bool("editing", options.editor != nil)
+            json.bool("uploads", options.uploads != nil)
             json.bool("people", hasUsers)
             json.bool("ticks", followUpStore != nil)
             json.bool("history", history != nil)

@@ -194,6 +194,29 @@ extension Route {
             call throws(Problem) in try call.cockpit.applyEdits(call.request, call.principal)
         },
 
+        // Uploads.
+        Route(.get, "/v1/uploads", parameters: [], role: .manager) {
+            call throws(Problem) in try call.uploads().list()
+        },
+        Route(.post, "/v1/uploads", parameters: [], role: .manager) {
+            call throws(Problem) in try call.uploads().create()
+        },
+        Route(.post, "/v1/uploads/{id}/bytes", parameters: ["file", "offset"], role: .manager) {
+            call throws(Problem) in try call.uploads().write()
+        },
+        Route(.post, "/v1/uploads/{id}/read", parameters: [], role: .manager) {
+            call throws(Problem) in try call.uploads().read()
+        },
+        Route(.post, "/v1/uploads/{id}/confirm", parameters: ["reading"], role: .manager) {
+            call throws(Problem) in try call.uploads().confirm()
+        },
+        Route(.get, "/v1/uploads/{id}", parameters: [], role: .manager) {
+            call throws(Problem) in try call.uploads().get()
+        },
+        Route(.delete, "/v1/uploads/{id}", parameters: [], role: .manager) {
+            call throws(Problem) in try call.uploads().cancel()
+        },
+
         // Status and metadata.
         Route(.get, "/v1/operations", parameters: [], role: .viewer, compatibility: .legacy) {
             call throws(Problem) in try call.cockpit.operations()

@@ -8,7 +8,7 @@ package enum Role: Comparable, Sendable {
     case viewer
     /// A user who may also see contact details, export lists, mark customers as followed up and change campaigns.
     case editor
-    /// A user who may also apply edits to the rules and playbooks.
+    /// A user who may also apply edits to the rules and playbooks, and upload orders.
     case manager
     /// A client of the Unix socket, or a direct call from within the process. No session has this role.
     case administrator
