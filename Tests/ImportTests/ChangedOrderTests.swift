@@ -45,7 +45,7 @@ struct ChangedOrderTests {
         #expect(
             importer.report.contains(
                 "Uncertain\n  1 order was partly refunded by an unknown amount and counts in full: row 3\n"))
-        let pendingDecision = try #require(importer.pendingDecision)
+        let pendingDecision = try #require(importer.pendingDecision).message
         #expect(pendingDecision.contains("row 3") && pendingDecision.hasSuffix("--sales 'Complete,Partially refunded'"))
         #expect(try self.importer(text, sales: ["Complete", "Partially refunded"]).pendingDecision == nil)
     }

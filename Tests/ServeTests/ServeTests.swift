@@ -17,6 +17,7 @@ import Testing
     @Test func fullDiskLosesNothingAndNeedsNoRestart() throws { try run("full_disk") }
     @Test func damagedFileNamesARestoreThatWorks() throws { try run("damage") }
     @Test func importsCountEachSaleOnceBesideWebhooks() throws { try run("imports") }
+    @Test func weeklyFilesEndInTheSameOrdersAsOneFile() throws { try run("weekly_files") }
     @Test func addConnectsARunningShopWithoutRefusingAWebhook() throws { try run("adding") }
     @Test func uploadsAreConfirmedConfinedAndDeleted() throws { try run("uploads") }
     @Test func oneInboxGetsACampaignOnce() throws { try run("inboxes") }

@@ -231,6 +231,11 @@ package enum OptionTable {
                         "with --send, first fit the rules to these orders if a fit is needed and none exists yet"),
                 Option("dry-run", help: "print the report without writing anything"),
                 Option(
+                    "compare", help: "say which orders are new to rfmd, which have changed, and which it already has"),
+                Option("json", help: "print the progress and the result as JSON lines"),
+                Option("answer", "NAME=VALUE", help: "an answer to a question of --json; may be repeated"),
+                Option("max-unpacked", "BYTES", help: "refuse archives and workbooks that unpack to more than this"),
+                Option(
                     "link",
                     help: "without a configuration, attribute guest orders to the account with the same email address"),
                 configOption(

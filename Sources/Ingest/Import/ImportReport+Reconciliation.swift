@@ -17,7 +17,10 @@ extension Importer {
         if lines.count > 1 { lines.append((reconciliation.total, "in all")) }
         lines.append((reconciliation.orders, "imported as orders"))
         let others: [Line] =
-            [(reconciliation.refunds, "imported as refunds")] + exclusionLines
+            [
+                (reconciliation.refunds, "imported as refunds"),
+                (reconciliation.earlierRefunds, "imported as refunds of earlier imports' orders"),
+            ] + exclusionLines
             + [(reconciliation.difference, "not accounted for: please report this bug")]
         return "Reconciliation\n" + aligned(lines + others.filter { !$0.tally.isEmpty }) + fillDownCustomerHint
     }

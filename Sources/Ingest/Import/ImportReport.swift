@@ -250,27 +250,15 @@ extension Importer {
     // MARK: Orders
 
     private var totalsSection: String {
-        guard let first = finalOrders.orders.first, let last = finalOrders.orders.last else { return "No orders.\n" }
-        var sums = Array(repeating: (count: 0, paid: Int64(0), returned: Int64(0)), count: ledger.currencies.count)
-        for order in finalOrders.orders {
-            let entry = ledger.orders[Int(order.ledgerIndex)]
-            sums[Int(entry.currency)].count += 1
-            sums[Int(entry.currency)].paid &+= order.amount
-            sums[Int(entry.currency)].returned &+= order.returned
-        }
+        let headline = headline
+        guard let days = headline.days else { return "No orders.\n" }
         func counted(_ orders: [FinalOrder]) -> String {
-            let customers = Set(orders.map { ledger.orders[Int($0.ledgerIndex)].customer })
-            let people = Set(customers.map { links.customer(ledger.customers[Int($0)]) })
-            return "\(orders.count.counted("order")) of \(people.count.counted("customer"))"
+            "\(orders.count.counted("order")) of \(customerCount(of: orders).counted("customer"))"
         }
-        let (from, until) = (
-            ledger.orders[Int(first.ledgerIndex)].day(of: first.time),
-            ledger.orders[Int(last.ledgerIndex)].day(of: last.time)
-        )
-        var text = "\(counted(finalOrders.orders)), from \(from) to \(until)\n"
-        for (currency, sum) in zip(ledger.currencies, sums) where sum.count > 0 {
-            text += "  \(currency.code) \(money(sum.paid, currency.exponent))"
-            text += sum.returned > 0 ? ", of which \(money(sum.returned, currency.exponent)) was refunded\n" : "\n"
+        var text = "\(counted(finalOrders.orders)), from \(days.first) to \(days.last)\n"
+        for (currency, paid, refunded) in headline.revenue {
+            text += "  \(currency.code) \(money(paid, currency.exponent))"
+            text += refunded > 0 ? ", of which \(money(refunded, currency.exponent)) was refunded\n" : "\n"
         }
         let kept = finalOrders.orders.filter { $0.returned == 0 || $0.remaining > 0 }
         if kept.count < finalOrders.orders.count { text += "  Full refunds leave \(counted(kept))\n" }
@@ -316,18 +304,23 @@ extension Importer {
         return text.isEmpty ? "" : "Uncertain\n\(text)"
     }
 
-    /// A description of what the user must decide before the events can be sent, or nil if there is nothing to decide.
-    package var pendingDecision: String? {
+    /// What the user must decide before the events can be sent, or nil if there is nothing to decide.
+    package var pendingDecision: Refusal? {
         guard let order = finalOrders.partlyReturned.first.map({ ledger.orders[Int($0.ledgerIndex)] }) else {
             return nil
         }
         let parsed = tables[Int(order.table)]
         let status = parsed.columns.statuses.first { !parsed.columns.deliveryStatuses.contains($0) }
         let words = status.map { Array(parsed.table.profiles[$0].valueCounts.keys) } ?? []
-        let sales = words.filter { [.sale, .partlyReturned].contains(StatusWords.meaning($0)) }.sorted()
-        return
+        let sales = words.filter { [.sale, .partlyReturned].contains(StatusWords.meaning($0)) }.sorted().joined(
+            separator: ",")
+        let question = Question(
+            option: "sales", text: "The files do not say how much was refunded. Should these orders count in full?",
+            choices: [Question.Choice(name: "yes", detail: "count them in full", options: ["sales": sales])])
+        return Refusal(
             "\(finalOrders.partlyReturned.count.counted("order was", "orders were")) partly refunded by an unknown amount, as in row \(order.row) of \(parsed.table.name). "
-            + "Export the orders with a refund column, or count them in full by passing --sales \(sales.joined(separator: ",").shellQuoted)"
+                + "Export the orders with a refund column, or count them in full by passing --sales \(sales.shellQuoted)",
+            asking: sales.isEmpty ? [] : [question.about(parsed.table)])
     }
 
     // MARK: Examples

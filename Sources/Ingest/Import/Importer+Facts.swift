@@ -2,7 +2,51 @@
 // this information to display the imported data.
 import Model
 
+/// The main figures of the report.
+package struct ImportHeadline {
+    package let orders: Int
+    /// The days of the first and the last order, or nil if no order counts.
+    package let days: (first: String, last: String)?
+    /// The sums in minor units. `paid` is before refunds.
+    package let revenue: [(currency: (code: String, exponent: Int), paid: Int64, refunded: Int64)]
+    package let rows: Int
+    package let rowsLeftOut: Int
+}
+
 extension Importer {
+    package var headline: ImportHeadline {
+        let (orders, reconciliation) = (finalOrders.orders, ledger.reconciliation)
+        var revenue = ledger.currencies.map { (currency: $0, paid: Int64(0), refunded: Int64(0)) }
+        for order in orders {
+            let currency = Int(ledger.orders[Int(order.ledgerIndex)].currency)
+            revenue[currency].paid &+= order.amount
+            revenue[currency].refunded &+= order.returned
+        }
+        func day(_ order: FinalOrder) -> String { String(ledger.orders[Int(order.ledgerIndex)].day(of: order.time)) }
+        let used = currencies
+        return ImportHeadline(
+            orders: orders.count, days: orders.last.map { (day(orders[0]), day($0)) },
+            revenue: revenue.filter { used.contains($0.currency.code) }, rows: reconciliation.read.rows,
+            rowsLeftOut: reconciliation.exclusions.values.flatMap(\.values).reduce(0) { $0 + $1.tally.rows })
+    }
+
+    /// The number of people who have an order that counts.
+    package var customerCount: Int { customerCount(of: finalOrders.orders) }
+
+    func customerCount(of orders: [FinalOrder]) -> Int {
+        let customers = Set(orders.map { ledger.orders[Int($0.ledgerIndex)].customer })
+        return Set(customers.map { links.customer(ledger.customers[Int($0)]) }).count
+    }
+
+    /// The values of `--dates` and `--decimal` that the text files were read with. A shorter export of the same system
+    /// may leave them open. A workbook has none, because a spreadsheet program may have converted some of its cells.
+    package var formatOptions: [String: String] {
+        let texts = tables.filter { !$0.table.format.hasPrefix("XLS") }
+        let separator = texts.compactMap(\.decimalSeparator).first.map { String(UnicodeScalar($0)) }
+        return ["dates": texts.compactMap(\.provenDateOrder).first?.rawValue, "decimal": separator]
+            .compactMapValues(\.self)
+    }
+
     /// The time zone from the options or the configuration. If neither sets one and all order times share a UTC offset,
     /// this is a zone with that offset. Otherwise it is nil.
     package var zoneName: String? {
@@ -36,7 +80,8 @@ extension Importer {
         func isKept(_ order: FinalOrder) -> Bool { !links.erasedOrders.contains(order.ledgerIndex) }
         return (
             finalOrders.orders.count(where: isKept),
-            finalOrders.returns.count { isKept(finalOrders.orders[Int($0.order)]) }, cancellations.count(where: isKept)
+            finalOrders.returns.count { isKept(finalOrders.orders[Int($0.order)]) }
+                + finalOrders.amended.flatMap(\.refunds).count, cancellations.count(where: isKept)
         )
     }
 }

@@ -15,6 +15,8 @@ package struct WorkedOrder: Sendable {
 package struct RivalTotal: Sendable {
     package let formula: String
     package let options: String
+    /// The value of each of those options.
+    package let values: [String: String]
     /// This is nil if that import is refused.
     package let total: String?
 }
@@ -28,6 +30,9 @@ extension Importer {
         let sums = ledger.reconciliation.orders.sums.map { money($1, in: $0) }
         return sums.isEmpty ? "0" : sums.sorted().joined(separator: " + ")
     }
+
+    /// Whether one of the `doubts` is about the amount.
+    package var doubtsAmount: Bool { tables.contains { !$0.columns.doubts.isEmpty } }
 
     /// The warnings that the numbers allow another reading.
     package var doubts: [String] {
@@ -47,6 +52,8 @@ extension Importer {
     /// Imports the same files again for each rival amount. The choice of the amount also decides which discounts apply
     /// and whether rows are added up, so the sum of a column would not be what its option gives.
     package func totalRivals(in files: [any ImportFile], customers: (any ImportFile)?) {
+        var environment = environment
+        environment.earlierOrders = nil
         for parsed in tables {
             let names = parsed.table.columns
             for amount in parsed.columns.rivalAmounts where rivals.count < Importer.maxRivals {
@@ -58,12 +65,14 @@ extension Importer {
                 } else if choices.columns[.quantity] != nil || names[column].has(.unit) {
                     choices.columns[.quantity] = "none"
                 }
-                let options = [ImportChoices.Role.amount, .quantity].compactMap { role in
-                    choices.columns[role].map { "--\(role.rawValue) \($0.commandLineWord)" }
-                }.joined(separator: " ")
+                let values = ["amount": choices.columns[.amount], "quantity": choices.columns[.quantity]]
+                    .compactMapValues(\.self)
+                let options = values.map { "--\($0) \($1.commandLineWord)" }.sorted().joined(separator: " ")
                 if rivals.contains(where: { $0.options == options }) { continue }
                 let total = try? Importer(files, customers: customers, choices, environment).total
-                rivals.append(RivalTotal(formula: amount.formula { names[$0].text }, options: options, total: total))
+                rivals.append(
+                    RivalTotal(
+                        formula: amount.formula { names[$0].text }, options: options, values: values, total: total))
             }
         }
     }

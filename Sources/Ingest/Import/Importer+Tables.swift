@@ -31,6 +31,7 @@ extension Importer {
             byFile.append(found.tables)
             unreadParts += found.unread
         }
+        environment.noteHeaders(byFile.joined().map { $0.columns.map(\.text) })
         let sources: [TableFile] = byFile.joined().map(\.file)
         for source in sources {
             source.hasNamesake = sources.contains { $0 !== source && $0.name == source.name }

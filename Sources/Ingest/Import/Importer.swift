@@ -29,6 +29,10 @@ package struct ImportEnvironment {
     package var maxUnpackedBytes: Int?
     /// Called with a table's name and the number of rows read so far.
     package var progress: (String, Int) -> Void
+    /// If set, the files continue the orders that earlier imports have sent.
+    package var earlierOrders: EarlierOrder.Lookup?
+    /// Called with the header of every table in the files, whatever the options say.
+    package var noteHeaders: ([[String]]) -> Void = { _ in }
 
     package init(now: Int64, zones: @escaping (String) -> ZoneTable?, progress: @escaping (String, Int) -> Void) {
         (self.now, self.zones, self.progress) = (now, zones, progress)
@@ -51,6 +55,9 @@ struct ParsedTable {
     /// The number of rows that follow the first row of their order.
     var continuationRows: Int
     var dateOrder: DateOrder?
+    /// The order of day and month that the dates themselves show.
+    var provenDateOrder: DateOrder?
+    var decimalSeparator: UInt8?
     var reportsRefunds: Bool
     /// Whether the amounts of an order's rows are added up.
     var isSummed = true
@@ -89,7 +96,11 @@ package final class Importer {
     package internal(set) var liveSales = LiveSales()
     /// One of the payments of each order that has been joined, by ledger index.
     var paymentsByOrder: [Int32: Int32] = [:]
-    package var latestOrderTime: Int64? { finalOrders.orders.last?.time }
+    /// The time of the latest order. If the files only change earlier imports' orders, this is their latest change.
+    package var latestOrderTime: Int64? {
+        let cancellation = environment.earlierOrders == nil ? nil : finalOrders.cancellations.last?.time
+        return finalOrders.orders.last?.time ?? finalOrders.latestEarlierRefund ?? cancellation
+    }
     /// The cancelled orders to emit. Their events stop an order from counting if an earlier export showed it as paid.
     private(set) var cancellations: [FinalOrder] = []
     /// The totals that other amount columns would give. It is empty until `totalRivals` is called.
@@ -141,6 +152,10 @@ package final class Importer {
         }
         resolveAliases()
         ledger.resolveDuplicates(tables.map(\.exportTime), layouts)
+        var earlier = EarlierOrders()
+        if let lookup = environment.earlierOrders {
+            earlier = try EarlierOrders(ledger, tables, environment.prefixes, lookup)
+        }
         ledger.sharedNumbers.find(in: ledger)
         for (index, skipped) in skippedTables.enumerated() {
             if case .returns(let key) = skipped.kind {
@@ -154,7 +169,7 @@ package final class Importer {
             let repeatsRefunds = sums[index] && FinalOrders.repeatsRefunds(ledger, tables[index], tableIndex: index)
             tables[index].repeatsRefunds = repeatsRefunds
         }
-        reportedOrders = FinalOrders(ledger, tables, now: environment.now)
+        reportedOrders = FinalOrders(ledger, tables, now: environment.now, earlier)
         setFinalOrders(reportedOrders)
         refusals.attempt(about: .currency, refuseWithoutCurrency)
         refuseUnknownConsents(refusals)
@@ -185,6 +200,7 @@ package final class Importer {
         }
         addRefusalsOfOrderRows()
         ledger.add(environment.prefixes)
+        earlier.restoreCustomers(in: ledger)
         knownCustomers.add(environment.prefixes)
         linkGuests()
         matchPaymentsInFiles()
@@ -238,7 +254,7 @@ package final class Importer {
         for path in paths { unreadParts.append("\(path): unsupported file format (unpack it or save it as XLSX)") }
     }
 
-    package var isEmpty: Bool { finalOrders.orders.isEmpty && (!tables.isEmpty || profileCount == 0) }
+    package var isEmpty: Bool { latestOrderTime == nil && (!tables.isEmpty || profileCount == 0) }
 
     /// A hint to show when no order counts. It names the columns responsible.
     package var emptyHint: String {
@@ -283,6 +299,7 @@ package final class Importer {
             knownCustomers: knownCustomers, refusals)
         let standardColumns = StandardColumns(table: table, roles: columns)
         reader.portraits = (portraits, portraitColumns(standardColumns, dateOrder ?? evidence.dates.order, separator))
+        if evidence.hasReturns || environment.earlierOrders != nil { reader.productName = productName(standardColumns) }
         if links.identity != nil { reader.links = links }
         reader.isBesideShop = isBesideShop
         try reader.read { environment.progress(table.name, $0) }
@@ -295,6 +312,7 @@ package final class Importer {
                 exportTime: exportTime.time, isExportTimeKnown: exportTime.isKnown,
                 utcOffset: fileZone.local(max(0, exportTime.time)) - max(0, exportTime.time),
                 lineTotalRows: reader.lineTotalRows, continuationRows: reader.continuationRows, dateOrder: dateOrder,
+                provenDateOrder: evidence.dates.order, decimalSeparator: separator,
                 reportsRefunds: evidence.hasReturns || columns.refunded != nil || columns.refundList != nil))
     }
 

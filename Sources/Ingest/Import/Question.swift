@@ -9,7 +9,9 @@ package struct Question: Equatable, Sendable {
         package var name: String
         package var detail: String
         /// The value of each option that this choice sets.
-        var options: [String: String]
+        package internal(set) var options: [String: String]
+        /// A cell of the column, if the choice is one.
+        package internal(set) var example: String?
     }
 
     /// The name of the option that the answer sets.
@@ -18,6 +20,12 @@ package struct Question: Equatable, Sendable {
     /// The possible answers. The list is empty for the time zone and the currency, which are entered as free text.
     package var choices: [Choice] = []
     package var suggestion: String?
+    /// The table, the column and the cell that the text names, so that a page can word it in another language.
+    package private(set) var table, column, example: String?
+
+    /// The value of `--no-sales` for the answer "none". Once that option is set, any unknown status that it omits counts
+    /// as a sale, so this matches no status. The word "none" would not do, because a column may contain it.
+    package static let emptyList = "unknown-ones-count"
 
     /// Whether the answer may name several choices. If there are several such questions, their answers are combined.
     package var takesList: Bool { option == "no-sales" }
@@ -42,9 +50,7 @@ package struct Question: Equatable, Sendable {
                     : "'\(answer)' may be \(codes.joined(separator: " or ")). Type the code of the one you mean.")
         }
         guard takesList else { return try choice(answer).options }
-        // Once `--no-sales` is set, any unknown status that it omits counts as a sale, so pass a dummy value that
-        // matches no status. The word "none" would not do, because a column may contain it.
-        if answer.lowercased() == "none" { return [option: "unknown-ones-count"] }
+        if answer.lowercased() == "none" { return [option: Question.emptyList] }
         let hasOnlyNumbers = answer.allSatisfy { $0.isWholeNumber || $0 == " " || $0 == "," }
         var names: [String] = []
         for part in answer.split(whereSeparator: { $0 == "," || hasOnlyNumbers && $0 == " " }) {
@@ -80,8 +86,15 @@ extension Question {
         Question(option: "currency", text: "What currency are the amounts in?", suggestion: suggestion)
     }
 
+    func about(_ table: Table, column: String? = nil, example: String? = nil) -> Question {
+        var question = self
+        (question.table, question.column, question.example) = (table.name, column, example)
+        return question
+    }
+
     /// Returns a question whose choices are the values of one option.
-    static func values(_ option: String, _ text: String, _ values: [(name: String, detail: String)]) -> Question {
+    package static func values(_ option: String, _ text: String, _ values: [(name: String, detail: String)]) -> Question
+    {
         Question(
             option: option, text: text,
             choices: values.map { Choice(name: $0.name, detail: $0.detail, options: [option: $0.name]) })
@@ -103,8 +116,9 @@ extension Question {
                 case .order, .buyer: profile.filledRows > 0 && !profile.isTime && !table.holdsMoney(column)
                 }
             }
-        var values = columns.filter { !table.columns[$0].text.isEmpty }.map {
-            (name: table.columns[$0].text, detail: "such as \(table.profiles[$0].example.prefix(32))")
+        var choices = columns.filter { !table.columns[$0].text.isEmpty }.map { column in
+            let (name, example) = (table.columns[column].text, String(table.profiles[column].example.prefix(32)))
+            return Choice(name: name, detail: "such as \(example)", options: [role.rawValue: name], example: example)
         }
         let (subject, absence): (String, String?) =
             switch role {
@@ -116,8 +130,9 @@ extension Question {
             case .currency: ("gives the currency of the amounts", "none of them does")
             case .refunded: ("contains the refunded amount", "there is no such column")
             }
-        if let absence { values.append(("none", absence)) }
-        return .values(role.rawValue, "Which column of \(table.name) \(subject)?", values)
+        if let absence { choices.append(Choice(name: "none", detail: absence, options: [role.rawValue: "none"])) }
+        return Question(option: role.rawValue, text: "Which column of \(table.name) \(subject)?", choices: choices)
+            .about(table)
     }
 
     /// Asks which of several readings gives a row's amount.
@@ -126,12 +141,13 @@ extension Question {
             let (column, quantity) = (reading.columns[0], reading.quantity.map { table.columns[$0].text })
             var options = ["amount": table.columns[column].text]
             options["quantity"] = quantity
+            let example = String(table.profiles[column].example.prefix(32))
             return Choice(
                 name: table.columns[column].text + (quantity.map { " times \($0)" } ?? ""),
-                detail: "such as \(table.profiles[column].example.prefix(32))\(quantity == nil ? "" : " each")",
-                options: options)
+                detail: "such as \(example)\(quantity == nil ? "" : " each")", options: options, example: example)
         }
         return Question(option: "amount", text: "Which column of \(table.name) contains the amount?", choices: choices)
+            .about(table)
     }
 
     /// The options of all choices, as they are typed on a command line.

@@ -10,7 +10,7 @@ package struct Refusal: Error, Equatable {
 
     /// Creates a refusal with questions. A multiple-choice question without choices is dropped, because it cannot be
     /// answered. The time zone and the currency are entered as free text, so they need no choices.
-    init(_ message: String, asking questions: [Question]) {
+    package init(_ message: String, asking questions: [Question]) {
         self.message = message
         self.questions = questions.filter { !$0.choices.isEmpty || ["zone", "currency"].contains($0.option) }
     }

@@ -205,14 +205,24 @@ enum BackupCommand {
         }
         let (reader, clock, line) = (try client.reader(), TrustedClock(), ProgressLine())
         defer { line.end() }
-        let shards = CommittedShards(
+        let shards = CommittedShards(topics, client, reader, storage) {
+            line.show("reading part \(writer.manifest.partitions + 1) of \(options.shards)")
+        }
+        try BackupCut(options, reader, clock, writer) { line.show("reading \($0)") }.run(shards)
+    }
+}
+
+extension CommittedShards {
+    /// `progress` is called again and again while a shard is loaded.
+    init(
+        _ topics: OutputTopics, _ client: any Brokers, _ reader: any LogReader, _ storage: FileSnapshotStorage,
+        progress: @escaping () -> Void
+    ) {
+        let clock = TrustedClock()
+        self.init(
             group: client.group, topics: topics, storage: storage, reader: reader,
             makeSource: { () throws(TransportFailure) in
                 try client.consumer(name: "backup", prefetch: PrefetchLimits(followedPartitions: 2), clock: clock)
-            }, executors: ThreadExecutorFactory(), clock: clock,
-            progress: {
-                line.show("reading part \(writer.manifest.partitions + 1) of \(options.shards)")
-            })
-        try BackupCut(options, reader, clock, writer) { line.show("reading \($0)") }.run(shards)
+            }, executors: ThreadExecutorFactory(), clock: clock, progress: progress)
     }
 }

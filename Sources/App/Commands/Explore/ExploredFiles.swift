@@ -37,7 +37,10 @@ struct ExploredFiles {
         hasEventFiles = !eventFiles.isEmpty
         let imported =
             exports.isEmpty && customers.isEmpty
-            ? nil : try ImportedFiles.read(exports, unread: unread, invocation, baseConfiguration, asking: terminal)
+            ? nil
+            : try ImportedFiles.read(
+                exports, unread: unread, invocation, baseConfiguration, isNewShop: invocation.value("config") == nil,
+                asking: terminal)
         locale = try ShopLocale(invocation, baseConfiguration.settings, imported, eventFiles, asking: terminal)
         // Enable `identity` only if the files link customer ids. With `identity`, every event goes through the intake's
         // mapper, which is slower. The intake is the mapping and repartition stage.

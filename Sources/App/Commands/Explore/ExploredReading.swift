@@ -1,4 +1,5 @@
-// Describes to the page of `rfmd explore` how the exports were read. It is `source.reading` in `/v1/session`.
+// Describes to the page how the exports were read. It is `source.reading` in the `/v1/session` of `rfmd explore`, and
+// `reading` in the result of `rfmd import --json`.
 import Cockpit
 import Import
 
@@ -9,6 +10,7 @@ struct ExploredReading: FileReading {
     private let total: String
     private let rivals: [RivalTotal]
     private let doubts: [String]
+    private let doubtsAmount: Bool
 
     /// Returns nil if the files have no table of orders.
     init?(_ importer: Importer) {
@@ -16,14 +18,17 @@ struct ExploredReading: FileReading {
         if tables.isEmpty { return nil }
         order = importer.workedOrder
         (total, rivals, doubts) = (importer.total, importer.rivals, importer.doubts)
+        doubtsAmount = importer.doubtsAmount
     }
 
     func write(to json: JSONWriter) {
         json.string("total", total)
         json.strings("warnings", doubts)
+        json.bool("doubts_amount", doubtsAmount)
         json.objects("rivals", rivals) {
             json.string("formula", $0.formula)
             json.string("options", $0.options)
+            json.strings("answers", ImportAnswers.encoded($0.values))
             json.string("total", $0.total)
         }
         json.objects("tables", tables) { table in

@@ -1,25 +1,44 @@
 // `rfmd import` parses its options, imports the files, prints a report, and writes or sends the events.
+import Cockpit
 import Codec
 import Config
 import Glibc
 import Import
 import Model
+import Offline
 import Options
 import TextIO
+import Worker
 
 enum ImportCommand {
     static func run(_ invocation: Invocation) throws {
+        do { try importFiles(invocation) } catch  where error is ImportedFiles.Refused || error is TextFailure {
+            let refused = error as? ImportedFiles.Refused ?? .init(refusal: Refusal(failureText(error)))
+            if invocation.printsImportAsJSON { ImportJSON.print(refused) }
+            let exit = invocation.failure(refused.description)
+            if !refused.refusal.questions.isEmpty {
+                ImportNextStep(invocation, ImportedFiles.exportOptions(of: invocation)).printAfterQuestions()
+            }
+            throw exit
+        }
+    }
+
+    private static func importFiles(_ invocation: Invocation) throws {
         try ImportedFiles.requireFiles(invocation)
         _ = try ImportedFiles.choices(invocation)
         if invocation.flags.contains("fit") && !invocation.flags.contains("send") {
             throw invocation.usageError("--fit needs --send")
         }
+        if invocation.printsImportAsJSON && invocation.writesEventsToStandardOutput {
+            throw invocation.usageError("--json needs standard output, so --output must name a file")
+        }
         // The default configuration is optional. It may be missing, or unreadable for this user.
         var configuration: Configuration?
         let path = invocation.value("config") ?? OptionTable.defaultConfig
         if invocation.value("config") != nil || access(path, R_OK) == 0 {
-            configuration = try Configuration.load(path, isForKafka: invocation.flags.contains("send"))
-            if invocation.flags.contains("send") { configuration = try configuration?.withEdits() }
+            let needsBrokers = !invocation.flags.isDisjoint(with: ["send", "compare"])
+            configuration = try Configuration.load(path, isForKafka: needsBrokers)
+            if needsBrokers { configuration = try configuration?.withEdits() }
         }
         if invocation.flags.contains("link"), let configuration, configuration.identity == nil {
             throw invocation.usageError("--link: rfmd would not keep the links. Add 'identity: {}' to \(path) instead")
@@ -27,7 +46,7 @@ enum ImportCommand {
         let (files, unread, output) = try openFiles(invocation)
         // This command never prompts for missing options, because scripts rely on it to fail instead.
         let imported = try ImportedFiles.read(files, unread: unread, invocation, configuration, asking: nil)
-        try deliver(imported, to: output, invocation, configuration)
+        try deliver(imported, to: output, configuration)
     }
 
     /// Opens the output file along with the inputs, so that a bad path is reported before a long import rather than
@@ -54,49 +73,84 @@ enum ImportCommand {
         return (files, unreadPaths, output)
     }
 
-    /// Prints the report, writes or sends the events, and suggests the next command.
-    private static func deliver(
-        _ imported: ImportedFiles, to file: AtomicFile?, _ invocation: Invocation, _ configuration: Configuration?
-    ) throws(TextFailure) {
-        let (importer, target) = (imported.importer, invocation.importTarget)
-        let printReport = invocation.printImportReport
-        printReport(importer.report)
+    /// Prints the report, writes, compares or sends the events, and suggests the next command.
+    private static func deliver(_ imported: ImportedFiles, to file: AtomicFile?, _ configuration: Configuration?) throws
+    {
+        let (importer, invocation) = (imported.importer, imported.invocation)
+        let (compares, isDryRun) = (invocation.flags.contains("compare"), invocation.flags.contains("dry-run"))
+        let sends = invocation.flags.contains("send") && !isDryRun
+        var text = ""
+        func report(_ lines: String) {
+            text += lines
+            invocation.printImportReport(lines)
+        }
+        report(invocation.printsImportAsJSON ? importer.summary : importer.report)
         for currency in importer.currencies where configuration?.supportsCurrency(currency) == false {
-            printReport(
+            report(
                 "\(currency) has no exchange rate in the configuration's money.rates: rfmd will reject these orders\n")
         }
-        let shops = configuration?.shopsThatMustBeNamed(forOrders: !invocation.operands.isEmpty) ?? []
-        if invocation.value("shop") == nil && !shops.isEmpty {
-            // This is no refusal, because the files may come from elsewhere, such as a till.
-            printReport(
-                "If these are the files of \(shops.joined(separator: " or ")), add --shop with that name, so that later updates "
-                    + "and refunds match them. Otherwise add --shop \(Configuration.noShop)\n")
+        report(try shopAdvice(imported, configuration))
+        if !isDryRun { try requireProfileTime(importer) }
+        report(try write(importer, to: file, invocation))
+        var (comparison, sent): (ImportComparison?, Int?)
+        if sends || compares {
+            guard let configuration else {
+                throw TextFailure(
+                    text: "--\(sends ? "send" : "compare") needs your rfmd configuration: add --config FILE")
+            }
+            try requireSendable(importer, configuration, imported.layout)
+            let sender = ImportSender(configuration, invocation)
+            let destination = try sender.prepare(importer, report: report)
+            defer { destination.live.close() }
+            if compares { comparison = try ImportComparison(importer, configuration, destination.live, invocation) }
+            report(comparison?.text ?? "")
+            if sends { sent = try sender.send(importer, to: destination, report: report) }
         }
-        if !invocation.flags.contains("dry-run") { try requireProfileTime(importer) }
-        if target == "-" {
-            let output = Output.standard()
-            importer.writeEvents(to: output.buffer) { output.flushIfNeeded() }
-            output.flush()
-            if let failure = output.failure { throw TextFailure(text: failure) }
-        } else if let file, let target {
-            try file.write { output in importer.writeEvents(to: output.buffer) { output.flushIfNeeded() } }
-            printReport("Written to \(target)\n")
+        if invocation.printsImportAsJSON {
+            return ImportJSON.print(imported, report: text) { json in
+                if let comparison { json.object("comparison") { comparison.write(to: json) } }
+                if let sent { json.object("sent") { json.number("events", Int64(sent)) } }
+            }
         }
         let next = ImportNextStep(invocation, imported.options)
-        if invocation.flags.contains("dry-run") { return next.printAfterReading() }
-        if invocation.flags.contains("send") {
-            guard let configuration else {
-                throw TextFailure(text: "--send needs your rfmd configuration: add --config FILE")
-            }
-            try requireSendable(importer, configuration)
-            try ImportSender(configuration, invocation).send(importer, report: printReport)
+        if sends, let configuration {
             // The orders have been sent, so do not fail if this user lacks permission to read the published fits (churn
             // models).
             let isFitMissing = (try? ImportFitter(configuration).isFitMissing()) == true
             return next.printAfterSending(to: configuration.settings, isFitMissing: isFitMissing)
         }
-        if target == nil { printReport("Nothing was written: add --output FILE or --send\n") }
-        next.printAfterReading()
+        if !isDryRun && invocation.importTarget == nil { report("Nothing was written: add --output FILE or --send\n") }
+        if !compares { next.printAfterReading() }
+    }
+
+    /// Writes the events to `--output`, and returns what to report.
+    private static func write(_ importer: Importer, to file: AtomicFile?, _ invocation: Invocation) throws(TextFailure)
+        -> String
+    {
+        if invocation.importTarget == "-" {
+            let output = Output.standard()
+            importer.writeEvents(to: output.buffer) { output.flushIfNeeded() }
+            output.flush()
+            if let failure = output.failure { throw TextFailure(text: failure) }
+        }
+        guard let file, let target = invocation.importTarget else { return "" }
+        try file.write { output in importer.writeEvents(to: output.buffer) { output.flushIfNeeded() } }
+        return "Written to \(target)\n"
+    }
+
+    /// Says that the shop should be named. At a terminal this is no refusal, because the files may come from elsewhere,
+    /// such as a till. The cockpit's user cannot add an option, so `--json` asks.
+    private static func shopAdvice(_ imported: ImportedFiles, _ configuration: Configuration?) throws -> String {
+        let invocation = imported.invocation
+        let shops = configuration?.shopsThatMustBeNamed(forOrders: !invocation.operands.isEmpty) ?? []
+        if invocation.value("shop") != nil || shops.isEmpty { return "" }
+        let advice =
+            "If these are the files of \(shops.joined(separator: " or ")), add --shop with that name, so that later updates "
+            + "and refunds match them. Otherwise add --shop \(Configuration.noShop)"
+        guard invocation.printsImportAsJSON else { return advice + "\n" }
+        let choices = shops.map { ($0, "") } + [(Configuration.noShop, "they come from elsewhere, such as a till")]
+        let question = Question.values("shop", "Which shop are these orders from?", choices)
+        throw ImportedFiles.Refused(refusal: Refusal(advice, asking: [question]), layout: imported.layout)
     }
 
     static func requireProfileTime(_ importer: Importer) throws(TextFailure) {
@@ -107,11 +161,13 @@ enum ImportCommand {
                 + "Pass the export time, for example --exported 2026-11-23T09:00:00Z")
     }
 
-    static func requireSendable(_ importer: Importer, _ configuration: Configuration) throws(TextFailure) {
+    static func requireSendable(_ importer: Importer, _ configuration: Configuration, _ layout: Digest? = nil) throws {
         if let currency = importer.currencies.first(where: { !configuration.supportsCurrency($0) }) {
             throw TextFailure(text: "nothing was sent: \(currency) needs a rate in money.rates")
         }
-        if let undecided = importer.pendingDecision { throw TextFailure(text: "nothing was sent: \(undecided)") }
+        guard var undecided = importer.pendingDecision else { return }
+        undecided.message = "nothing was sent: \(undecided.message)"
+        throw ImportedFiles.Refused(refusal: undecided, layout: layout)
     }
 }
 

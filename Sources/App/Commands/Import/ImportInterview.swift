@@ -7,23 +7,20 @@ import TextIO
 struct ImportInterview {
     private let terminal: Prompt
     private var asked: [Question] = []
-    /// The option values collected from the user's answers.
-    private(set) var answers: [String: String] = [:]
 
     init(_ terminal: Prompt) { self.terminal = terminal }
 
     /// Prompts for the missing options that caused `refusal`. Returns false at end of input, or if there is no new
     /// question. No question is asked twice, so an answer that does not help ends the interview.
-    mutating func promptForOptions(after refusal: Refusal) -> Bool {
+    mutating func promptForOptions(after refusal: Refusal, into answers: inout ImportAnswers) -> Bool {
         let questions = refusal.questions.filter { !asked.contains($0) }
         if questions.isEmpty { return false }
         // When asking about an option a second time, show the reason first, or the question would be confusing.
-        if questions.contains(where: { answers[$0.option] != nil }) { terminal.show("\(refusal.message)\n") }
+        if questions.contains(where: { answers.values[$0.option] != nil }) { terminal.show("\(refusal.message)\n") }
         for question in questions {
             asked.append(question)
             guard let options = ask(question) else { return false }
-            let isList = question.takesList || options.keys.contains { ConsentMeaning(rawValue: $0) != nil }
-            answers.merge(options) { earlier, new in isList ? "\(earlier),\(new)" : new }
+            answers.add(options)
         }
         return true
     }

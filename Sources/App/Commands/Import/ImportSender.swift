@@ -15,9 +15,18 @@ import TextIO
 import Worker
 
 struct ImportSender {
+    /// Where and how the events are written. Whoever has it must close `live`.
+    struct Destination {
+        let live: LiveTopics
+        fileprivate let topic: String
+        fileprivate let partitions: Int32
+        fileprivate let partitioner: KeyPartitioner
+        fileprivate let registration: ImportOwnerRegistration
+    }
+
     private let configuration: Configuration
     private let client: any Brokers
-    private let progress = ProgressLine()
+    private let progress: ImportProgress
     private let invocation: Invocation
 
     /// How long the shards may take to record a reload that has just happened.
@@ -33,10 +42,13 @@ struct ImportSender {
     init(_ configuration: Configuration, _ invocation: Invocation) {
         (self.configuration, self.invocation) = (configuration, invocation)
         client = configuration.brokers(instance: "import")
+        progress = ImportProgress(invocation)
     }
 
-    /// Sends all events. Status messages are passed to `report`.
-    func send(_ importer: Importer, report: (String) -> Void) throws(TextFailure) {
+    /// Gives the orders and customers the ids that rfmd has for them, and writes nothing. Status messages are passed to
+    /// `report`.
+    func prepare(_ importer: Importer, report: (String) -> Void) throws(TextFailure) -> Destination {
+        progress.update(.matching, rows: 0)
         let mappings = configuration.version.mappings
         // Prefer the intake's events topic, because its retention is unlimited.
         guard let topic = hasIntake ? configuration.topicForEvents : configuration.directNativeInput else {
@@ -46,7 +58,8 @@ struct ImportSender {
             )
         }
         let live = try LiveTopics(configuration)
-        defer { live.close() }
+        var isPrepared = false
+        defer { if !isPrepared { live.close() } }
         guard let partitions = live.counts[topic] else {
             throw TextFailure(
                 text: "nothing was sent: there is no topic '\(topic)' yet. \(advice(onMissing: topic, live))")
@@ -73,7 +86,9 @@ struct ImportSender {
         let scan = LiveTopicScan(importer, configuration.version.money, hasIdentity: configuration.identity != nil)
         if configuration.settings.routesCustomers { try scan.readRequests(topic, of: live) }
         for mapping in mappings where live.counts[mapping.topic] != nil {
-            try scan.read(mapping.topic, of: live, by: mapping) { progress.update("'\(mapping.topic)'", $0) }
+            try scan.read(mapping.topic, of: live, by: mapping) {
+                progress.update(.matching, table: mapping.topic, rows: $0)
+            }
         }
         progress.end()
         do throws(TransportFailure) {
@@ -101,6 +116,16 @@ struct ImportSender {
                 "Left out: \(erased.orders.counted("order")) and \(erased.profiles.counted("profile")) of erased customers\n"
             )
         }
+        isPrepared = true
+        return Destination(
+            live: live, topic: topic, partitions: partitions, partitioner: partitioner, registration: registration)
+    }
+
+    /// Sends all events, and returns their number.
+    func send(_ importer: Importer, to destination: Destination, report: (String) -> Void) throws(TextFailure) -> Int {
+        let (topic, erased) = (destination.topic, importer.erasedCounts)
+        progress.update(.sending, rows: 0)
+        progress.end()
         if invocation.flags.contains("fit") {
             try ImportFitter(configuration).activateFitIfMissing(
                 importer, input: hasIntake ? configuration.outputs.events : topic,
@@ -109,8 +134,8 @@ struct ImportSender {
         do throws(TransportFailure) {
             // Register the customers before sending the orders. Otherwise an order that the shop updates in between
             // could be attributed to two customers.
-            let isRegistered = try registration.register(importer)
-            let count = try write(importer, to: topic, partitions, partitioner)
+            let isRegistered = try destination.registration.register(importer)
+            let count = try write(importer, to: topic, destination.partitions, destination.partitioner)
             let hint =
                 isRegistered
                 ? ""
@@ -127,7 +152,8 @@ struct ImportSender {
                 + (links > 0 ? ", \(links.counted("link"))" : "")
             report("\(count.counted("event was", "events were")) sent to '\(topic)': \(kinds)\n\(hint)")
             // This user need not be allowed to read the dead letters.
-            if isRegistered, let advice = try? replayAdvice(importer, live) { report(advice) }
+            if isRegistered, let advice = try? replayAdvice(importer, destination.live) { report(advice) }
+            return count
         } catch {
             throw TextFailure(
                 text:
@@ -142,10 +168,7 @@ struct ImportSender {
         -> String
     {
         guard configuration.identity != nil, client.isEmbedded || importer.hasOtherNames else { return "" }
-        let isRunning = (try? client.groupHasMembers()) == true
-        let requests = live.counts.partitions(of: topic)
-        let lag = try client.ask(client.ofIntake.reader().lag(in: requests, timeout: isRunning ? 60_000 : 1_000))
-        if lag.isEmpty { return "" }
+        if try live.awaitIntake(in: topic) { return "" }
         return
             "Warning: rfmd has not yet read all of '\(topic)'. If that holds another source's export, a buyer may stay two "
             + "customers: send these files again when `rfmd status` shows no lag\n"

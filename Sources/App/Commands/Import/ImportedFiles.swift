@@ -1,4 +1,4 @@
-// Reads a shop's exports according to the command-line options, for `import`, `explore` and `serve`.
+// Reads a shop's exports according to the command-line options, for every command that takes them.
 import Codec
 import Config
 import Import
@@ -15,6 +15,21 @@ struct ImportedFiles {
     /// The export options from the command line and from prompts, kept so that the command can be repeated. A flag has
     /// a nil value.
     let options: [(name: String, value: String?)]
+    /// The command line together with the answers that the files were read with.
+    let invocation: Invocation
+    let answers: ImportAnswers
+    /// A digest of the tables' headers, which is the same for the next export of the same system.
+    let layout: Digest?
+
+    /// The files cannot be imported, or not without further options.
+    struct Refused: Error, CustomStringConvertible {
+        let refusal: Refusal
+        var layout: Digest?
+        /// The import report, if the files could be read.
+        var report: String?
+
+        var description: String { refusal.message }
+    }
 
     /// The tables among the operands, and the paths of the other files in their folders.
     typealias Opened = (files: [DiskFile], unread: [String])
@@ -31,62 +46,76 @@ struct ImportedFiles {
         return opened
     }
 
-    /// Reads `files`. Messages are prefixed with the command name. If `terminal` is given, prompts for any options that
-    /// cannot be inferred from the files. If no row is a usable order, prints the import report and fails. Otherwise,
-    /// printing the report is left to the caller.
+    /// Reads `files`. If `terminal` is given, prompts for any options that cannot be inferred from the files. If no row
+    /// is a usable order, prints the import report and fails. Otherwise, printing the report is left to the caller.
+    ///
+    /// `isNewShop` means that the caller derives a configuration from the files. Such a shop keeps every standard field
+    /// that they have, and links guests to accounts.
     static func read(
         _ files: [DiskFile], unread: [String], _ invocation: Invocation, _ configuration: Configuration?,
-        asking terminal: Prompt?
+        isNewShop: Bool = false, asking terminal: Prompt?
     ) throws -> ImportedFiles {
-        let progress = ProgressLine()
-        var environment = ImportEnvironment(
-            now: TrustedClock().now(), zones: { ZoneLoader.load($0) }, progress: { progress.update($0, $1) })
-        configuration?.applyDefaults(&environment)
-        let isNewShop = invocation.command == "serve" && configuration == nil
-        environment.detectsStandardFields =
-            isNewShop || invocation.command == "explore" && invocation.value("config") == nil
-        let linksByDefault =
-            invocation.flags.contains("link") || isNewShop
-            || ["explore", "campaigns"].contains(invocation.command) && invocation.value("config") == nil
-        environment.identity = configuration?.identity ?? (linksByDefault ? IdentityPolicy() : nil)
-        if let shop = invocation.value("shop") { environment.prefixes = try prefixes(of: shop, configuration) }
+        let progress = ImportProgress(invocation)
+        var environment = try environment(invocation, configuration, isNewShop: isNewShop, progress)
+        var layout: Digest?
+        environment.noteHeaders = { headers in
+            let distinct = Set(headers.map { $0.joined(separator: "\t") })
+            layout = Digest(of: Array(distinct.sorted().joined(separator: "\n").utf8))
+        }
         let customers = try invocation.value("customers").map { try DiskFile($0) }
         let optOuts = try invocation.all("opt-outs").map { try DiskFile($0) }
         var interview = terminal.map { ImportInterview($0) }
-        var answered = invocation
+        var answers: ImportAnswers
+        do { answers = try ImportAnswers(invocation.all("answer")) } catch {
+            throw invocation.usageError(error.message)
+        }
         while true {
+            let answered = answers.applied(to: invocation)
             var choices = try Self.choices(answered)
             choices.separatesPayments = choices.overlap == nil && configuration?.separatesPayments == true
+            if let shop = answered.value("shop") { environment.prefixes = try prefixes(of: shop, configuration) }
             let importer: Importer
             do throws(Refusal) {
                 defer { progress.end() }
                 importer = try Importer(files, customers: customers, optOuts: optOuts, choices, environment)
-                if ["import", "explore", "serve"].contains(invocation.command) {
-                    importer.totalRivals(in: files, customers: customers)
-                }
+                importer.totalRivals(in: files, customers: customers)
             } catch {
-                guard interview?.promptForOptions(after: error) == true else {
-                    let exit = invocation.failure(error.message)
-                    if invocation.command == "import" && !error.questions.isEmpty {
-                        ImportNextStep(invocation, exportOptions(of: invocation)).printAfterQuestions()
-                    }
-                    throw exit
-                }
-                answered.values.merge(interview?.answers ?? [:]) { $1 }
-                continue
+                if answers.release(for: error.questions) { continue }
+                if interview?.promptForOptions(after: error, into: &answers) == true { continue }
+                throw Refused(refusal: error, layout: layout)
             }
             importer.addUnreadFiles(unread)
             let options = exportOptions(of: answered)
-            let answers = options.filter { interview?.answers[$0.name] != nil }
-            if !answers.isEmpty { terminal?.show("To skip these questions next time, add \(commandLine(answers))\n\n") }
+            let typed = options.filter { answers.values[$0.name] != nil }
+            if !typed.isEmpty { terminal?.show("To skip these questions next time, add \(commandLine(typed))\n\n") }
             if importer.isEmpty {
                 invocation.printImportReport(importer.report)
-                throw invocation.failure(
-                    "no row is a usable order; the report lists the rows that were left out, and why\(importer.emptyHint)"
-                )
+                let reason = "no row is a usable order; the report lists the rows that were left out, and why"
+                throw Refused(refusal: Refusal(reason + importer.emptyHint), layout: layout, report: importer.report)
             }
-            return ImportedFiles(importer: importer, options: options)
+            return ImportedFiles(
+                importer: importer, options: options, invocation: answered, answers: answers, layout: layout)
         }
+    }
+
+    private static func environment(
+        _ invocation: Invocation, _ configuration: Configuration?, isNewShop: Bool, _ progress: ImportProgress
+    ) throws -> ImportEnvironment {
+        var environment = ImportEnvironment(
+            now: TrustedClock().now(), zones: { ZoneLoader.load($0) },
+            progress: { progress.update(.reading, table: $0, rows: $1) })
+        configuration?.applyDefaults(&environment)
+        environment.earlierOrders = configuration.flatMap { EarlierOrderSearch.lookup(invocation, $0) }
+        environment.detectsStandardFields = isNewShop
+        let linksGuests = isNewShop || invocation.flags.contains("link")
+        environment.identity = configuration?.identity ?? (linksGuests ? IdentityPolicy() : nil)
+        if let text = invocation.value("max-unpacked") {
+            guard let bytes = Int(text), bytes > 0 else {
+                throw invocation.usageError("--max-unpacked: '\(text)' is not a number of bytes, such as 500000000")
+            }
+            environment.maxUnpackedBytes = bytes
+        }
+        return environment
     }
 
     /// Formats options so that they can be pasted into a shell.
@@ -107,7 +136,7 @@ struct ImportedFiles {
     }
 
     /// Returns the options on the command line that both `rfmd import` and `rfmd explore` accept, except for --config.
-    private static func exportOptions(of invocation: Invocation) -> [(name: String, value: String?)] {
+    static func exportOptions(of invocation: Invocation) -> [(name: String, value: String?)] {
         let names = { (command: String) in OptionTable.commands.first { $0.name == command }?.options.map(\.name) ?? []
         }
         let given = invocation.givenOptions.intersection(names("explore")).subtracting(["config"])
@@ -189,11 +218,8 @@ struct ImportedFiles {
 }
 
 extension Invocation {
-    /// Joins the values of a repeated option, including one that a prompt has set.
-    fileprivate func list(_ option: String) -> String {
-        let answer = value(option).flatMap { all(option).contains($0) ? nil : [$0] } ?? []
-        return (all(option) + answer).joined(separator: ",")
-    }
+    /// Joins the values of a repeated option.
+    fileprivate func list(_ option: String) -> String { all(option).joined(separator: ",") }
 
     /// The paths of the customer export and of the lists of opt-outs.
     var customerFiles: [String] { [value("customers")].compactMap(\.self) + all("opt-outs") }
@@ -203,8 +229,13 @@ extension Invocation {
 
     var writesEventsToStandardOutput: Bool { importTarget == "-" || importTarget == "/dev/stdout" }
 
-    /// Prints to standard output, or to standard error if the events are being written to standard output.
+    /// Whether `rfmd import` prints JSON lines. Other commands that read exports have a `--json` of their own.
+    var printsImportAsJSON: Bool { command == "import" && flags.contains("json") }
+
+    /// Prints to standard output, or to standard error if the events are being written to standard output. With
+    /// `--json`, the result contains the text instead.
     func printImportReport(_ text: String) {
+        if printsImportAsJSON { return }
         if writesEventsToStandardOutput { printError(text) } else { printOut(text) }
     }
 }

@@ -24,9 +24,8 @@ enum ServeCommand {
     static func run(_ given: Invocation) throws -> Int32 {
         var invocation = given
         let exports = try ImportedFiles.open(invocation)
-        if access(invocation.configPath, F_OK) != 0 && errno == ENOENT {
-            try ShopSetup.writeConfiguration(&invocation, exports)
-        }
+        let isNewShop = access(invocation.configPath, F_OK) != 0 && errno == ENOENT
+        var imported = isNewShop ? try ShopSetup.writeConfiguration(invocation, exports) : nil
         // The commands that are suggested from here on must work from any folder.
         let path = invocation.absoluteConfigPath
         (invocation.values["config"], invocation.repeated["config"]) = (path, [path])
@@ -37,7 +36,13 @@ enum ServeCommand {
         if let exports {
             unfinished.put(
                 "the files were not imported in full: run the same command again, which counts nothing twice")
-            pending.put(PendingImport(importer: try read(exports, &invocation, configuration)))
+            invocation.flags.formUnion(["send", "fit"])
+            let files =
+                try imported.take()
+                ?? ImportedFiles.read(
+                    exports.files, unread: exports.unread, invocation, configuration, asking: Prompt())
+            try check(files.importer, configuration)
+            pending.put(PendingImport(importer: files.importer))
         } else {
             try requireOptionsToMatch(configuration, given)
         }
@@ -90,18 +95,10 @@ enum ServeCommand {
     // MARK: Importing
 
     /// Whatever is wrong with the files shows before any service starts.
-    private static func read(
-        _ exports: ImportedFiles.Opened, _ invocation: inout Invocation, _ configuration: Configuration
-    )
-        throws -> Importer
-    {
-        let imported = try ImportedFiles.read(
-            exports.files, unread: exports.unread, invocation, configuration, asking: Prompt())
-        printOut(imported.importer.summary)
-        try ImportCommand.requireProfileTime(imported.importer)
-        try ImportCommand.requireSendable(imported.importer, configuration)
-        invocation.flags.insert("fit")
-        return imported.importer
+    private static func check(_ importer: Importer, _ configuration: Configuration) throws {
+        printOut(importer.summary)
+        try ImportCommand.requireProfileTime(importer)
+        try ImportCommand.requireSendable(importer, configuration)
     }
 
     /// Returns false after printing a failure. The services go on.
@@ -110,7 +107,10 @@ enum ServeCommand {
     ) -> Bool {
         do throws(TextFailure) {
             if failures["daemon"] != nil { throw TextFailure(text: "the daemon is not running") }
-            try ImportSender(configuration.withEdits(), invocation).send(importer, report: printOut)
+            let sender = try ImportSender(configuration.withEdits(), invocation)
+            let destination = try sender.prepare(importer, report: printOut)
+            defer { destination.live.close() }
+            _ = try sender.send(importer, to: destination, report: printOut)
             return true
         } catch {
             printError("rfmd serve: the files were not imported: \(error.text)\n")

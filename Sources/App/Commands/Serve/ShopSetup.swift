@@ -12,7 +12,7 @@ struct ShopSetup {
     var currency: String
     var rates: [(currency: String, rate: String)] = []
     var zone: String
-    /// The attributes and dimensions that the exports have.
+    /// The attributes and dimensions that the exports have. Without exports, a later one may have any usual field.
     var schema = PortraitSchema()
     /// The absolute path of the configuration file, without its extension.
     var stem: String
@@ -22,14 +22,12 @@ struct ShopSetup {
     static let input = "shop.events"
     private static let defaultPort = 9469
 
-    /// Asks for what neither the options nor the exports say, and adds the answers about the exports to `invocation`.
-    static func writeConfiguration(_ invocation: inout Invocation, _ exports: ImportedFiles.Opened?) throws {
+    /// Asks for what neither the options nor the exports say. Returns the exports, as the new shop reads them.
+    static func writeConfiguration(_ invocation: Invocation, _ exports: ImportedFiles.Opened?) throws -> ImportedFiles?
+    {
         let (file, terminal) = (try NewConfigurationFile(invocation.configPath), Prompt())
         let imported = try exports.map {
-            try ImportedFiles.read($0.files, unread: $0.unread, invocation, nil, asking: terminal)
-        }
-        for (name, value) in imported?.options ?? [] where !invocation.givenOptions.contains(name) {
-            invocation.values[name] = value
+            try ImportedFiles.read($0.files, unread: $0.unread, invocation, nil, isNewShop: true, asking: terminal)
         }
         let locale = try ShopLocale(invocation, Configuration.adaptive.settings, imported, [], asking: terminal)
         guard let currency = locale.currency else {
@@ -41,10 +39,11 @@ struct ShopSetup {
         let chosenZone = locale.isZoneChosen ? locale.zone : terminal.flatMap(ShopLocale.askZone)
         let setup = ShopSetup(
             currency: currency, rates: locale.rates, zone: chosenZone ?? ZoneLoader.machineZone,
-            schema: imported?.importer.schema ?? PortraitSchema(), stem: file.stem, firstPort: firstFreePort())
+            schema: imported?.importer.schema ?? .usual, stem: file.stem, firstPort: firstFreePort())
         try file.write(setup.text)
         printOut(
             "Wrote \(invocation.absoluteConfigPath), with the currency \(currency) and the time zone \(setup.zone).\n")
+        return imported
     }
 
     /// Lets several shops run on one machine.

@@ -162,7 +162,8 @@ extension ColumnFinder {
                 asking: [
                     .values(
                         "discounts", "What are the discounts in '\(name.text)', such as \(texts.max() ?? "")?",
-                        [("money", "amounts"), ("percent", "percentages of the price")])
+                        [("money", "amounts"), ("percent", "percentages of the price")]
+                    ).about(table, column: name.text, example: texts.max())
                 ])
         }
         return isPerOrder(column, key) ? .moneyPerOrder : .money

@@ -362,7 +362,8 @@ extension ColumnFinder {
             asking: [
                 .values(
                     "no-sales", "Which values of '\(table.columns[column].text)' mean that an order is not a sale?",
-                    unknown.map { ($0, "") })
+                    unknown.map { ($0, "") }
+                ).about(table, column: table.columns[column].text)
             ])
     }
 }

@@ -75,7 +75,8 @@ struct TableEvidence {
                     .values(
                         "dates",
                         "A spreadsheet may have swapped days and months. If so, press Ctrl-D and export again. If not, which comes first in \(text)?",
-                        Question.dateOrders)
+                        Question.dateOrders
+                    ).about(table, example: text)
                 ])
         }
         guard let ambiguous = dates.ambiguous else { return nil }
@@ -85,7 +86,10 @@ struct TableEvidence {
         throw Refusal(
             "\(table.name): the date format in '\(name)' is ambiguous: '\(ambiguous.text)' in row \(ambiguous.row) could be day first or "
                 + "month first, and the other dates do not show which. Pass --dates dmy (day first) or --dates mdy (month first)",
-            asking: [.values("dates", "Which comes first in dates such as \(ambiguous.text)?", Question.dateOrders)])
+            asking: [
+                .values("dates", "Which comes first in dates such as \(ambiguous.text)?", Question.dateOrders).about(
+                    table, example: ambiguous.text)
+            ])
     }
 
     /// Returns the decimal separator of each amount column.
@@ -107,7 +111,8 @@ struct TableEvidence {
                     asking: [
                         .values(
                             "decimal", "Which is the decimal separator in amounts such as \(ambiguous.text)?",
-                            [(".", "point"), (",", "comma")])
+                            [(".", "point"), (",", "comma")]
+                        ).about(table, example: ambiguous.text)
                     ])
             }
         }

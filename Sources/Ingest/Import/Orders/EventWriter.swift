@@ -11,6 +11,8 @@ package struct ImportedEvent {
     package var isAlreadyKnown: Bool
     /// The encoded event. The bytes are valid until the next event is encoded.
     package var json: UnsafeRawBufferPointer
+    /// The order id in the event. It is empty for a profile.
+    package var order = ""
 }
 
 extension Importer {
@@ -27,7 +29,8 @@ extension Importer {
         try forEachPostponedLink(body)
     }
 
-    /// Calls `body` for each order, refund and cancellation, in chronological order.
+    /// Calls `body` for each order, refund and cancellation, in chronological order. The refunds of earlier imports'
+    /// orders come last.
     package func forEachOrderEvent<Failure: Error>(
         _ body: (ImportedEvent) throws(Failure) -> Void
     ) throws(Failure) {
@@ -39,7 +42,7 @@ extension Importer {
             try body(
                 ImportedEvent(
                     customer: customer(of: order), time: time, isAlreadyKnown: order.isAlreadyKnown,
-                    json: json.bytes))
+                    json: json.bytes, order: eventOrderID(index)))
         }
         var (returns, cancellations) = (finalOrders.returns[...], self.cancellations[...])
         /// Emits the refunds and cancellations that happened before `time`.
@@ -49,8 +52,9 @@ extension Importer {
                 if min(refund, canceled) >= time { return }
                 if refund <= canceled {
                     let refund = returns.removeFirst()
-                    append(refund, to: json)
-                    try emit(finalOrders.orders[Int(refund.order)].ledgerIndex, refund.time)
+                    let index = finalOrders.orders[Int(refund.order)].ledgerIndex
+                    append(refund, of: index, to: json)
+                    try emit(index, refund.time)
                 } else {
                     let order = cancellations.removeFirst()
                     append(order, isCancelled: true, to: json)
@@ -64,6 +68,15 @@ extension Importer {
             try emit(order.ledgerIndex, order.time)
         }
         try emitRefundsAndCancellations(until: .max)
+        for (order, refunds) in finalOrders.amended {
+            for refund in refunds {
+                append(refund, of: order.ledgerIndex, to: json)
+                try emit(order.ledgerIndex, refund.time)
+            }
+            // The refund event alone would not be subtracted if it is dated before the order's last export.
+            append(order, to: json)
+            try emit(order.ledgerIndex, refunds.map(\.time).max() ?? order.time)
+        }
     }
 
     /// Calls `body` with each order that was placed after `since`, under the id that its own source has for it. That
@@ -90,8 +103,7 @@ extension Importer {
 
     /// Appends a refund event. The order event already includes the amount, so this event only adds the date of the
     /// refund.
-    private func append(_ refund: FinalRefund, to buffer: ByteBuffer) {
-        let index = finalOrders.orders[Int(refund.order)].ledgerIndex
+    private func append(_ refund: FinalRefund, of index: Int32, to buffer: ByteBuffer) {
         let order = ledger.orders[Int(index)]
         append("refund", refund.id, of: index, refund.time, refund.minorUnits, to: buffer)
         buffer.append(contentsOf: ",\"currency\":")
@@ -131,6 +143,13 @@ extension Importer {
         buffer.append(UInt8(ascii: "}"))
     }
 
+    /// The decoder treats a placeholder id such as 0 as missing, but a table may number its orders from 0. Such an id
+    /// therefore gets the prefix `#`.
+    private func eventOrderID(_ index: Int32) -> String {
+        var id = orderID(index)
+        return id.withUTF8 { UnsafeRawBufferPointer($0).isPlaceholderID } ? "#\(id)" : id
+    }
+
     /// Appends the fields that all events share, up to and including the amount.
     private func append(
         _ type: String, _ id: String, of index: Int32, _ time: Int64, _ minorUnits: Int64, to buffer: ByteBuffer
@@ -143,10 +162,7 @@ extension Importer {
         buffer.append(contentsOf: ",\"customer_id\":")
         buffer.appendJSON(customer(of: order))
         buffer.append(contentsOf: ",\"order_id\":")
-        // The decoder treats a placeholder id such as 0 as missing, but a table may number its orders from 0. Such an
-        // id therefore gets the prefix `#`.
-        var orderID = orderID(index)
-        buffer.appendJSON(orderID.withUTF8 { UnsafeRawBufferPointer($0).isPlaceholderID } ? "#\(orderID)" : orderID)
+        buffer.appendJSON(eventOrderID(index))
         buffer.append(contentsOf: ",\"occurred_at\":")
         buffer.appendTimestamp(time)
         buffer.append(contentsOf: ",\"amount\":")

@@ -39,8 +39,13 @@ struct FinalOrders {
     private(set) var anonymousPayments: [Int32: FinalOrder] = [:]
     /// The dated refunds, sorted by time.
     private(set) var returns: [FinalRefund] = []
-    /// Indexes into `returns`, keyed by the refunded order and by the ledger entry or cell that the refund came from.
-    private var returnIndexes: [Int64: Int] = [:]
+    /// The orders of earlier imports that have new refunds in the files, with those refunds.
+    private(set) var amended: [(order: FinalOrder, refunds: [FinalRefund])] = []
+    /// The time of the latest return that belongs to an order of an earlier import, even if rfmd has had it.
+    private(set) var latestEarlierRefund: Int64?
+    /// Indexes into `returns`, keyed by the refunded order and by the ledger entry or cell that the refund came from,
+    /// and then by time.
+    private var returnIndexes: [Int64: [Int64: Int]] = [:]
     private let ledger: OrderLedger
     private let now: Int64
     /// Maps a ledger index to an index into `orders`, or to -1 if the order does not count.
@@ -49,13 +54,13 @@ struct FinalOrders {
 
     /// Computes the final state of each order. Also records every row and amount as either imported or left out in the
     /// ledger's reconciliation.
-    init(_ ledger: OrderLedger, _ tables: [ParsedTable], now: Int64) {
+    init(_ ledger: OrderLedger, _ tables: [ParsedTable], now: Int64, _ earlier: EarlierOrders = EarlierOrders()) {
         (self.ledger, self.now) = (ledger, now)
         finalIndexes = Array(repeating: -1, count: ledger.orders.count)
         matchPayments()
         for (index, order) in ledger.orders.enumerated() {
             if order.isReplaced { reconciliation.leaveOut(order, as: .duplicate) }
-            if order.isReplaced || order.isReturn { continue }
+            if order.isReplaced || order.isReturn || order.isEarlier { continue }
             switch finalState(order, index, tables[Int(order.table)]) {
             case .success(let payment) where order.customer < 0:
                 reconciliation.leaveOut(order, as: .noCustomer)
@@ -69,8 +74,9 @@ struct FinalOrders {
             }
         }
         orders.sort { ($0.time, $0.ledgerIndex) < ($1.time, $1.ledgerIndex) }
+        orders += earlier.absent
         for (index, order) in orders.enumerated() { finalIndexes[Int(order.ledgerIndex)] = Int32(index) }
-        if ledger.orders.contains(where: { $0.isReturn || $0.returnRows > 0 }) { applyReturns(tables) }
+        if ledger.orders.contains(where: { $0.isReturn || $0.returnRows > 0 }) { applyReturns(tables, earlier) }
         cancellations.sort { ($0.time, $0.ledgerIndex) < ($1.time, $1.ledgerIndex) }
         var seen = Set<DatedRefund>()
         for (index, refund) in ledger.datedRefunds.enumerated() where finalIndexes[Int(refund.order)] >= 0 {
@@ -82,6 +88,7 @@ struct FinalOrders {
                 id: "")
         }
         returnIndexes = [:]
+        setAside(earlier.absent.count, asOf: tables.map(\.exportTime).max() ?? .min)
         partlyReturned = orders.filter { ledger.orders[Int($0.ledgerIndex)].isPartlyRefunded && $0.returned == 0 }
         returns.sort { ($0.time, $0.order) < ($1.time, $1.order) }
         for order in orders {
@@ -89,6 +96,18 @@ struct FinalOrders {
             reconciliation.orders.add(order.amount, in: currency)
             reconciliation.refunds.add(-order.returned, in: currency)
         }
+    }
+
+    /// Removes the last `count` orders, which are those of earlier imports, and keeps the refunded ones as `amended`.
+    private mutating func setAside(_ count: Int, asOf exportTime: Int64) {
+        let first = orders.count - count
+        let refunds = Dictionary(grouping: returns.filter { $0.order >= first }, by: \.order)
+        for (index, refunds) in refunds.sorted(by: { $0.key < $1.key }) {
+            orders[Int(index)].updatedAt = max(orders[Int(index)].updatedAt, exportTime)
+            amended.append((orders[Int(index)], refunds))
+        }
+        returns.removeAll { $0.order >= first }
+        orders.removeLast(count)
     }
 
     /// Drops the payments of customers who have invoices, because an invoice and its payment are one sale.
@@ -172,16 +191,17 @@ struct FinalOrders {
         parsed.isSummed && !parsed.repeatsRefunds || !order.returned.isUniform
     }
 
-    /// Adds a dated refund to a final order. Rows with the same `source` are combined into one refund.
+    /// Adds a dated refund to a final order. Rows with the same `source` and time are combined into one refund.
     private mutating func add(_ minorUnits: Int64, at time: Int64?, to order: Int, source: Int32, id: String) {
         guard let time, time >= orders[order].time, time <= now, minorUnits > 0 else { return }
         orders[order].updatedAt = max(orders[order].updatedAt, time)
         let key = Int64(order) << 32 | Int64(UInt32(bitPattern: source))
-        if let known = returnIndexes[key] {
+        if let known = returnIndexes[key]?[time] {
             returns[known].minorUnits = min(Limits.amountMinorUnits, returns[known].minorUnits + minorUnits)
         } else {
-            returnIndexes[key] = returns.count
-            let name = id.isEmpty ? "\(ledger.orders[Int(orders[order].ledgerIndex)].id)/\(time)" : id
+            let ownID = id.isEmpty ? ledger.orders[Int(orders[order].ledgerIndex)].id : id
+            let name = id.isEmpty || returnIndexes[key] != nil ? "\(ownID)/\(time)" : id
+            returnIndexes[key, default: [:]][time] = returns.count
             returns.append(FinalRefund(order: Int32(order), time: time, minorUnits: minorUnits, id: name))
         }
     }
@@ -195,6 +215,7 @@ struct FinalOrders {
         let columns = parsed.columns
         let isUnpaid = columns.paidAt != nil && !order.isPaid
         if order.isTest { return .failure(.test) }
+        if order.isCut { return .failure(.cut) }
         if order.status == .open || isUnpaid { return .failure(.open) }
         if !order.hasSalesFilterValue && columns.salesOptionColumn != nil {
             return .failure(.gone)
@@ -318,7 +339,7 @@ struct FinalOrders {
         }
     }
 
-    private mutating func applyReturns(_ tables: [ParsedTable]) {
+    private mutating func applyReturns(_ tables: [ParsedTable], _ earlier: EarlierOrders) {
         dateRefundsInOrders()
         // In a credit note, a row that is not a return either has no amount or reverses the refund.
         for creditNote in ledger.orders where creditNote.isReturn && !creditNote.isReplaced {
@@ -326,7 +347,8 @@ struct FinalOrders {
                 creditNote.reversedRefunds > 0 ? .reversed : creditNote.returnRows > 0 ? .repeated : .gone
             reconciliation.leaveOut(rows: creditNote.rows, creditNote.reversedRefunds, of: creditNote, as: reason)
         }
-        let sales = SaleMatcher(ledger, orders, finalIndexes)
+        let sales = SaleMatcher(ledger, orders, finalIndexes, now: now)
+        var known = KnownRefunds(earlier, ledger, orders)
         let repeated = repeatedReturns(tables)
         // If some return rows carry the number of their original sale, assume that the others do too.
         let haveOriginalNumbers = ledger.returns.contains {
@@ -351,7 +373,9 @@ struct FinalOrders {
                 }
             }
             var rest = refund.minorUnits
-            if let reason = repeated.contains(index) ? .repeated : apply(refund, &rest, namesSale: namesSale, sales) {
+            if let reason = repeated.contains(index)
+                ? .repeated : apply(refund, &rest, namesSale: namesSale, sales, &known)
+            {
                 reconciliation.leaveOut(
                     Tally(rows: 1, -rest, in: creditNote.currency), as: reason, table: creditNote.table,
                     row: Int(refund.row))
@@ -363,7 +387,9 @@ struct FinalOrders {
 
     /// Subtracts a return from the sale that it names, or else from the customer's earlier orders. Returns nil if the
     /// whole amount was subtracted. Otherwise returns the reason for leaving out `rest`.
-    private mutating func apply(_ refund: Return, _ rest: inout Int64, namesSale: Bool, _ sales: SaleMatcher)
+    private mutating func apply(
+        _ refund: Return, _ rest: inout Int64, namesSale: Bool, _ sales: SaleMatcher, _ known: inout KnownRefunds
+    )
         -> ExclusionReason?
     {
         let creditNote = ledger.orders[Int(refund.order)]
@@ -373,29 +399,48 @@ struct FinalOrders {
             return creditNote.status == .open ? .open : .gone
         }
         if creditNote.reversedRefunds >= creditNote.deducted && creditNote.reversedRefunds > 0 { return .reversed }
+        func claim(of customer: Int32, named: Int?) {
+            for (sale, amount) in known.claim(&rest, of: customer, at: refund.time, named: named) {
+                // An earlier import's order comes with its refunds subtracted.
+                let isEarlier = ledger.orders[Int(orders[sale].ledgerIndex)].isEarlier
+                let part = isEarlier ? amount : min(amount, orders[sale].remaining)
+                rest += amount - part
+                if !isEarlier { orders[sale].returned += part }
+                account(for: part, of: refund, sale)
+            }
+        }
+        /// Subtracts `rest` from a final order, up to the order's remaining amount.
+        func subtract(from sale: Int) {
+            let part = min(rest, orders[sale].remaining)
+            rest -= part
+            orders[sale].returned += part
+            add(part, at: refund.time, to: sale, source: refund.order, id: known.eventID(creditNote.id, for: sale))
+            account(for: part, of: refund, sale)
+        }
         if namesSale {
             // A sale that is not in the files was not counted, so its refund must not reduce the customer's other
             // orders.
-            guard let sale = sales.sale(refundedBy: refund) else { return .orphanRefund }
+            guard let sale = sales.sale(refundedBy: refund), sales.mayReduce(orders[sale], by: refund) else {
+                return .orphanRefund
+            }
             guard sales.haveSameCurrency(refund, orders[sale]) else { return .otherCurrency }
-            subtract(&rest, of: refund, from: sale)
+            claim(of: ledger.orders[Int(orders[sale].ledgerIndex)].customer, named: sale)
+            subtract(from: sale)
         } else {
             guard creditNote.customer >= 0 else { return .noCustomer }
             guard sales.hasOrder(before: refund, orders) else { return .orphanRefund }
-            while rest > 0, let sale = sales.earlierSale(for: rest, of: refund, orders) {
-                subtract(&rest, of: refund, from: sale)
-            }
+            claim(of: creditNote.customer, named: nil)
+            while rest > 0, let sale = sales.earlierSale(for: rest, of: refund, orders) { subtract(from: sale) }
         }
         return rest > 0 ? .excessRefund : nil
     }
 
-    /// Subtracts `rest` from a final order, up to the order's remaining amount.
-    private mutating func subtract(_ rest: inout Int64, of refund: Return, from sale: Int) {
-        let (creditNote, part) = (ledger.orders[Int(refund.order)], min(rest, orders[sale].remaining))
-        rest -= part
-        orders[sale].returned += part
-        add(part, at: refund.time, to: sale, source: refund.order, id: creditNote.id)
-        reconciliation.restate(
-            -part, from: creditNote.currency, to: ledger.orders[Int(orders[sale].ledgerIndex)].currency)
+    /// Enters the part of a return that belongs to a sale in the reconciliation.
+    private mutating func account(for part: Int64, of refund: Return, _ sale: Int) {
+        let order = ledger.orders[Int(orders[sale].ledgerIndex)]
+        reconciliation.restate(-part, from: ledger.orders[Int(refund.order)].currency, to: order.currency)
+        guard order.isEarlier else { return }
+        reconciliation.earlierRefunds.add(-part, in: order.currency)
+        latestEarlierRefund = max(latestEarlierRefund ?? .min, refund.time ?? .min)
     }
 }

@@ -56,6 +56,10 @@ struct Order {
     var duplicateOf: Int32 = -1
     /// Whether rfmd has received this order before, or may have.
     var isAlreadyKnown = false
+    /// Whether this entry comes from an earlier import, and not from the files.
+    var isEarlier = false
+    /// Whether the file's edge has cut off rows of the order that an earlier import had.
+    var isCut = false
 
     /// The sum of the order's row amounts, with returns counted as negative.
     var sumOfRows: Int64 { amount.sum &+ reversedRefunds &- deducted }
@@ -103,7 +107,6 @@ struct Return {
     var minorUnits: Int64
     /// The product's index, or -1 if the file names no product.
     var product: Int32
-    var itemCount: Int32
     var row: Int32
 
     func repeats(_ other: Return) -> Bool { (order, minorUnits, time) == (other.order, other.minorUnits, other.time) }
@@ -128,7 +131,6 @@ struct SoldLine {
     var customer: Int32
     var product: Int32
     var order: Int32
-    var itemCount: Int32
 }
 
 final class OrderLedger {

@@ -10,7 +10,8 @@ final class OrderReader {
     let ledger: OrderLedger
     let timeParser: TimeParser
     let moneyParser: MoneyParser
-    private let recordsSoldLines: Bool
+    /// Returns a row's product. It is set only if a return may have to be matched with a sale.
+    var productName: ((Row) -> String?)?
     private let refusals: Refusals
     /// The columns that hold amounts. The first column is the row's main amount.
     let amountColumns: [Int]
@@ -81,9 +82,6 @@ final class OrderReader {
         lastBuyerCells = columns.buyerColumns.map { _ in "" }
         (self.table, self.tableIndex, self.columns, self.ledger) = (table, Int32(tableIndex), columns, ledger)
         (self.timeParser, self.moneyParser) = (timeParser, moneyParser)
-        recordsSoldLines =
-            evidence.hasReturns && columns.originalOrderNumber == nil && columns.product != nil
-            && columns.quantity != nil
         // If the shop also uses "complete", then "closed" means that an order was not completed.
         let statusValues = columns.statuses.flatMap { table.profiles[$0].valueCounts.keys }
         closedStatus = statusValues.contains { ColumnName.normalised($0).contains("complete") } ? .gone : .sale
@@ -361,15 +359,10 @@ final class OrderReader {
             continuationRows += 1
             if moneyParser.product(row, price, quantity, &currency) == amount { lineTotalRows += 1 }
         }
-        guard recordsSoldLines, let product = columns.product, let itemCount = itemCount(row) else { return }
-        let buyer = ledger.orders[index].customer
-        if buyer >= 0 {
-            ledger.soldLines.append(
-                SoldLine(
-                    customer: buyer, product: ledger.product(row.text(product)), order: Int32(index),
-                    itemCount: itemCount)
-            )
+        guard case let buyer = ledger.orders[index].customer, buyer >= 0, let product = productName?(row) else {
+            return
         }
+        ledger.soldLines.append(SoldLine(customer: buyer, product: ledger.product(product), order: Int32(index)))
     }
 
     private func addReturn(_ row: Row, _ index: Int, _ time: Int64?, _ amount: Int64, hasRefundStatus: Bool) {
@@ -377,7 +370,6 @@ final class OrderReader {
         if hasRefundStatus || time != ledger.orders[index].time { ledger.orders[index].deductionIsRefund = true }
         ledger.orders[index].deducted &+= abs(amount)
         ledger.orders[index].returnRows += 1
-        let product = recordsSoldLines ? columns.product.map { ledger.product(row.text($0)) } : nil
         ledger.returns.append(
             Return(
                 order: Int32(index),
@@ -387,8 +379,7 @@ final class OrderReader {
                 isOriginalCertain: columns.originalOrderNumber != nil,
                 statusDescribesOrder: hasRefundStatus && statusesAreStates && !isReturnsTable && amount > 0,
                 time: time,
-                minorUnits: abs(amount), product: product ?? -1,
-                itemCount: Int32(clamping: abs(Int64(itemCount(row) ?? 0))),
+                minorUnits: abs(amount), product: productName?(row).map(ledger.product) ?? -1,
                 row: Int32(row.number)))
     }
 }

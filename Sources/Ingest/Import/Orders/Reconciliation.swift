@@ -10,6 +10,7 @@ package enum ExclusionReason: String, CaseIterable, Error {
     case total = "a total or a comment, not an order"
     case repeated = "already included in the order total"
     case duplicate = "also in another table"
+    case cut = "a part of an order that an earlier import had in full"
     case paidOrder = "the payment of a shop's order"
     case payment = "an invoice payment"
     case noNumber = "no order number"
@@ -73,6 +74,8 @@ final class Reconciliation {
     private(set) var adjustments: [Adjustment: Tally] = [:]
     var orders = Tally()
     var refunds = Tally()
+    /// The returns that belong to orders of an earlier import.
+    var earlierRefunds = Tally()
     /// What was left out, by table index and reason.
     private(set) var exclusions: [Int32: [ExclusionReason: Exclusion]] = [:]
 
@@ -81,7 +84,7 @@ final class Reconciliation {
 
     /// The rows and amounts that are neither imported nor left out. It is empty unless the import has a bug.
     var difference: Tally {
-        let accounted = [orders, refunds] + exclusions.values.flatMap(\.values).map(\.tally)
+        let accounted = [orders, refunds, earlierRefunds] + exclusions.values.flatMap(\.values).map(\.tally)
         return accounted.reduce(into: total) { $0.add($1, sign: -1) }
     }
 

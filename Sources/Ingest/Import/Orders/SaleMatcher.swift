@@ -3,27 +3,39 @@
 
 struct SaleMatcher {
     private let ledger: OrderLedger
+    private let now: Int64
     /// Maps a ledger index to an index into the final orders.
     private let finalIndexes: [Int32]
     /// The sold line items, sorted by customer, product and time.
     private let lines: [SoldLine]
     /// Each customer's orders, as indexes into the final orders, sorted by time.
     private let ordersByCustomer: [Int32: [Int]]
+    /// The orders of earlier imports by id, as indexes into the final orders.
+    private var earlierOrders: [String: Int] = [:]
 
-    init(_ ledger: OrderLedger, _ orders: [FinalOrder], _ finalIndexes: [Int32]) {
-        (self.ledger, self.finalIndexes) = (ledger, finalIndexes)
-        // The final orders are sorted by time, so comparing their indexes compares their times.
-        lines = ledger.soldLines.filter { finalIndexes[Int($0.order)] >= 0 }.sorted {
-            ($0.customer, $0.product, finalIndexes[Int($0.order)]) < (
-                $1.customer, $1.product, finalIndexes[Int($1.order)]
-            )
+    init(_ ledger: OrderLedger, _ orders: [FinalOrder], _ finalIndexes: [Int32], now: Int64) {
+        (self.ledger, self.finalIndexes, self.now) = (ledger, finalIndexes, now)
+        func id(_ index: Int) -> String { ledger.orders[Int(orders[index].ledgerIndex)].id }
+        // Simultaneous orders are sorted by id, because their place in the files says nothing about an earlier import's.
+        let sorted = orders.indices.sorted {
+            orders[$0].time != orders[$1].time
+                ? orders[$0].time < orders[$1].time : (id($0).utf8.count, id($0)) < (id($1).utf8.count, id($1))
         }
-        ordersByCustomer = Dictionary(grouping: orders.indices) { ledger.orders[Int(orders[$0].ledgerIndex)].customer }
+        var ranks = Array(repeating: -1, count: finalIndexes.count)
+        for (rank, index) in sorted.enumerated() {
+            ranks[Int(orders[index].ledgerIndex)] = rank
+            if ledger.orders[Int(orders[index].ledgerIndex)].isEarlier { earlierOrders[id(index)] = index }
+        }
+        lines = ledger.soldLines.filter { ranks[Int($0.order)] >= 0 }.sorted {
+            ($0.customer, $0.product, ranks[Int($0.order)]) < ($1.customer, $1.product, ranks[Int($1.order)])
+        }
+        ordersByCustomer = Dictionary(grouping: sorted) { ledger.orders[Int(orders[$0].ledgerIndex)].customer }
     }
 
     /// Looks up a sale by order number. Returns its index in the final orders, or nil if it is not among them.
     func sale(named number: String) -> Int? {
         ledger.order(named: number).flatMap { finalIndexes[$0] < 0 ? nil : Int(finalIndexes[$0]) }
+            ?? earlierOrders[number]
     }
 
     /// Returns the sale that a return names, even if several orders have its number.
@@ -49,6 +61,11 @@ struct SaleMatcher {
             || !entry.statesCurrency && ledger.exponent(of: entry.currency) == ledger.exponent(of: currency)
     }
 
+    /// An earlier import's order takes only a dated return, because rfmd recognises one that it has had by its time.
+    func mayReduce(_ sale: FinalOrder, by refund: Return) -> Bool {
+        !ledger.orders[Int(sale.ledgerIndex)].isEarlier || refund.time.map { $0 >= sale.time && $0 <= now } == true
+    }
+
     /// Chooses which of the customer's earlier orders to subtract `minorUnits` from, for a return that names no order.
     /// It prefers the latest order with the same product, then the latest with exactly that amount left, then the
     /// latest with enough left, and finally the latest with anything left. Returns nil if no earlier order has anything
@@ -57,13 +74,19 @@ struct SaleMatcher {
         let customer = ledger.orders[Int(refund.order)].customer
         func isCandidate(_ index: Int) -> Bool {
             orders[index].remaining > 0 && orders[index].time <= refund.time ?? .max
-                && haveSameCurrency(refund, orders[index])
+                && haveSameCurrency(refund, orders[index]) && mayReduce(orders[index], by: refund)
         }
-        if refund.product >= 0 && refund.itemCount > 0 {
+        // If the sale were in the files, a return with its number would be one of its rows.
+        if let own = earlierOrders[ledger.orders[Int(refund.order)].id], isCandidate(own),
+            ledger.orders[Int(orders[own].ledgerIndex)].customer == customer
+        {
+            return own
+        }
+        if refund.product >= 0 {
             for line in lines[..<endOfLines(of: customer, refund.product)].reversed() {
                 guard line.customer == customer, line.product == refund.product else { break }
                 let order = Int(finalIndexes[Int(line.order)])
-                if line.itemCount >= refund.itemCount && isCandidate(order) { return order }
+                if isCandidate(order) { return order }
             }
         }
         let candidates = ordersByCustomer[customer, default: []].filter(isCandidate)

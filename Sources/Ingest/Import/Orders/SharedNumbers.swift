@@ -14,10 +14,7 @@ final class SharedNumbers {
     func find(in ledger: OrderLedger) {
         func forEachSale(_ body: (Int, String) -> Void) {
             for (index, order) in ledger.orders.enumerated() where !order.isReturn && !order.isReplaced {
-                guard let time = order.time else { continue }
-                body(
-                    index,
-                    order.id.utf8.contains(0x2F) ? order.id.replacing(Order.dateSuffix(time), with: "") : order.id)
+                if order.time != nil && !order.isEarlier { body(index, order.number) }
             }
         }
         forEachSale { index, number in if ledger.order(named: number) ?? index != index { groups[number] = [] } }

@@ -170,7 +170,8 @@ final class ConsentColumn {
                     option: "consent \(entry(value))", text: "What does '\(value)' in '\(header)' say about consent?",
                     choices: ConsentMeaning.allCases.map {
                         Question.Choice(name: $0.text, detail: "", options: [$0.rawValue: entry(value)])
-                    })
+                    }
+                ).about(table, column: header, example: value)
             })
     }
 }

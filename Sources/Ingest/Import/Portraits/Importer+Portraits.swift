@@ -75,6 +75,17 @@ extension Importer {
         return columns
     }
 
+    /// Returns the function that names a row's product. It prefers the dimension `product`, even if that is not declared,
+    /// because rfmd remembers only that of an earlier import's orders.
+    func productName(_ standardColumns: StandardColumns) -> (Row) -> String? {
+        let dimension = PortraitColumn.all(
+            in: standardColumns, PortraitSchema(dimensions: ["product"]), choices, dateOrder: nil,
+            decimalSeparator: nil, timeParsers: [], now: environment.now
+        ).first
+        let column = standardColumns.roles?.product
+        return { row in dimension.map { $0.values(row).texts.first } ?? column.map(row.text) }
+    }
+
     /// Reads the customer export. Call this after the orders' final state has been computed, and before the shop's id
     /// prefixes are added.
     func readProfiles(_ customerTables: [Table]) throws(Refusal) {

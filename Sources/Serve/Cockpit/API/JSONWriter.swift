@@ -6,6 +6,13 @@ package final class JSONWriter {
     let out = ByteBuffer(capacity: 4_096)
     private var isFirst = true
 
+    /// Returns the object whose members `body` writes.
+    package static func encoded(_ body: (JSONWriter) -> Void) -> [UInt8] {
+        let json = JSONWriter()
+        json.object { body(json) }
+        return json.out.array
+    }
+
     /// Starts a value. Inside an object, it also writes the key.
     private func startValue(_ key: String?) {
         if !isFirst { out.append(contentsOf: ",") }
@@ -56,7 +63,7 @@ package final class JSONWriter {
         if let value { out.appendDecimal(value) } else { out.append(contentsOf: "null") }
     }
 
-    func bool(_ key: String? = nil, _ value: Bool) {
+    package func bool(_ key: String? = nil, _ value: Bool) {
         startValue(key)
         out.append(text: value ? "true" : "false")
     }
@@ -67,7 +74,7 @@ package final class JSONWriter {
     }
 
     /// Writes a per-customer amount of money. It is encoded as a string, so that JSON parsers do not round it.
-    func money(_ key: String? = nil, _ minorUnits: Int64?, exponent: Int) {
+    package func money(_ key: String? = nil, _ minorUnits: Int64?, exponent: Int) {
         startValue(key)
         guard let minorUnits else { return out.append(contentsOf: "null") }
         out.appendMoney(minorUnits, exponent: exponent)

@@ -1,0 +1,76 @@
+// Collects the answers to an import's questions, whether they are typed at a terminal or passed with `--answer`.
+import Import
+import Options
+
+struct ImportAnswers {
+    /// The value of each option that has been answered.
+    private(set) var values: [String: String] = [:]
+    /// The answers that may stem from an earlier export. They apply only once these files raise the same question.
+    private var heldBack: Set<String> = []
+
+    /// Not an option, but the statuses that the user chose `no-sales` from. Any other status needs a new question.
+    private static let judged = "statuses"
+
+    /// The answers to these options are added to the earlier ones. Any other answer replaces the earlier one.
+    private static let lists = ["no-sales", judged, "table"] + ConsentMeaning.allCases.map(\.rawValue)
+    /// The options that an answer may set. An answer may come from the cockpit, so none of them names a file.
+    private static let names =
+        lists + ImportChoices.Role.allCases.map(\.rawValue)
+        + ["zone", "currency", "dates", "decimal", "sheet", "discounts", "overlap", "shop", "sales"]
+
+    init() {}
+
+    /// Parses the values of `--answer`.
+    init(_ texts: [String]) throws(Refusal) {
+        for text in texts {
+            let parts = text.split(separator: "=", maxSplits: 1).map(String.init)
+            guard parts.count == 2, Self.names.contains(parts[0]) else {
+                throw Refusal(
+                    "--answer: '\(text)' is not NAME=VALUE with one of these names: \(Self.names.joined(separator: ", "))"
+                )
+            }
+            add([parts[0]: parts[1]])
+        }
+        heldBack = Set(values.keys).intersection(
+            ["dates", "decimal"] + (values[Self.judged] == nil ? [] : ["no-sales"]))
+    }
+
+    /// Returns options as values of `--answer`.
+    static func encoded(_ options: [String: String]) -> [String] { options.map { "\($0)=\($1)" }.sorted() }
+
+    /// Returns the values of `--answer` for the options that answer a question.
+    static func encoded(_ options: [String: String], answering question: Question) -> [String] {
+        let statuses = question.choices.map(\.name).joined(separator: ",")
+        return encoded(options) + (question.takesList ? encoded([judged: statuses]) : [])
+    }
+
+    /// Applies the answers that were held back for these questions. Returns false if there are none.
+    mutating func release(for questions: [Question]) -> Bool {
+        let statuses = values[Self.judged, default: ""].split(separator: ",").map(String.init)
+        let open = questions.filter { $0.takesList && !$0.choices.map(\.name).allSatisfy(statuses.contains) }
+        let released = heldBack.intersection(questions.map(\.option)).subtracting(open.map(\.option))
+        heldBack.subtract(released)
+        return !released.isEmpty
+    }
+
+    mutating func add(_ options: [String: String]) {
+        for (name, value) in options { values[name] = Self.merge(values[name], value, of: name) }
+    }
+
+    /// Returns the command line with the answers that apply.
+    func applied(to invocation: Invocation) -> Invocation {
+        var answered = invocation
+        for (name, answer) in values where !heldBack.contains(name) {
+            let given = invocation.all(name).joined(separator: ",")
+            let value = Self.merge(given.isEmpty ? nil : given, answer, of: name)
+            (answered.values[name], answered.repeated[name]) = (value, [value])
+        }
+        return answered
+    }
+
+    private static func merge(_ earlier: String?, _ answer: String, of name: String) -> String {
+        guard let earlier, lists.contains(name) else { return answer }
+        let known = earlier.split(separator: ",")
+        return (known + answer.split(separator: ",").filter { !known.contains($0) }).joined(separator: ",")
+    }
+}

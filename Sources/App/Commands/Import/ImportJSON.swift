@@ -1,0 +1,70 @@
+// Prints the lines of `rfmd import --json`, which the cockpit's upload reads. docs/import.md describes them.
+import Cockpit
+import Import
+import Model
+import TextIO
+
+enum ImportJSON {
+    static func print(_ type: String, _ members: (JSONWriter) -> Void) {
+        let object = JSONWriter.encoded { json in
+            json.string("type", type)
+            members(json)
+        }
+        printOut(bytes: object + [0x0A])
+    }
+
+    static func print(_ refused: ImportedFiles.Refused) {
+        print("refusal") { json in
+            json.string("layout", refused.layout?.description)
+            json.string("message", refused.refusal.message)
+            if let report = refused.report { json.string("report", report) }
+            json.objects("questions", refused.refusal.questions) { write($0, to: json) }
+        }
+    }
+
+    /// `more` adds what happened to the events.
+    static func print(_ imported: ImportedFiles, report: String, more: (JSONWriter) -> Void) {
+        let (importer, headline) = (imported.importer, imported.importer.headline)
+        var remembered = imported.answers
+        remembered.add(importer.formatOptions)
+        print("reading") { json in
+            json.string("layout", imported.layout?.description)
+            json.strings("remember", ImportAnswers.encoded(remembered.values))
+            json.string("report", report)
+            json.number("orders", Int64(headline.orders))
+            json.number("customers", Int64(importer.customerCount))
+            json.string("first_order", headline.days?.first)
+            json.string("last_order", headline.days?.last)
+            json.objects("revenue", headline.revenue) { currency, paid, refunded in
+                json.string("currency", currency.code)
+                json.money("amount", paid, exponent: currency.exponent)
+                json.money("refunded", refunded, exponent: currency.exponent)
+            }
+            json.number("rows", Int64(headline.rows))
+            json.number("rows_left_out", Int64(headline.rowsLeftOut))
+            if let reading = ExploredReading(importer) { json.object("reading") { reading.write(to: json) } }
+            more(json)
+        }
+    }
+
+    private static func write(_ question: Question, to json: JSONWriter) {
+        // The option of a question about a consent goes on to name the value.
+        json.string("option", String(question.option.prefix { $0 != " " }))
+        json.string("text", question.text)
+        json.string("table", question.table)
+        json.string("column", question.column)
+        json.string("example", question.example)
+        json.string("suggestion", question.suggestion)
+        json.bool("takes_list", question.takesList)
+        if question.takesList {
+            json.strings(
+                "answers_if_none", ImportAnswers.encoded([question.option: Question.emptyList], answering: question))
+        }
+        json.objects("choices", question.choices) { choice in
+            json.string("name", choice.name)
+            json.string("detail", choice.detail)
+            json.string("example", choice.example)
+            json.strings("answers", ImportAnswers.encoded(choice.options, answering: question))
+        }
+    }
+}

@@ -1,0 +1,122 @@
+"""Imports overlapping weekly exports into `rfmd serve`, and compares them with it beforehand."""
+
+import json
+
+from served_shop import Shop, expect, expect_words
+
+ITEMS = "Invoice,Customer ID,Date,Product,Quantity,Unit price\n"
+ORDERS = "Order ID,Customer ID,Order date,Total,Refunded amount,Status\n"
+
+
+def run(shop: Shop, table: str, options: str = "--compare --send", status: int = 0) -> dict:
+    """Returns the result of `rfmd import --json`."""
+    (shop.folder / "week.csv").write_text(table)
+    lines = shop.rfmd(f"import {shop.folder}/week.csv --json {options}", status).splitlines()
+    return [json.loads(line) for line in lines if line.startswith("{")][-1]
+
+
+def counts(result: dict) -> list[tuple[int, str]]:
+    return [(part["orders"], part["amount"]) for part in map(result["comparison"].get, ["new", "changed", "known"])]
+
+
+def await_totals(shop: Shop, wanted: dict[str, tuple[int, int]]) -> None:
+    try:
+        shop.wait_for("the totals", lambda: shop.totals() == wanted)
+    finally:
+        expect(shop.totals(), wanted)
+
+
+def test_comparison_names_each_change_and_writes_nothing(shop: Shop) -> None:
+    shop.start()
+    first = "".join(f"{1000 + n},{n},2025-03-1{n} 10:00,{n}0.00,0,paid\n" for n in range(1, 6))
+    expect(counts(run(shop, ORDERS + first)), [(5, "150.00"), (0, "0.00"), (0, "0.00")])
+    second = (
+        "1002,2,2025-03-12 10:00,25.00,0,paid\n1003,3,2025-03-13 10:00,30.00,12.00,paid\n"
+        "1004,4,2025-03-14 10:00,40.00,0,cancelled\n1005,5,2025-03-15 10:00,50.00,0,paid\n"
+        "1006,6,2025-03-20 10:00,60.00,0,paid\n")
+    for _ in range(2):
+        result = run(shop, ORDERS + second, "--compare")
+        expect(counts(result), [(1, "60.00"), (3, "-47.00"), (1, "50.00")])
+    examples = [list(each.values()) for each in result["comparison"]["changed"]["examples"]]
+    expect(examples, [
+        ["1002", "2", "amount", "20.00", "25.00"], ["1003", "3", "refund", "30.00", "18.00"],
+        ["1004", "4", "cancellation", "40.00", "0.00"]])
+    expect_words(
+        shop.rfmd(f"import {shop.folder}/week.csv --compare"), "1 order is new: EUR 60.00",
+        "3 orders have changed by EUR -47.00: 1 amount, 1 refund, 1 cancellation", "Nothing was written")
+    run(shop, ORDERS + second)
+    await_totals(shop, {"1": (1, 1000), "2": (1, 2500), "3": (1, 1800), "4": (0, 0), "5": (1, 5000), "6": (1, 6000)})
+    # The older file no longer changes anything, and the state can be compared while rfmd is stopped.
+    shop.stop()
+    expect(counts(run(shop, ORDERS + first, "--compare")), [(0, "0.00"), (0, "0.00"), (5, "103.00")])
+
+
+def test_credit_notes_reach_the_orders_of_earlier_files(shop: Shop) -> None:
+    shop.start(dimensions=["product"])
+    rows = [
+        "501,7,2025-03-13 10:00,Teapot,1,30.00\n", "502,8,2025-03-14 10:00,Cup,4,5.00\n",
+        "503,7,2025-03-17 10:00,Tray,2,25.00\n", "C504,7,2025-03-18 10:00,Teapot,-1,30.00\n",
+        "505,9,2025-03-19 10:00,Cup,2,5.00\n", "C506,8,2025-03-24 10:00,Cup,-1,5.00\n",
+        "C507,8,2025-03-25 10:00,Cup,-2,5.00\n"]
+    run(shop, ITEMS + "".join(rows[:2]))
+    # The teapot goes back to the earlier file's order, although this file has a later order of the same customer.
+    expect(counts(run(shop, ITEMS + "".join(rows[2:5]))), [(2, "60.00"), (1, "-30.00"), (0, "0.00")])
+    expect(counts(run(shop, ITEMS + "".join(rows[2:6]))), [(0, "0.00"), (1, "-5.00"), (2, "60.00")])
+    # This week has only credit notes, and the second time it has nothing new.
+    expect(counts(run(shop, ITEMS + "".join(rows[5:]))), [(0, "0.00"), (1, "-10.00"), (0, "0.00")])
+    expect(counts(run(shop, ITEMS + "".join(rows[5:]))), [(0, "0.00")] * 3)
+    await_totals(shop, {"7": (1, 5000), "8": (1, 500), "9": (1, 1000)})
+
+
+def test_a_files_edge_may_cut_an_invoice_or_a_credit_note(shop: Shop) -> None:
+    shop.start(dimensions=["product"])
+    rows = [
+        "501,7,2025-03-13 10:00,Teapot,1,30.00\n", "501,7,2025-03-13 10:00,Cup,4,5.00\n",
+        "501,7,2025-03-13 10:00,Tray,2,25.00\n", "502,8,2025-03-14 10:00,Cup,3,5.00\n",
+        "C503,7,2025-03-15 10:00,Cup,-1,5.00\n", "C503,7,2025-03-15 10:00,Tray,-1,25.00\n",
+        "504,9,2025-03-16 10:00,Cup,2,5.00\n"]
+    for start, end in [(0, 2), (0, 4), (2, 5), (3, 7), (5, 7)]:
+        run(shop, ITEMS + "".join(rows[start:end]))
+    await_totals(shop, {"7": (1, 7000), "8": (1, 1500), "9": (1, 1000)})
+
+
+def test_orders_without_a_number_of_their_own_count_once(shop: Shop) -> None:
+    shop.start()
+    rows = [f"{customer},2025-03-{day},{customer}.50\n" for day in range(13, 19) for customer in (7, 7, 8)]
+    for start, end in [(0, 12), (6, 18)]:
+        run(shop, "Customer ID,Date,Amount\n" + "".join(rows[start:end]))
+    # This till begins with the receipt 1 every morning.
+    rows = [
+        f"{number},{21 + (day + number) % 4},2025-04-{day} 1{number}:00,10.00\n"
+        for day in range(13, 25) for number in (1, 2, 3)]
+    for start, end in [(0, 21), (15, 36)]:
+        run(shop, "Receipt No,Customer ID,Date,Total\n" + "".join(rows[start:end]))
+    await_totals(shop, {"7": (12, 9000), "8": (6, 5100)} | {str(customer): (9, 9000) for customer in range(21, 25)})
+
+
+def test_remembered_answers_settle_only_what_the_next_file_leaves_open(shop: Shop) -> None:
+    shop.start()
+    header = "Order ID,Customer ID,Order date,Total,Status\n"
+
+    def week(days: range, status: str) -> str:
+        rows = [f"{day},{day % 3 + 1},{day:02}/03/2025,10.00,{'paid' if day % 2 else status}\n" for day in days]
+        return header + "".join(rows)
+
+    def options(answers: list[str]) -> str:
+        return " ".join(f"'--answer={answer}'" for answer in answers)
+
+    (question,) = run(shop, week(range(10, 17), "Zebra"), "", status=1)["questions"]
+    expect([question[key] for key in ["option", "column", "takes_list"]], ["no-sales", "Status", True])
+    first = run(shop, week(range(10, 17), "Zebra"), options(question["choices"][0]["answers"]))
+    expect(first["orders"], 3)
+    refusal = run(shop, week(range(1, 8), "paid"), "", status=1)
+    expect((refusal["layout"], refusal["questions"][0]["option"]), (first["layout"], "dates"))
+    remembered = options(first["remember"])
+    second = run(shop, week(range(1, 8), "Zebra"), remembered)
+    expect([second[key] for key in ["orders", "first_order", "last_order"]], [4, "2025-03-01", "2025-03-07"])
+    # Nobody has judged this status, and this file proves that its month comes first.
+    (question,) = run(shop, week(range(1, 8), "Yak"), remembered, status=1)["questions"]
+    expect([choice["name"] for choice in question["choices"]], ["Yak"])
+    american = header + "1,1,03/04/2025,10.00,paid\n2,2,03/14/2025,10.00,paid\n"
+    expect(run(shop, american, remembered)["first_order"], "2025-03-04")
+    expect_words(shop.rfmd(f"import {shop.folder}/week.csv --answer output=x", 64), "is not NAME=VALUE")
