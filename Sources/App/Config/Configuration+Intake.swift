@@ -98,7 +98,17 @@ extension Configuration {
             topics: inputSources.map(\.topic), secondary: secondaryTopics,
             holdsActions: settings.contact.waitsForOrders != nil)
         options.hasSpool = settings.receive.spool != nil && settings.data == nil && version.clockMode == .wall
+        let hasVendor = inputSources.contains { source in
+            let input = settings.inputs.first { $0.topic.value == source.topic }
+            return source.sales != nil && input?.isGeneral == false && input?.isTracker == false
+        }
+        options.mayLiveOnFiles = marksImports && version.clockMode == .wall && !hasVendor
         return options
+    }
+
+    /// Whether an import tells the intake where it begins and ends, even if it is not announced.
+    package var marksImports: Bool {
+        settings.routesCustomers && (settings.cockpit.uploads || settings.contact.waitsForOrders != nil)
     }
 
     /// The topics that shards read directly, without the intake.

@@ -226,6 +226,11 @@ package enum OptionTable {
                         "send the events to rfmd's input topic. They are marked as backfill, so they trigger no output events. Existing customers are not duplicated"
                 ),
                 Option(
+                    "announce",
+                    help:
+                        "with --send, emit events for what these orders change, as an upload in the cockpit does. Old orders stay silent"
+                ),
+                Option(
                     "fit",
                     help:
                         "with --send, first fit the rules to these orders if a fit is needed and none exists yet"),

@@ -104,6 +104,7 @@ package final class Engine {
     /// While this is true, customers keep waiting instead of entering playbooks. It is an input, like a slice's clock.
     package var pausesActions = false
     var orderOutages = OrderOutages()
+    var imports = ImportState()
     /// True if this slice reads all inputs as of `gapEnd`. It is an input too.
     package var hasReadGap = false
 
@@ -285,7 +286,8 @@ package final class Engine {
         firedDeadlines += 1
         let savedBlock = store.open(row)
         defer { store.close(row, savedBlock) }
-        decide(ordinal, row, at: due, cause: .deadline, mute: mute(ofDeadline: due), event: nil)
+        let mute = due == imports.silentAt ? .backfill : mute(ofDeadline: due)
+        decide(ordinal, row, at: due, cause: .deadline, mute: mute, event: nil)
         isApplyingFirstFit = false
         precondition(row.pointee.due > due, "a deadline must advance when it fires")
     }

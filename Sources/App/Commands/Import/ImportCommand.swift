@@ -7,6 +7,7 @@ import Import
 import Model
 import Offline
 import Options
+import Settings
 import TextIO
 import Worker
 
@@ -26,8 +27,8 @@ enum ImportCommand {
     private static func importFiles(_ invocation: Invocation) throws {
         try ImportedFiles.requireFiles(invocation)
         _ = try ImportedFiles.choices(invocation)
-        if invocation.flags.contains("fit") && !invocation.flags.contains("send") {
-            throw invocation.usageError("--fit needs --send")
+        for flag in ["fit", "announce"] where invocation.flags.contains(flag) && !invocation.flags.contains("send") {
+            throw invocation.usageError("--\(flag) needs --send")
         }
         if invocation.printsImportAsJSON && invocation.writesEventsToStandardOutput {
             throw invocation.usageError("--json needs standard output, so --output must name a file")
@@ -42,6 +43,9 @@ enum ImportCommand {
         }
         if invocation.flags.contains("link"), let configuration, configuration.identity == nil {
             throw invocation.usageError("--link: rfmd would not keep the links. Add 'identity: {}' to \(path) instead")
+        }
+        if invocation.flags.contains("announce") && configuration?.settings.routesCustomers == false {
+            throw invocation.usageError("--announce needs 'identity' or 'erasure': add 'identity: {}' to \(path)")
         }
         let (files, unread, output) = try openFiles(invocation)
         // This command never prompts for missing options, because scripts rely on it to fail instead.

@@ -269,7 +269,21 @@ struct ImportSender {
     ) throws(TransportFailure) -> Int {
         let producer = try client.producer(name: "import")
         defer { producer.close() }
+        /// Tells the intake where the import begins or ends. It has only one partition for imports.
+        func mark(_ kind: ControlRecord.Kind) throws(TransportFailure) {
+            let isAnnounced = invocation.flags.contains("announce")
+            guard isAnnounced || configuration.marksImports, let latest = importer.latestOrderTime else { return }
+            var record = ControlRecord(kind, time: latest)
+            record.isAnnounced = isAnnounced
+            let value = ByteBuffer()
+            value.append(contentsOf: record.encoded)
+            defer { withExtendedLifetime(value) {} }
+            try producer.send(
+                to: TopicPartition(topic: topic, partition: 0), key: nil, value: value.bytes,
+                headers: [RecordHeader(SourceRecord.importHeader, "true")], timestamp: nil)
+        }
         var count = 0
+        try mark(.importBegins)
         try importer.forEachEvent { (event) throws(TransportFailure) in
             let key = Array(event.customer.utf8)
             let index = key.withUnsafeBytes { partitioner.partition(of: $0, among: partitions) }
@@ -286,6 +300,7 @@ struct ImportSender {
                 timestamp: timestamp)
             count += 1
         }
+        try mark(.importEnds)
         try producer.flush()
         return count
     }

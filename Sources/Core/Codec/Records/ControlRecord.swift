@@ -1,6 +1,6 @@
-// The control records that erase and merge customers, or say that orders are missing (docs/development/formats/intake.md).
-// They are exchanged between the intake, which routes records to partitions, and the shards, each of which holds one
-// partition's customers.
+// The control records that erase and merge customers, or say how far the orders are known
+// (docs/development/formats/intake.md). They are exchanged between the intake, which routes records to partitions, and
+// the shards, each of which holds one partition's customers.
 //
 // A control record's key is a customer id, or empty if it is about nobody. Its value is never JSON, so an event cannot
 // be mistaken for a control record.
@@ -30,10 +30,16 @@ package struct ControlRecord: Equatable, Sendable {
         case ordersMissing
         /// Tells a shard that orders are no longer missing after `time`.
         case ordersComplete
-        /// Tells a shard that, although orders may be missing, an import has brought those up to `time`.
-        case ordersImported
+        /// Precedes the events of an import whose latest order was placed at `time`. The import writes it.
+        case importBegins
+        /// Follows those events.
+        case importEnds
+        /// Tells a shard that the shop lives on files, which have brought the orders up to `time`.
+        case timeStops
+        /// Tells a shard that the shop no longer lives on files.
+        case timeResumes
 
-        package var isAboutOrders: Bool { self == .ordersMissing || self == .ordersComplete || self == .ordersImported }
+        package var isAboutOrders: Bool { rawValue >= Kind.ordersMissing.rawValue }
 
         /// Whether the record goes to every shard.
         package var isBroadcast: Bool { self == .eraseSpellings || isAboutOrders }
@@ -46,6 +52,8 @@ package struct ControlRecord: Equatable, Sendable {
     package var announcesUnknown = false
     /// Whether this `join` is the last one that the surviving customer is waiting for.
     package var isLast = false
+    /// In an `importBegins`, whether the import's changes are to emit events.
+    package var isAnnounced = false
     /// The merge number, which correlates a `state` reply with its `leave`.
     package var merge: Int64 = 0
     /// In a `leave`, the surviving id, which is the id that the customer is merged into.
@@ -69,7 +77,7 @@ package struct ControlRecord: Equatable, Sendable {
         let buffer = ByteBuffer()
         buffer.append(contentsOf: ControlRecord.prefix)
         buffer.append(kind.rawValue)
-        buffer.append(UInt8((announcesUnknown ? 1 : 0) | (isLast ? 2 : 0)))
+        buffer.append(UInt8((announcesUnknown ? 1 : 0) | (isLast ? 2 : 0) | (isAnnounced ? 4 : 0)))
         buffer.append(time ?? .min)
         buffer.append(merge)
         survivor.withUnsafeBytes(buffer.appendLengthPrefixed)
@@ -85,7 +93,7 @@ package struct ControlRecord: Equatable, Sendable {
             guard let kind = Kind(rawValue: try reader.read()) else { return nil }
             let (flags, time) = (try reader.read(UInt8.self), try reader.read(Int64.self))
             self.init(kind, time: time == .min ? nil : time)
-            (announcesUnknown, isLast) = (flags & 1 != 0, flags & 2 != 0)
+            (announcesUnknown, isLast, isAnnounced) = (flags & 1 != 0, flags & 2 != 0, flags & 4 != 0)
             (merge, survivor) = (try reader.read(), Array(try reader.readLengthPrefixed()))
             state = Array(try reader.readBytes(reader.remaining))
         } catch { return nil }

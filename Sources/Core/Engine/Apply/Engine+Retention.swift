@@ -38,7 +38,7 @@ extension Engine {
     /// Returns the normal horizon, which retains orders for 400 days, or longer if a window needs them.
     @inline(__always)
     func fullHorizon(at now: Int64) -> RetentionHorizon {
-        let today = CivilTime.floorDivide(now, CivilTime.millisecondsPerDay)
+        let today = CivilTime.floorDivide(rulesTime(at: now), CivilTime.millisecondsPerDay)
         // The three extra days cover two cases. A local date differs from the UTC date by at most one day, and an order
         // can re-enter a window when clocks are set back across midnight.
         let days = max(Limits.orderRetentionDays, rules.longestWindow + 3)
@@ -48,7 +48,7 @@ extension Engine {
 
     /// Returns the horizon that keeps only the orders that a window needs, regardless of the retention period.
     func windowsHorizon(at now: Int64) -> RetentionHorizon {
-        let today = day(at: now)
+        let today = day(at: rulesTime(at: now))
         let lastDayBeforeWindow = today.day - Int64(rules.longestWindow) - (today.dateMovesBackwards ? 1 : 0)
         return RetentionHorizon(now: now, cutoff: .max, lastDayBeforeWindow: lastDayBeforeWindow)
     }

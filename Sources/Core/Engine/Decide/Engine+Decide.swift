@@ -59,6 +59,8 @@ extension Engine {
             nextTimer = min(nextTimer, decideWarning(warning, code, row, result, features, decision))
             if result.dependsOnClicks { dependsOnClicks = true }
         }
+        // Ladders and warnings change next when a file moves the time on.
+        if imports.standsStill { nextTimer = .max }
         if !table.tags.isEmpty {
             let result = decideTags(features, decision, inheritedCauses)
             (nextTimer, dependsOnClicks) = (min(nextTimer, result.until), dependsOnClicks || result.dependsOnClicks)
@@ -132,8 +134,10 @@ extension Engine {
         return true
     }
 
-    /// Computes the customer's features (the values that rules read) at `now`. The result is valid until the next call.
-    func features(_ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, at now: Int64) -> Features {
+    /// Computes the customer's features (the values that rules read) as the rules see them when the clock shows `clock`.
+    /// The result is valid until the next call.
+    func features(_ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, at clock: Int64) -> Features {
+        let now = rulesTime(row, at: clock)
         let today = day(at: now)
         var features = Features(
             time: now, day: today.day, dayEndsAt: today.endsAt, dateMovesBackwards: today.dateMovesBackwards,
@@ -169,7 +173,8 @@ extension Engine {
         if row.pointee.contents.contains(.activity) {
             let activity = table.activity(ordinal).pointee
             (features.activity0, features.activity1) = (activity.sum0, activity.sum1)
-            features.activityAt = activity.at
+            // A click may be later than the time at which the rules stand still.
+            features.activityAt = imports.standsStill ? min(activity.at, features.time) : activity.at
         }
     }
 

@@ -52,14 +52,14 @@ extension Engine {
         let entry = find(.downgrade, code.key, row)
         let pending = entry?.pointee
         let isDowngrade = code.isDowngrade(from: current, to: placement.rung)
-        let endsAt = pending?.time ?? decision.decidedAt + code.grace
+        let endsAt = pending?.time ?? features.time + code.grace
         func emitDowngrade(_ kind: EffectKind, rung: Int) -> Bool {
             emit(
                 decision, kind, name: names.ladders[ladder], from: rungName(ladder, UInt8(current)),
                 to: names.rung(placement.rung, of: ladder), rung: rung, raisedAt: endsAt)
         }
 
-        if isDowngrade && decision.decidedAt < endsAt {
+        if isDowngrade && features.time < endsAt {
             if pending == nil {
                 var flags: Entry.Flags = decision.cause == .version ? .causedByVersion : []
                 if decision.mute == .backfill { flags.insert(.muted) }

@@ -42,9 +42,9 @@ extension Engine {
         } else if holds {
             let marker = warning.isOncePerSilence ? lastOrderMarker(row, features) : 0
             if warning.isOncePerSilence && entry?.pointee.wasRaised(since: marker, features) == true { return next }
-            if decision.decidedAt < cooldownEnd { return cooldownEnd }
+            if features.time < cooldownEnd { return cooldownEnd }
             if warning.hold > 0,
-                let holdEnd = uncountedOrders(row, features).end(ofHold: warning.hold, at: decision.decidedAt)
+                let holdEnd = uncountedOrders(row, features).end(ofHold: warning.hold, at: features.time)
             {
                 return min(next, holdEnd)
             }

@@ -161,7 +161,10 @@ private struct PlaybookPass {
 
     /// Returns true if orders may be missing, and one of them could show that the customer was not silent after all.
     private func awaitsMissingOrders(_ wait: PlaybookState.Step, _ playbook: Playbook) -> Bool {
-        guard engine.orderOutages.hold(dueAt: wait.since + playbook.source.wait, at: now) else { return false }
+        let areMissing =
+            engine.ordersKnownUntil.map { wait.since + playbook.source.wait > $0 || now - $0 > Engine.freshPeriod }
+            ?? engine.orderOutages.contain(now)
+        guard areMissing else { return false }
         switch playbook.trigger {
         case .once: return false
         case .warning: return true
@@ -180,7 +183,9 @@ private struct PlaybookPass {
     mutating func beginWait(of playbook: Playbook, isReward: Bool) {
         let isOneOff = playbook.source.onceTime != nil
         if isOneOff && (!meetsCondition(playbook) || hasHad(oneOff: playbook.source)) { return }
-        let since = engine.triggerAfterMerge(of: playbook, decision) ?? now
+        let firedAt = time(of: playbook.trigger)
+        if now - firedAt > Engine.paymentPeriod { return }
+        let since = min(engine.triggerAfterMerge(of: playbook, decision) ?? now, firedAt)
         if let catchUp = engine.catchUp, isHeld, since < catchUp.start(of: engine.rules.triggerKey(of: playbook)) {
             return
         }
@@ -191,6 +196,15 @@ private struct PlaybookPass {
         let lastOrder = playbook.source.onOrder.map { $0 == .continue } ?? (isReward || isOneOff) ? .max : earlierOrder
         state.steps.append(
             .init(playbook: playbook.source.name, arm: "", since: since, until: until, lastOrder: lastOrder))
+    }
+
+    /// Returns the time that the trigger's rule has seen. It is earlier than `now` in a shop that lives on files.
+    private func time(of trigger: Playbook.Trigger) -> Int64 {
+        switch trigger {
+        case .once: now
+        case .tag(let index): engine.rules.tags[index].readsSilence ? features.time : now
+        case .warning, .ladder: features.time
+        }
     }
 
     private func entryTime(_ playbook: Playbook, from earliest: Int64) -> Int64 {

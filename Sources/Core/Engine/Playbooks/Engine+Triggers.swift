@@ -92,7 +92,8 @@ extension Engine {
     /// a known order are news.
     @inline(never)
     func isOldOrder(_ input: EngineInput, _ row: UnsafeMutablePointer<CustomerRow>, at now: Int64) -> Bool {
-        guard input.kind == .purchase || input.kind == .order, now - input.occurredAt > Engine.paymentPeriod,
+        let period = imports.isAnnouncing && input.isImported ? Engine.importedNewsPeriod : Engine.paymentPeriod
+        guard input.kind == .purchase || input.kind == .order, now - input.occurredAt > period,
             rules.edition >= .second
         else { return false }
         let key = orderKey(input)

@@ -8,8 +8,6 @@ struct OrderOutages {
     private struct Period {
         var start: Int64
         var end = Int64.max
-        /// An import has brought the orders up to this time, so an action that was due by then need not wait.
-        var importedUntil = Int64.min
     }
 
     /// The latest is last.
@@ -21,33 +19,29 @@ struct OrderOutages {
     var isEmpty: Bool { periods.isEmpty }
     private var isOpen: Bool { periods.last?.end == .max }
 
-    func hold(dueAt: Int64, at time: Int64) -> Bool {
-        periods.contains { $0.start <= time && time <= $0.end && dueAt > $0.importedUntil }
-    }
+    func contain(_ time: Int64) -> Bool { periods.contains { $0.start <= time && time <= $0.end } }
 
-    mutating func begin(at time: Int64, importedUntil: Int64 = .min) {
+    mutating func begin(at time: Int64) {
         if isOpen { return }
-        periods = periods.suffix(OrderOutages.maxPeriods - 1) + [Period(start: time, importedUntil: importedUntil)]
+        periods = periods.suffix(OrderOutages.maxPeriods - 1) + [Period(start: time)]
     }
 
-    /// Returns the last ms of the period, or nil if none was open. A period that has not begun yet becomes empty.
-    @discardableResult
-    mutating func end(at time: Int64) -> Int64? {
-        guard isOpen, let start = periods.last?.start else { return nil }
+    /// A period that has not begun yet becomes empty.
+    mutating func end(at time: Int64) {
+        guard isOpen, let start = periods.last?.start else { return }
         periods[periods.count - 1].end = max(start - 1, time)
-        return max(start - 1, time)
     }
 
     // MARK: Encoding (docs/development/formats/snapshot.md)
 
     func append(to buffer: ByteBuffer) {
-        for period in periods { for time in [period.start, period.end, period.importedUntil] { buffer.append(time) } }
+        for period in periods { for time in [period.start, period.end] { buffer.append(time) } }
     }
 
     /// Reads all remaining bytes.
     init(_ reader: inout ByteReader) throws(ByteReader.CorruptDataError) {
         repeat {
-            let period = Period(start: try reader.read(), end: try reader.read(), importedUntil: try reader.read())
+            let period = Period(start: try reader.read(), end: try reader.read())
             guard period.start > .min, period.start - 1 <= period.end, !isOpen, periods.count < OrderOutages.maxPeriods
             else { throw .init(offset: reader.offset) }
             periods.append(period)
@@ -60,11 +54,5 @@ extension Engine {
     package func noteOrders(areMissing: Bool, at time: Int64) {
         let now = clock ?? Limits.earliestTime
         if areMissing { orderOutages.begin(at: max(time, now + 1)) } else { orderOutages.end(at: max(time, now)) }
-    }
-
-    /// Notes that an import has brought the missing orders up to `time`. This does not change the past either.
-    package func noteImport(until time: Int64) {
-        guard let end = orderOutages.end(at: clock ?? Limits.earliestTime) else { return }
-        orderOutages.begin(at: end + 1, importedUntil: time)
     }
 }

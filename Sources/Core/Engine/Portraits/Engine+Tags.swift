@@ -15,9 +15,14 @@ extension Engine {
         var tags = tags(of: ordinal)
         var (features, until, dependsOnClicks) = (features, Int64.max, false)
         if rules.readsWarnings { features.openWarnings = openWarnings(ordinal) }
+        let rulesTime = features.time
         for (tag, code) in codes.enumerated() {
+            // A tag such as a birthday follows the clock even while the time stands still for the other rules.
+            let standsStill = imports.standsStill && rules.tags[tag].readsSilence
+            if imports.standsStill { move(&features, of: ordinal, to: standsStill ? rulesTime : decision.decidedAt) }
             let result = code.rule.evaluate(features, rules.constants)
-            (until, dependsOnClicks) = (min(until, result.until), dependsOnClicks || result.dependsOnClicks)
+            if !standsStill { until = min(until, result.until) }
+            if result.dependsOnClicks { dependsOnClicks = true }
             if result.holds == (tags >> tag & 1 == 1) { continue }
             tags ^= 1 << tag
             // Later tags may read this one.
@@ -29,6 +34,15 @@ extension Engine {
             if result.holds { noteTriggers(decision) { $0.trigger == .tag(tag) && !isReturnedCart(tag, ordinal) } }
         }
         return (until, dependsOnClicks)
+    }
+
+    /// Changes the time of everything in `features` but the orders.
+    private func move(_ features: inout Features, of ordinal: Int, to time: Int64) {
+        let today = day(at: time)
+        (features.time, features.day) = (time, today.day)
+        (features.dayEndsAt, features.dateMovesBackwards) = (today.endsAt, today.dateMovesBackwards)
+        if features.activity0 >= 0 { features.activityAt = min(table.activity(ordinal).pointee.at, time) }
+        if portrait != nil { loadPortrait(ordinal, into: &features) }
     }
 
     /// Returns the customer's tags. Bit n stands for tag n.

@@ -40,7 +40,8 @@ package final class CustomerReader {
         self.init(engine, Query(against: engine.rules), at: engine.clock ?? 0)
     }
 
-    /// Creates a reader for `query`, which may use different rules from the engine's.
+    /// Creates a reader for `query`, which may use different rules from the engine's. While the time stands still for
+    /// the rules, it does so for the reader too.
     package init(_ engine: Engine, _ query: Query, at timestamp: Int64) {
         (self.engine, self.query) = (engine, query)
         constants = query.constants
@@ -59,7 +60,7 @@ package final class CustomerReader {
         readsPortraits = query.readsPortraits
         readsUsualGap = query.readsUsualGap
         consentFields = query.rules.contact.consentFields(in: query.rules.schema) ?? []
-        setTime(at: timestamp)
+        setTime(at: engine.rulesTime(at: timestamp))
     }
 
     /// Makes later reads evaluate customers at `timestamp`, assuming that no event arrives until then.

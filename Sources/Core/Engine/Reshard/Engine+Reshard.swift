@@ -12,6 +12,7 @@ package struct ChunkOrigin {
     var holdsVisitors = false
     var rates: [ExchangeRate] = []
     var retention = EntryRetention()
+    var imports = ImportState()
     var suspensions: [[UInt8]: Suspension] = [:]
     /// What subscribers know of the new shard's ids, in a recount.
     var recount: CatchUp?
@@ -41,7 +42,7 @@ extension Engine {
         for hasOldRules in sweep == nil ? [false] : [true, false] {
             let origin = ChunkOrigin(
                 hasOldRules: hasOldRules, clock: hasOldRules ? sweep?.clock : clock, holdsVisitors: holdsVisitors,
-                rates: paidRates, retention: retention)
+                rates: paidRates, retention: retention, imports: imports)
             let chunks = shards.map { _ in ByteBuffer() }
             let version = UInt8(truncatingIfNeeded: versionNumber &- (hasOldRules ? 1 : 0))
             for ordinal in 0..<table.count where table.row(ordinal).pointee.version == version {
@@ -65,6 +66,7 @@ extension Engine {
     /// Adds a chunk from `divide`, and overwrites it. Its customers must belong to the current rules. No limit applies.
     package func adopt(_ chunk: ByteBuffer, from origin: ChunkOrigin) throws(CorruptState) {
         retention.add(origin.retention)
+        if origin.imports.knownUntil > imports.knownUntil { imports = origin.imports }
         if let time = origin.clock { clock = max(clock ?? time, time) }
         suspensions.merge(origin.suspensions) { $1 }
         if let part = origin.recount {

@@ -60,7 +60,7 @@ extension Engine {
         if let visitors { buffer.appendSection(HeaderSection.visitors) { visitors.beginSnapshot(into: buffer) } }
         if let catchUp { buffer.appendSection(HeaderSection.catchUp) { catchUp.appendHeader(to: buffer) } }
         appendRetention(to: buffer)
-        appendOrderOutages(to: buffer)
+        appendKnownOrders(to: buffer)
     }
 
     private enum HeaderSection: UInt16 {
@@ -69,12 +69,14 @@ extension Engine {
         case catchUp
         case retention
         case orderOutages
+        case imports
     }
 
-    private func appendOrderOutages(to buffer: ByteBuffer) {
+    private func appendKnownOrders(to buffer: ByteBuffer) {
         if !orderOutages.isEmpty {
             buffer.appendSection(HeaderSection.orderOutages) { orderOutages.append(to: buffer) }
         }
+        if imports != ImportState() { buffer.appendSection(HeaderSection.imports) { imports.append(to: buffer) } }
     }
 
     private func appendRetention(to buffer: ByteBuffer) {
@@ -229,7 +231,7 @@ extension Engine {
         appendCursorAndRates(to: buffer, pruneCursor: pruneCursor)
         appendSuspensions(to: buffer)
         appendRetention(to: buffer)
-        appendOrderOutages(to: buffer)
+        appendKnownOrders(to: buffer)
         if let visitors { buffer.append(visitors.stateDigest()) }
         catchUp?.appendHeader(to: buffer)
         if var records = catchUp?.sortedRecords { CatchUp.appendChunk(of: &records, to: buffer, limit: .max) }
@@ -271,6 +273,7 @@ extension Engine {
                 case .catchUp: catchUp = try CatchUp(header: &reader)
                 case .retention: retention = try EntryRetention(&reader)
                 case .orderOutages: orderOutages = try OrderOutages(&reader)
+                case .imports: imports = try ImportState(&reader)
                 }
             }
             // Unused fields must be 0. A state must have only one encoding, or equal states would have different

@@ -1,4 +1,5 @@
 // Notices that a source has stopped delivering, and tells the shards while orders may be missing (docs/sources.md).
+// It also tells them when a shop begins and ceases to live on files (docs/uploads.md).
 // It sees the sources' records in the order in which the intake maps them, and has no clock of its own.
 import Codec
 import Model
@@ -16,6 +17,8 @@ package final class SourceWatch {
         package var holdsActions: Bool
         /// Whether a receiver may keep webhooks on its disk while the brokers are away.
         package var hasSpool = false
+        /// Whether an import stops the time for the rules, unless a source has delivered an order lately.
+        package var mayLiveOnFiles = false
 
         package init(topics: [String] = [], secondary: Set<String> = [], holdsActions: Bool = false) {
             (self.topics, self.secondary, self.holdsActions) = (topics, secondary, holdsActions)
@@ -46,8 +49,9 @@ package final class SourceWatch {
     private var nextJudgement = Int64.min
     /// True while the brokers may have been away, so that orders may still be in a spool.
     private var awaitsSpool = false
-    /// The slot in which the latest backfill arrived, and the time up to which the shards know that it has brought orders.
-    private var imported: (slot: Int64, announcedUntil: Int64?) = (0, nil)
+    /// The time of the files' latest order, while the shop lives on files.
+    private var filesUntil: Int64?
+    private var isFilesUntilUnsaved = false
 
     /// An order that arrives later than this, in ms, is history. It says when the shop sells, but not that it still does.
     private static let maxDelay = 2 * CivilTime.millisecondsPerDay
@@ -55,7 +59,10 @@ package final class SourceWatch {
     private static let maxWatermarkAge: Int64 = 30_000
     /// Missed orders arrive one by one, so the shards rely on them only at the start of this many slots later.
     private static let settlingSlots: Int64 = 2
+    /// A shop does not live on files for this long after a source has delivered an order, in ms.
+    private static let livePeriod = 14 * CivilTime.millisecondsPerDay
     private static let ownKey = "clock"
+    private static let filesKey = "files"
 
     /// `records` are those that earlier watches have returned from `takeRecords`. `now` is the wall time in ms.
     package init(_ options: Options, records: [String: String] = [:], now: Int64) {
@@ -71,9 +78,10 @@ package final class SourceWatch {
         for flow in flows { flow.load(records, limit: limit) }
         let words = records[SourceWatch.ownKey]?.split(separator: " ").map { Int64($0) ?? 0 } ?? []
         slot = words.first.map { (0...Rhythm.slot(at: limit)).contains($0) ? $0 : Rhythm.slot(at: now) } ?? 0
-        imported.slot = slot
         // A recount or a restore may have replaced the shards' state, so they are told again.
         if words.count > 1 { announce(isHolding: words[1] == 1, since: slot) }
+        filesUntil = records[SourceWatch.filesKey].flatMap { Int64($0) }
+        if records[SourceWatch.filesKey] != nil { announceFiles() }
         for flow in flows { _ = flow.judge(in: slot) }
     }
 
@@ -84,6 +92,7 @@ package final class SourceWatch {
 
     /// Notes that every source has been read to its end. `time` says when, unless the event clock is in use.
     package func catchUp(to time: Int64?) {
+        if filesUntil != nil && !options.mayLiveOnFiles { leaveFiles() }
         nextJudgement = .min
         advance(to: time ?? 0)
     }
@@ -131,7 +140,7 @@ package final class SourceWatch {
         let time = isHistory ? min(occurredAt, arrivedAt) : arrivedAt
         var hasChanged = kind == .click && source?.clicks.add(time, isLive: !isHistory) == true
         if kind.isOrder {
-            if source == nil { imported.slot = max(slot, Rhythm.slot(at: arrivedAt)) }
+            if source != nil && occurredAt > filesUntil ?? .max { leaveFiles() }
             hasChanged = source?.isSecondary != true && wholeShop.add(time, isLive: !isHistory)
             if source?.orders.add(time, isLive: !isHistory) == true { hasChanged = true }
         }
@@ -150,34 +159,45 @@ package final class SourceWatch {
             announce(isHolding: mustHold, since: awaitsSpool ? slot : missing.map { min($1, slot + 1) }.min() ?? slot)
             isUnsaved = true
         }
-        if mustHold && !awaitsSpool && missing.allSatisfy({ $0.0 === wholeShop }) { announceImport() }
-    }
-
-    /// Tells the shards if the shop's latest order has come from an import. A shop that only imports is quiet again by
-    /// the time that its file arrives, so its actions would otherwise wait for ever.
-    private func announceImport() {
-        guard let latest = wholeShop.rhythm.latest, latest != imported.announcedUntil,
-            sources.values.allSatisfy({ $0.isSecondary || $0.orders.rhythm.latest ?? .min < latest })
-        else { return }
-        let settledSlot = imported.slot + SourceWatch.settlingSlots
-        guard slot >= settledSlot else {
-            nextJudgement = min(nextJudgement, settledSlot)
-            return
-        }
-        imported.announcedUntil = latest
-        announcements.append(ControlRecord(.ordersImported, time: latest))
     }
 
     private func announce(isHolding: Bool, since start: Int64) {
-        (self.isHolding, imported.announcedUntil) = (isHolding, nil)
+        self.isHolding = isHolding
         let time = (isHolding ? start : slot + SourceWatch.settlingSlots) * Rhythm.slotMilliseconds
         announcements.append(ControlRecord(isHolding ? .ordersMissing : .ordersComplete, time: time))
     }
 
-    /// The silence of the whole shop is no problem of its own while that of a source explains it.
+    /// The silence of the whole shop is no problem of its own while that of a source explains it, or between two files.
     private func problem(of flow: Flow) -> Flow.Problem? {
-        flow === wholeShop && sources.values.contains { !$0.isSecondary && $0.orders.problem != nil }
-            ? nil : flow.problem
+        guard flow === wholeShop else { return flow.problem }
+        let isExplained = filesUntil != nil || sources.values.contains { !$0.isSecondary && $0.orders.problem != nil }
+        return isExplained ? nil : flow.problem
+    }
+
+    // MARK: Files
+
+    /// Passes on the record with which an import begins or ends. `now` is the time at which it arrived.
+    package func note(importMark mark: ControlRecord, now: Int64) {
+        announcements.append(mark)
+        guard let latest = mark.time else { return }
+        if mark.kind == .importEnds {
+            if latest > filesUntil ?? .max { (filesUntil, isFilesUntilUnsaved) = (latest, true) }
+        } else if filesUntil == nil, options.mayLiveOnFiles,
+            sources.values.allSatisfy({ $0.orders.rhythm.latest ?? .min < now - SourceWatch.livePeriod })
+        {
+            (filesUntil, isFilesUntilUnsaved) = (latest, true)
+            announceFiles()
+            judge()
+        }
+    }
+
+    private func leaveFiles() {
+        (filesUntil, isFilesUntilUnsaved, nextJudgement) = (nil, true, .min)
+        announceFiles()
+    }
+
+    private func announceFiles() {
+        announcements.append(ControlRecord(filesUntil == nil ? .timeResumes : .timeStops, time: filesUntil))
     }
 
     // MARK: Results
@@ -205,6 +225,9 @@ package final class SourceWatch {
         var records = flows.filter { exchange(&$0.isUnsaved, with: false) }.map(\.record)
         if exchange(&isUnsaved, with: false) {
             records.append((SourceWatch.ownKey, "\(slot)" + (isHolding.map { $0 ? " 1" : " 0" } ?? "")))
+        }
+        if exchange(&isFilesUntilUnsaved, with: false) {
+            records.append((SourceWatch.filesKey, filesUntil.map { String($0) } ?? "none"))
         }
         return records
     }

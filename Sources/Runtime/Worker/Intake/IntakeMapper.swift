@@ -83,6 +83,13 @@ final class IntakeMapper {
                 used += 1
                 continue
             }
+            if !headers.isEmpty, partition.topic == requestsTopic, let mark = ControlRecord(record.value),
+                mark.kind == .importBegins || mark.kind == .importEnds
+            {
+                watch.note(importMark: mark, now: arrivedAt ?? timestamp)
+                addAnnouncements(timestamp, to: &batch)
+                continue
+            }
             var outcome = read(record, of: partition, headers, now.wallTime, mapper)
             watch.note(outcome, of: mapper, from: source, arrivedAt: arrivedAt)
             addAnnouncements(timestamp, to: &batch)

@@ -32,18 +32,14 @@ extension RecordApplier {
     /// appends their state to `handovers`.
     package func apply(_ record: ControlRecord, _ context: RecordContext, mute: Mute) -> Disposition {
         if record.kind == .filler { return .control }
+        let knownAt = min(context.timestamp ?? context.wallTime, context.wallTime)
         if record.kind.isAboutOrders {
-            if record.kind == .ordersImported {
-                engine.noteImport(until: record.time ?? .min)
-            } else {
-                engine.noteOrders(areMissing: record.kind == .ordersMissing, at: record.time ?? .min)
-            }
+            noteOrders(record, at: version.clockMode == .wall ? knownAt : nil)
             return .control
         }
         guard let customer = context.key, (1...Limits.customerIDBytes).contains(customer.count) else {
             return .rejected(Rejection(.customerIDLength, field: Field.customerID.name))
         }
-        let knownAt = min(context.timestamp ?? context.wallTime, context.wallTime)
         let time = version.clockMode == .wall ? knownAt : record.time
         let announcedAt = record.announcesUnknown ? knownAt : nil
         switch record.kind {
@@ -77,9 +73,21 @@ extension RecordApplier {
                     wasSentBefore: context.wasSentBefore)
             }
             if !isIntact { return .rejected(Rejection(.wrongField, expected: "the state of a merged customer")) }
-        case .state, .filler, .ordersMissing, .ordersComplete, .ordersImported: return .skipped
+        case .state, .filler, .ordersMissing, .ordersComplete, .importBegins, .importEnds, .timeStops, .timeResumes:
+            return .skipped
         }
         return .control
+    }
+
+    private func noteOrders(_ record: ControlRecord, at now: Int64?) {
+        let time = record.time ?? Limits.earliestTime
+        switch record.kind {
+        case .importBegins: engine.beginImport(isAnnounced: record.isAnnounced)
+        case .importEnds: engine.endImport(until: time, at: now)
+        case .timeStops: engine.stopTime(at: time)
+        case .timeResumes: engine.resumeTime(at: now)
+        default: engine.noteOrders(areMissing: record.kind == .ordersMissing, at: time)
+        }
     }
 
     private func spellings(of address: [UInt8]) -> [[UInt8]] {

@@ -144,8 +144,9 @@ package final class RecordApplier {
             return .rejected(.updatedInFuture)
         }
         let isBackfill = timestamp < engine.emitFrom || context.isBackfill || event.pointee.isBackfill
-        let mute: Mute = isBackfill ? .backfill : context.wasSentBefore ? .rebuild : .none
-        let input = input(decoder, isPending: isPending, mute: mute, context)
+        let liveMute: Mute = context.wasSentBefore ? .rebuild : .none
+        var input = input(decoder, isPending: isPending, mute: isBackfill ? .backfill : liveMute, context)
+        if context.isBackfill && timestamp >= engine.emitFrom && engine.announces(input) { input.mute = liveMute }
         return apply(input, at: usesWallClock ? knownAt : event.pointee.occurredAt)
     }
 
@@ -227,7 +228,8 @@ package final class RecordApplier {
             }
             if isUpdated(decoder, after: latest) { return keepingRefusals(.rejected(.updatedInFuture)) }
             let isMuted = mutesBackfill && (context.isBackfill || event.pointee.isBackfill)
-            let input = input(decoder, isPending: isPending, mute: isMuted ? .backfill : .none, context)
+            var input = input(decoder, isPending: isPending, mute: isMuted ? .backfill : .none, context)
+            if isMuted && engine.announces(input) { input.mute = .none }
             guard let collector else { return self.apply(input, at: event.pointee.occurredAt) }
             latestCollectedTime = max(latestCollectedTime ?? .min, input.occurredAt)
             collector.receive(input, context.isUndated)

@@ -237,10 +237,10 @@ struct IntakeAudit {
             let log = world.cluster.log(TopicPartition(topic: World.outputs.events, partition: index))
             // Besides events, the intake writes control records. These kinds may carry the intake's own timestamp
             // instead of a source record's, so they cannot be matched to a source record.
-            let ownKinds: [ControlRecord.Kind?] = [
-                .join, .filler, .leave, .ordersMissing, .ordersComplete, .ordersImported,
-            ]
-            let fromSources = log.committed().filter { !ownKinds.contains(ControlRecord($0.entry.value)?.kind) }
+            let fromSources = log.committed().filter {
+                guard let kind = ControlRecord($0.entry.value)?.kind else { return true }
+                return !kind.isAboutOrders && ![.join, .filler, .leave].contains(kind)
+            }
             let events = fromSources.compactMap { offset, entry in
                 sourceRecords[entry.sourceTimestamp].map { (offset, $0) }
             }

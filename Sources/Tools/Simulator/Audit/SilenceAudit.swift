@@ -10,15 +10,15 @@ enum SilenceAudit {
                 .compactMap { ControlRecord($0.entry.value) }.filter(\.kind.isAboutOrders)
         }
         // The workload announces the imports, and does so between any two of the intake's writes.
-        let byIntake = told.map { $0.filter { $0.kind != .ordersImported } }
+        let byIntake = told.map { $0.filter { $0.kind == .ordersMissing || $0.kind == .ordersComplete } }
         guard byIntake.allSatisfy({ $0 == byIntake[0] }) else {
             throw Violation("the shards disagree on missing orders")
         }
         guard let latest = byIntake[0].last else { return }
         guard world.options.waitsForOrders else { throw Violation("actions wait for orders without the setting") }
         world.statistics.outages += told[0].count { $0.kind == .ordersMissing }
-        world.statistics.importsInOutages += zip(told[0], told[0].dropFirst()).count {
-            $0.kind == .ordersMissing && $1.kind == .ordersImported
+        world.statistics.filesWhileTimeStands += zip(told[0], told[0].dropFirst()).count {
+            $0.kind == .timeStops && $1.kind == .importEnds
         }
         let stored = world.cluster.log(World.intakeStatePartition).committed().last {
             $0.entry.keyText == "watch/clock"

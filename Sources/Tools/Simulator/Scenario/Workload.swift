@@ -75,10 +75,12 @@ final class Workload {
         for _ in 0..<3 { append(record, producer: 0) }
     }
 
-    /// Stands in for the intake, which announces an import only once a shop has had a rhythm for days.
+    /// Stands in for the intake, which stops the time only in a shop without live orders.
     private func announceImport() {
         let now = world.scheduler.now
-        let record = ControlRecord(.ordersImported, time: now - random.int64(0...10_000))
+        let kind = random.pick([ControlRecord.Kind.importBegins, .importEnds, .timeStops, .timeResumes])
+        var record = ControlRecord(kind, time: now - random.int64(0...10_000))
+        record.isAnnounced = random.one(in: 2)
         for log in world.cluster.logs(of: World.outputs.events) where log.previousLogs.isEmpty {
             let value = world.cluster.arena.store(record.encoded)
             log.append(LogEntry(timestamp: now, key: nil, value: value, headers: []), producer: 0)

@@ -42,7 +42,7 @@ public struct Statistics: Sendable {
     /// The number of times that the intake told the shards that orders may be missing.
     public var outages = 0
     /// The number of those outages in which an import released actions.
-    public var importsInOutages = 0
+    public var filesWhileTimeStands = 0
     /// The number of times that a follower was queried.
     public var followerQueries = 0
     /// The number of times that a follower dropped a shard.
@@ -93,7 +93,7 @@ public struct Statistics: Sendable {
             \.fromGenesis, \.fromMemory, \.replayedBatches, \.snapshots, \.unusableSnapshots, \.rebuilds, \.refusals,
             \.clockJumps, \.restores, \.salvages, \.recounts, \.profiles,
             \.versions, \.fits, \.edits, \.downgradeEvents, \.tagEvents, \.actionEvents, \.intakes, \.intakeWaits,
-            \.sourcesLost, \.outages, \.importsInOutages,
+            \.sourcesLost, \.outages, \.filesWhileTimeStands,
             \.followerQueries,
             \.droppedShards, \.waivedRuns,
         ]
