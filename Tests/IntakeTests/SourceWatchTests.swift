@@ -12,14 +12,21 @@ private let (minute, hour, day): (Int64, Int64, Int64) = (60_000, 3_600_000, 86_
 private func time(_ text: String) -> Int64 { CivilTime.parse(text + ":00Z")! }
 
 /// A watch of the sources `shop` and `tracker` that holds actions.
-private func makeWatch(records: [String: String] = [:]) -> SourceWatch {
-    let options = SourceWatch.Options(topics: ["shop", "tracker"], secondary: ["tracker"], holdsActions: true)
+private func makeWatch(records: [String: String] = [:], mayLiveOnFiles: Bool = false) -> SourceWatch {
+    var options = SourceWatch.Options(topics: ["shop", "tracker"], secondary: ["tracker"], holdsActions: true)
+    options.mayLiveOnFiles = mayLiveOnFiles
     return SourceWatch(options, records: records, now: time("2030-01-01T00:00"))
 }
 
 extension SourceWatch {
     fileprivate func deliver(_ times: [Int64], _ kind: SourceMapping.Kind = .purchase, from topic: String = "shop") {
         for time in times { note(kind, at: time, from: self[topic], arrivedAt: time) }
+    }
+
+    fileprivate func upload(_ times: [Int64], at now: Int64) {
+        note(importMark: ControlRecord(.importBegins, time: times.last), now: now)
+        for time in times { note(.order, at: time, from: nil, arrivedAt: now) }
+        note(importMark: ControlRecord(.importEnds, time: times.last), now: now)
     }
 
     fileprivate func problems(at time: Int64) -> [String] {
@@ -75,30 +82,40 @@ extension SourceWatch {
         #expect(watch.problems(at: time("2026-02-02T12:02")) == [])
     }
 
-    @Test func eachImportSaysHowFarItReachesOnceItHasSettled() {
-        let (watch, orders) = (makeWatch(), officeHours(weeks: 5))
-        func send(_ orders: ArraySlice<Int64>, at now: Int64) {
-            for time in orders { watch.note(.order, at: time, from: nil, arrivedAt: now) }
-        }
-        send(orders.prefix(20 * 48), at: time("2026-01-31T12:00"))
-        watch.catchUp(to: time("2026-02-02T15:00"))
-        #expect(watch.takeAnnouncements() == ["ordersMissing 2026-02-02T11:55", "ordersImported 2026-01-30T16:50"])
+    @Test func aShopLivesOnFilesUntilALiveOrderIsNewerThanTheLatestFile() {
+        var records: [String: String] = [:]
+        let first = makeWatch(mayLiveOnFiles: true)
+        first.upload(officeHours(weeks: 4), at: time("2026-01-31T12:00"))
+        #expect(
+            first.takeAnnouncements() == ["importBegins", "timeStops", "importEnds"].map { "\($0) 2026-01-30T16:50" })
+        #expect(first.problems(at: time("2026-02-06T12:00")) == [])
+        first.upload(officeHours(weeks: 5), at: time("2026-02-07T12:00"))
+        first.save(to: &records)
 
-        // Monday's and Tuesday's orders arrive on Wednesday afternoon, when the shop is overdue again.
-        send(orders.prefix(22 * 48), at: time("2026-02-04T15:01"))
-        #expect(watch.problems(at: time("2026-02-04T15:09")) == ["orders of *"])
-        #expect(watch.takeAnnouncements() == [])
-        watch.catchUp(to: time("2026-02-04T15:10"))
-        watch.catchUp(to: time("2026-02-04T16:00"))
-        #expect(watch.takeAnnouncements() == ["ordersImported 2026-02-03T16:50"])
+        let second = makeWatch(records: records, mayLiveOnFiles: true)
+        second.note(.order, at: time("2026-02-03T10:00"), from: second["shop"], arrivedAt: time("2026-02-08T10:00"))
+        second.deliver([time("2026-02-08T11:00")], .click, from: "tracker")
+        #expect(second.takeAnnouncements() == ["timeStops 2026-02-06T16:50"])
+        second.deliver([time("2026-02-08T12:00")])
+        #expect(second.takeAnnouncements() == ["timeResumes 1970-01-01T00:00"])
     }
 
-    @Test func importReleasesNothingWhileASourceIsBroken() {
-        let watch = makeWatch()
-        watch.deliver(officeHours(weeks: 4))
-        watch.note(.order, at: time("2026-02-02T10:00"), from: nil, arrivedAt: time("2026-02-02T15:00"))
-        watch.catchUp(to: time("2026-02-03T15:00"))
-        #expect(watch.takeAnnouncements() == ["ordersMissing 2026-02-02T11:55"])
+    @Test(arguments: [("2026-02-10T12:00", false), ("2026-02-20T12:00", true)])
+    func anImportStopsTheTimeOnlyTwoWeeksAfterALiveOrder(now: String, stops: Bool) {
+        let watch = makeWatch(mayLiveOnFiles: true)
+        watch.deliver([time("2026-02-01T12:00")])
+        watch.upload(officeHours(weeks: 4), at: time(now))
+        #expect(watch.takeAnnouncements().contains("timeStops 2026-01-30T16:50") == stops)
+    }
+
+    @Test func aShopThatConnectsASourceNoLongerLivesOnFiles() {
+        var records: [String: String] = [:]
+        let first = makeWatch(mayLiveOnFiles: true)
+        first.upload(officeHours(weeks: 4), at: time("2026-01-31T12:00"))
+        first.save(to: &records)
+        let second = makeWatch(records: records)
+        #expect(second.problems(at: time("2026-02-02T12:00")) == ["orders of *"])
+        #expect(second.takeAnnouncements().contains("timeResumes 1970-01-01T00:00"))
     }
 
     @Test(arguments: [false, true]) func actionsWaitForASpoolAfterTheBrokersWereAway(hasSpool: Bool) {
