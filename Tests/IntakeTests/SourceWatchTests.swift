@@ -24,9 +24,9 @@ extension SourceWatch {
     }
 
     fileprivate func upload(_ times: [Int64], at now: Int64) {
-        note(importMark: ControlRecord(.importBegins, time: times.last), now: now)
+        note(importMark: ControlRecord(.importBegins, time: times.last), arrivedAt: now)
         for time in times { note(.order, at: time, from: nil, arrivedAt: now) }
-        note(importMark: ControlRecord(.importEnds, time: times.last), now: now)
+        note(importMark: ControlRecord(.importEnds, time: times.last), arrivedAt: now)
     }
 
     fileprivate func problems(at time: Int64) -> [String] {

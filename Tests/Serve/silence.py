@@ -143,7 +143,7 @@ def test_a_shop_that_only_imports_gets_the_win_backs_that_its_file_confirms(shop
         rows = [f"{name}-{at},{name},{instant(at)},10.00\n" for name, at in orders]
         (shop.folder / "orders.csv").write_text("order_id,customer_id,date,amount\n" + "".join(rows))
         shop.wait_for("an idle intake", lambda: "lag 0 records" in shop.rfmd("status"))
-        shop.rfmd(f"import {shop.folder}/orders.csv --send")
+        shop.rfmd(f"import {shop.folder}/orders.csv --send --announce")
         shop.wait_for("the import", lambda: sum(count for count, _ in shop.totals().values()) == len(orders))
 
     start_with_win_back(shop)
@@ -151,17 +151,22 @@ def test_a_shop_that_only_imports_gets_the_win_backs_that_its_file_confirms(shop
     orders += [("buyer", first - 9 * DAY), ("gone", first - 9 * DAY), ("later", second - 10 * DAY + HOUR)]
     send(sorted(orders, key=lambda order: order[1]))
     append(shop, [click(second + DAY)])
-    shop.wait_for("the warnings", lambda: shop.rfmd("topic read rfm.churn-warnings").count('"silent"') >= 3)
 
-    send(orders + [("buyer", first + HOUR)] + [("regular", at) for at in range(first, second, 600)])
+    orders += [("buyer", first + HOUR)] + [("regular", at) for at in range(first, second, 600)]
+    send(orders)
     append(shop, [click(second + DAY + 600), click(second + DAY + 2 * HOUR)])
     shop.wait_for("the win-back", lambda: actions(shop))
     shop.kill()
     shop.launch()
     shop.await_ready()
-    append(shop, [click(second + 2 * DAY), purchase("regular", second + 2 * DAY), click(second + 3 * DAY)])
+    append(shop, [click(second + 2 * DAY)])
+    send([*orders, ("regular", second + 2 * DAY)])
+    append(shop, [click(second + 3 * DAY)])
     shop.wait_for("the second win-back", lambda: len(actions(shop)) > 1)
     expect([(name, due > instant(second + 2 * DAY)) for name, due in actions(shop)], [("gone", False), ("later", True)])
+    warned = [json.loads(line) for line in shop.rfmd("topic read rfm.churn-warnings").splitlines() if line[:1] == "{"]
+    expect([event["subject"] for event in warned], ["gone", "later"])
+    expect(problems(shop), [])
 
 
 def recount_during_a_hold(shop: Shop) -> None:

@@ -102,7 +102,7 @@ extension Configuration {
             let input = settings.inputs.first { $0.topic.value == source.topic }
             return source.sales != nil && input?.isGeneral == false && input?.isTracker == false
         }
-        options.mayLiveOnFiles = marksImports && version.clockMode == .wall && !hasVendor
+        options.mayLiveOnFiles = marksImports && !hasVendor
         return options
     }
 

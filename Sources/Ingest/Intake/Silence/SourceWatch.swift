@@ -176,10 +176,11 @@ package final class SourceWatch {
 
     // MARK: Files
 
-    /// Passes on the record with which an import begins or ends. `now` is the time at which it arrived.
-    package func note(importMark mark: ControlRecord, now: Int64) {
+    /// Passes on the record with which an import begins or ends. `arrivedAt` is nil with the event clock.
+    package func note(importMark mark: ControlRecord, arrivedAt: Int64?) {
         announcements.append(mark)
         guard let latest = mark.time else { return }
+        let now = arrivedAt ?? latest
         if mark.kind == .importEnds {
             if latest > filesUntil ?? .max { (filesUntil, isFilesUntilUnsaved) = (latest, true) }
         } else if filesUntil == nil, options.mayLiveOnFiles,

@@ -86,7 +86,7 @@ final class IntakeMapper {
             if !headers.isEmpty, partition.topic == requestsTopic, let mark = ControlRecord(record.value),
                 mark.kind == .importBegins || mark.kind == .importEnds
             {
-                watch.note(importMark: mark, now: arrivedAt ?? timestamp)
+                watch.note(importMark: mark, arrivedAt: arrivedAt)
                 addAnnouncements(timestamp, to: &batch)
                 continue
             }
