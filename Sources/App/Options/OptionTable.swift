@@ -47,6 +47,9 @@ package enum OptionTable {
         Option("dates", "dmy|mdy", help: "whether the day or the month comes first in dates like 03/04/2025"),
         Option("decimal", "SIGN", help: "the decimal separator, either ',' or '.'"),
         Option("sheet", "NAME", help: "the sheets to read, separated by commas, or 'all'"),
+        Option(
+            "table", "NAME=ROLE",
+            help: "what a file or a sheet contains: orders, refunds, full-refunds, payments, payments-in-cents or none"),
         Option("order", "COLUMN", help: "the order id column, or 'none' if each row is a separate order"),
         Option("buyer", "COLUMN", help: "the column that identifies the customer"),
         Option("time", "COLUMN", help: "the column with the order date and time"),

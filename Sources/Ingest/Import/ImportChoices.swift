@@ -23,6 +23,8 @@ package struct ImportChoices: Sendable {
     package var portraitColumns: [String: String] = [:]
     /// The sheets to read from each workbook, separated by commas, or `all`.
     package var sheet: String?
+    /// What each file or sheet contains, by its name in lower case.
+    var tableRoles: [String: TableRole] = [:]
     /// When the files were exported, in ms since 1970. The files show each order's state at that time.
     package var exportTime: Int64?
     /// The time zone for times that do not specify one.

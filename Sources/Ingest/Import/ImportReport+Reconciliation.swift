@@ -31,7 +31,7 @@ extension Importer {
                 let exclusion = ledger.reconciliation.exclusion(reason, table: table)
                 let rows = rowList(
                     of: Set(exclusion.rowNumbers).sorted(), count: exclusion.tally.rows, tables[table],
-                    ofOrders: reason == .noItems)
+                    ofOrders: reason == .noItems || reason == .noPayments)
                 return (exclusion.tally, "left out, \(reason.rawValue): \(rows)")
             }
         }

@@ -35,7 +35,10 @@ extension Importer {
         if let column = columns.salesOptionColumn { reasons[column] = "it contains the statuses listed in --sales" }
         let contacts = contactColumns(parsed)
         func add(_ role: String, _ column: Int?, _ notes: String...) {
-            guard let column else { return }
+            // A table of refunds has a blank column for the roles that it lacks.
+            guard let column, !table.columns[column].text.isEmpty || table.profiles[column].filledRows > 0 else {
+                return
+            }
             let example =
                 contacts.contains(column)
                 ? "contact details, not shown" : "such as \(table.profiles[column].example.prefix(32))"
@@ -49,10 +52,11 @@ extension Importer {
                     ?? (table.columns[column].concepts.isEmpty ? "detected from its values" : "detected from its name"),
                 note)
         }
+        if columns.refundTable != nil { addWithReason("order", columns.originalOrderNumber) }
         addWithReason(
-            "order", columns.firstRowOrderID ?? columns.orderKey,
+            columns.refundTable == nil ? "order" : "refund", columns.firstRowOrderID ?? columns.orderKey,
             columns.areNumbersReused ? "numbers are reused on other days" : "")
-        if columns.orderKey == nil {
+        if columns.orderKey == nil && columns.refundTable == nil {
             lines.append(("order", nil, "each row is an order: use --order to choose a column of order numbers"))
         }
         if columns.firstRowOrderID != nil { add("  grouped by", columns.orderKey) }
@@ -78,6 +82,11 @@ extension Importer {
         add("  time of day", columns.timeOfDay)
         add("  time zone", columns.zone)
         switch columns.amount {
+        case .column(let column) where columns.refundTable != nil:
+            addWithReason("refunded", column)
+            if columns.refundTable?.listsWholeOrders == true {
+                lines.append(("refunded", nil, "each listed order was returned in full"))
+            }
         case .column(let column):
             addWithReason(
                 "amount", column,
@@ -110,7 +119,8 @@ extension Importer {
         addWithReason("quantity", factor ?? columns.quantity, factor == nil ? "the amount is not multiplied by it" : "")
         let others: KeyValuePairs<String, [Int?]> = [
             "amount": [columns.creditNoteTotal], "test": [columns.test?.column],
-            "refund": [columns.refundedAt, columns.returnedQuantity, columns.isReturned, columns.originalOrderNumber],
+            "refund": [columns.refundedAt, columns.returnedQuantity, columns.isReturned, columns.originalOrderNumber]
+                + (columns.refundTable?.flags ?? []),
             "item": [columns.product],
         ]
         for (role, candidates) in others {
@@ -154,7 +164,7 @@ extension Importer {
             ? ", as of \(CivilTime.text(parsed.exportTime + parsed.utcOffset).prefix(16).replacing("T", with: " "))"
             : ""
         let header = table.headerRow == 1 ? "" : ", header in row \(table.headerRow)"
-        if isForKafka && !parsed.isExportTimeKnown && parsed.reportsRefunds {
+        if isForKafka && parsed.columns.refundTable == nil && !parsed.isExportTimeKnown && parsed.reportsRefunds {
             lines.append(
                 (
                     "exported", "time unknown",
@@ -162,7 +172,8 @@ extension Importer {
                 ))
         }
         let widths = (lines.map(\.role.count).max() ?? 0, lines.map { min($0.column.count, 32) }.max() ?? 0)
-        var text = "\(table.name): \(parsed.rows.counted("row")), \(table.format)\(header)\(time)\n"
+        let rows = parsed.rows.counted("row") + (parsed.columns.refundTable == nil ? "" : " of refunds")
+        var text = "\(table.name): \(rows), \(table.format)\(header)\(time)\n"
         for line in lines {
             text += "  \(line.role.padded(widths.0))  \(line.column.padded(widths.1))  \(line.reason)\n"
         }
@@ -216,11 +227,6 @@ extension Importer {
         var text = ""
         for part in unreadParts { text += "\(part). It is left out\n" }
         for skipped in skippedTables {
-            if case .returns = skipped.kind {
-                text +=
-                    "\(skipped.table.name): no amounts. \(skipped.matchCount.counted("listed order was", "listed orders were")) returned in full\n"
-                continue
-            }
             let contents = skipped.kind == .customers ? "one per customer, with no orders" : "no orders"
             let use = skipped.table.lentColumn.map { "Only '\($0)' is read" } ?? "It is left out"
             text += "\(skipped.table.name): \(skipped.rows.counted("row")), \(contents). \(use)\n"

@@ -38,10 +38,10 @@ extension Importer {
     package var doubts: [String] {
         let count = finalOrders.orders.count
         let isSuspect = count >= 20 && tables.contains { !$0.table.orderTables.isEmpty } && customers.count == count
-        let lent = skippedTables.compactMap(\.table.lentColumn).first
+        let lent = skippedTables.filter { $0.kind == .customers }.compactMap(\.table.lentColumn).first
         let advice = lent.map { "use --buyer \($0.commandLineWord)" } ?? "add the table of customers"
         let warning = "No customer has a second order. If their id changes with every order, \(advice)."
-        return tables.flatMap(\.columns.doubts) + [overlapWarning].compactMap(\.self)
+        return tables.flatMap(\.columns.doubts) + refundDoubts + [overlapWarning].compactMap(\.self)
             + (isSuspect && (lent == nil || lent != choices.columns[.buyer]) ? [warning] : [])
     }
 

@@ -1,4 +1,5 @@
 // Opens the tables of an import, and decides which of them contain orders.
+import Model
 
 /// A table that contains no orders.
 struct SkippedTable {
@@ -9,34 +10,38 @@ struct SkippedTable {
     var reason: String
     /// The questions about the columns that were not found.
     var questions: [Question]
-    /// For a customer table, the number of imported customers whose customer id it contains. For a returns table, the
-    /// number of orders that it matches.
+    /// For a customer table, the number of imported customers whose customer id it contains.
     var matchCount = 0
     /// The number of rows in the table.
     var rows = 0
 }
 
 extension Importer {
-    /// Returns the tables that contain orders, with the roles of their columns. Other tables go to `skippedTables`.
-    func open(_ files: [any ImportFile]) throws(Refusal) -> [TableEvidence] {
+    /// Returns the tables that contain orders, with the roles of their columns, and the tables of refunds. Other tables
+    /// go to `skippedTables`.
+    func open(_ files: [any ImportFile]) throws(Refusal) -> (orders: [TableEvidence], refunds: [Table]) {
         var tables: [(file: Int, table: Table, columns: Columns?, skipped: SkippedTable?)] = []
         var byFile: [[Table]] = []
         for file in files {
+            if choices.tableRoles[file.shortName.lowercased()] == .ignored {
+                byFile.append([])
+                unreadParts.append("\(file.shortName): named in --table")
+                continue
+            }
             let found = try TableFinder.contents(of: file)
-            if found.tables.isEmpty {
-                throw Refusal(
-                    "\(file.shortName): no header row with order columns was found. Export the orders as CSV or XLSX, with a header row that names the customer, time and amount columns"
-                )
+            if found.tables.isEmpty && !(found.lacksDates && files.count > 1) {
+                throw missingHeader(in: file, isAlone: files.count == 1)
             }
             byFile.append(found.tables)
             unreadParts += found.unread
         }
         environment.noteHeaders(byFile.joined().map { $0.columns.map(\.text) })
+        if let file = files.first, byFile.joined().isEmpty { throw missingHeader(in: file, isAlone: true) }
         let sources: [TableFile] = byFile.joined().map(\.file)
         for source in sources {
             source.hasNamesake = sources.contains { $0 !== source && $0.name == source.name }
         }
-        let selection = try TableSelection(byFile, choices)
+        let selection = try TableSelection(byFile, choices, currency: environment.currency)
         byFile = selection.files
         unreadParts += selection.unread
         for role in ImportChoices.Role.allCases {
@@ -44,7 +49,7 @@ extension Importer {
         }
         try refusals.throwIfAny()
         for (index, file) in files.enumerated() {
-            for table in byFile[index] {
+            for table in byFile[index] where !table.listsRefunds {
                 let finder = ColumnFinder(table: table, choices: choices, refusals: refusals)
                 switch refusals.attempt(finder.find) {
                 case .some(.orders(let columns)): tables.append((index, table, columns, nil))
@@ -63,27 +68,30 @@ extension Importer {
                 tables.first { $0.columns != nil && $0.table.hasSameColumns(tables[index].table) }?.columns
         }
         let hasOrders = tables.contains { $0.columns != nil }
+        let refunds = byFile.joined().filter(\.listsRefunds)
+        if !hasOrders, environment.earlierOrders == nil, let table = refunds.first,
+            tables.allSatisfy({ $0.skipped?.kind == .noPurchases })
+        {
+            throw choices.refusal(
+                table, "it lists refunds: import it together with the orders, unless its rows are sales", or: [.orders])
+        }
         var all: [TableEvidence] = []
         for (file, table, found, skipped) in tables {
             var columns = found
             if columns == nil, var skipped {
-                if table.lentColumn != nil { skipped.kind = .customers }
-                // It is an error if a table may contain orders that cannot be read, unless another table in the same
-                // file has orders.
-                let fileHasOrders = tables.contains { $0.file == file && $0.columns != nil }
-                // A database export may have further tables about the joined orders, such as their payments or suppliers.
-                let mayHaveSales = zip(table.columns, table.profiles).contains {
-                    $0.hasAny([.time, .money]) || $1.isTime || $1.isMoney
-                }
-                let isDetail =
-                    tables.contains { !$0.table.orderTables.isEmpty } && !table.isReturnsTable
-                    && !table.columns.contains { $0.has(.returned) || mayHaveSales && $0.hasAny([.customer, .email]) }
-                if fileHasOrders || isDetail && table.orderTables.isEmpty || hasOrders && skipped.kind != .unclear {
+                if table.lentColumn.map({ !ColumnName($0).hasAny(.money) }) == true { skipped.kind = .customers }
+                let refusal =
+                    hasOrders
+                    ? objection(
+                        to: skipped, isBesideOrders: tables.contains { $0.file == file && $0.columns != nil },
+                        isBesideJoin: tables.contains { !$0.table.orderTables.isEmpty })
+                    : Refusal("\(table.name): \(skipped.reason)", asking: skipped.questions)
+                guard let refusal else {
                     skipped.rows = try table.countRows()
                     skippedTables.append(skipped)
                     continue
                 }
-                refusals.add(Refusal("\(table.name): \(skipped.reason)", asking: skipped.questions))
+                refusals.add(refusal)
                 if skipped.kind == .customers || table.isQuotationOrCartTable { continue }
                 columns = ColumnFinder(table: table, choices: choices, refusals: refusals).assumedColumns()
             }
@@ -96,6 +104,41 @@ extension Importer {
                 all[index].learn(from: opened)
             }
         }
-        return all
+        return (all, refunds)
+    }
+
+    private func missingHeader(in file: any ImportFile, isAlone: Bool) -> Refusal {
+        let question = choices.question(
+            about: file.shortName, labelled: file.shortName, among: isAlone ? [] : [.ignored])
+        return Refusal(
+            "\(file.shortName): no header row with order columns was found. Export the orders as CSV or XLSX, with a header "
+                + "row that names the customer, time and amount columns\(isAlone ? "" : ", or pass \(question.advice)")",
+            asking: [question])
+    }
+
+    /// Returns the refusal for a table in which no orders were found, or nil if it may be left out. `isBesideOrders`
+    /// is true if its own file has orders.
+    private func objection(to skipped: SkippedTable, isBesideOrders: Bool, isBesideJoin: Bool) -> Refusal? {
+        let table = skipped.table
+        let finder = ColumnFinder(table: table, choices: choices, refusals: Refusals())
+        if table.isQuotationOrCartTable || table.lentColumn != nil { return nil }
+        let refusal = Refusal("\(table.name): \(skipped.reason)", asking: skipped.questions)
+        if choices.role(of: table) == .orders { return refusal }
+        let namesOrders = !finder.orderReferences.isEmpty && skipped.kind != .customers
+        if namesOrders && finder.mentionsRefunds {
+            return choices.refusal(
+                table, "it has no orders, but some of its rows mention refunds", or: [.refunds, .ignored])
+        }
+        if isBesideOrders || skipped.kind != .unclear { return nil }
+        if !table.orderTables.isEmpty { return refusal }
+        let hasTime = zip(table.columns, table.profiles).contains { $0.has(.time) || $1.isTime }
+        let hasMoney = !table.plausibleAmounts.isEmpty || table.columns.contains { $0.hasAny([.amount, .total]) }
+        let hasBuyer = table.columns.contains { $0.hasAny([.customer, .email]) }
+        // A database export has further tables, such as tracks, suppliers, or the orders' shipments and payments.
+        let mayBeSales = hasMoney ? hasTime || hasBuyer : hasTime && hasBuyer && !table.possibleAmounts.isEmpty
+        let isUnrelated = !namesOrders && !mayBeSales
+        let isDetail = !hasBuyer && (isBesideJoin || namesOrders && (!hasMoney || finder.listsPayments))
+        if isUnrelated || isDetail || isBesideJoin && !hasTime && !hasMoney { return nil }
+        return choices.refusal(table, skipped.reason, or: [.orders] + (hasMoney ? [.refunds] : []) + [.ignored])
     }
 }

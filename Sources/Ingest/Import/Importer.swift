@@ -135,12 +135,13 @@ package final class Importer {
             customerTables = try TableFinder.contents(of: customers, mayListCustomers: true).tables
             knownCustomers = try KnownCustomers(file: customers.shortName, customerTables, links)
         }
-        let opened = try open(files)
+        let (opened, refundTables) = try open(files)
         try chooseSchema(
             opened.map { StandardColumns(table: $0.table, roles: $0.columns) }
                 + customerTables.map { StandardColumns(table: $0, roles: nil) })
         let hasShop = opened.contains { !$0.columns.listsPayments }
-        for found in opened { try read(found, isBesideShop: hasShop) }
+        for found in opened { try read(found, isBesideShop: hasShop, choices) }
+        try readRefunds(refundTables, beside: opened)
         if !keepsSalesApart {
             for index in tablesOfNamedPayments { tables[index].columns.listsPayments = true }
         }
@@ -157,11 +158,6 @@ package final class Importer {
             earlier = try EarlierOrders(ledger, tables, environment.prefixes, lookup)
         }
         ledger.sharedNumbers.find(in: ledger)
-        for (index, skipped) in skippedTables.enumerated() {
-            if case .returns(let key) = skipped.kind {
-                skippedTables[index].matchCount = try ledger.markReturned(namedIn: skipped.table, key: key)
-            }
-        }
         let sums = FinalOrders.sumsRows(ledger, tables)
         let startsWithTotal = FinalOrders.startsWithTotal(ledger, tables)
         for index in tables.indices {
@@ -176,6 +172,7 @@ package final class Importer {
         // Stop if there has been a refusal. The import has continued with guessed values since then, so the remaining
         // checks would report false errors.
         try refusals.throwIfAny()
+        try refuseUnmatchedRefunds()
         try refuseUnreadableRows()
         try refuseIfMostlyRefunds()
         for index in skippedTables.indices where skippedTables[index].kind == .customers && knownCustomers.file.isEmpty
@@ -278,7 +275,10 @@ package final class Importer {
         cancellations = (cancellations + joinResult.removals).sorted { $0.time < $1.time }
     }
 
-    private func read(_ evidence: TableEvidence, isBesideShop: Bool) throws(Refusal) {
+    /// Returns a reader with the table's date format and its amounts' decimal separator.
+    func makeReader(_ evidence: TableEvidence, _ choices: ImportChoices)
+        -> (reader: OrderReader, dateOrder: DateOrder?, separator: UInt8?)
+    {
         let (table, columns) = (evidence.table, evidence.columns)
         var dateOrder: DateOrder? = .dayFirst
         refusals.attempt(about: .dates) { () throws(Refusal) in dateOrder = try evidence.dateOrder(choices) }
@@ -286,7 +286,7 @@ package final class Importer {
         var decimalSeparators = refusals.attempt(about: .decimal) { () throws(Refusal) in
             try evidence.decimalSeparators(choices, hasCents: hasCents(table, columns, currency))
         }
-        let separator = decimalSeparators?[columns.amounts[0]]
+        let separator = columns.amounts.first.flatMap { decimalSeparators?[$0] }
         if let total = columns.creditNoteTotal, decimalSeparators?[total] == nil {
             decimalSeparators?[total] = separator
         }
@@ -297,9 +297,21 @@ package final class Importer {
         let reader = OrderReader(
             evidence, tableIndex: ledgerTableIndex(of: table), ledger, timeParser, moneyParser, choices,
             knownCustomers: knownCustomers, refusals)
-        let standardColumns = StandardColumns(table: table, roles: columns)
-        reader.portraits = (portraits, portraitColumns(standardColumns, dateOrder ?? evidence.dates.order, separator))
-        if evidence.hasReturns || environment.earlierOrders != nil { reader.productName = productName(standardColumns) }
+        return (reader, dateOrder, separator)
+    }
+
+    func read(_ evidence: TableEvidence, isBesideShop: Bool, _ choices: ImportChoices) throws(Refusal) {
+        let (table, columns) = (evidence.table, evidence.columns)
+        let (reader, dateOrder, separator) = makeReader(evidence, choices)
+        if columns.refundTable == nil {
+            let standardColumns = StandardColumns(table: table, roles: columns)
+            reader.portraits = (
+                portraits, portraitColumns(standardColumns, dateOrder ?? evidence.dates.order, separator)
+            )
+            if evidence.hasReturns || environment.earlierOrders != nil {
+                reader.productName = productName(standardColumns)
+            }
+        }
         if links.identity != nil { reader.links = links }
         reader.isBesideShop = isBesideShop
         try reader.read { environment.progress(table.name, $0) }

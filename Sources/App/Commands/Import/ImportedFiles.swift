@@ -78,13 +78,14 @@ struct ImportedFiles {
             do throws(Refusal) {
                 defer { progress.end() }
                 importer = try Importer(files, customers: customers, optOuts: optOuts, choices, environment)
+                importer.addUnreadFiles(unread)
+                try importer.refuseUnreadRefunds()
                 importer.totalRivals(in: files, customers: customers)
             } catch {
                 if answers.release(for: error.questions) { continue }
                 if interview?.promptForOptions(after: error, into: &answers) == true { continue }
                 throw Refused(refusal: error, layout: layout)
             }
-            importer.addUnreadFiles(unread)
             let options = exportOptions(of: answered)
             let typed = options.filter { answers.values[$0.name] != nil }
             if !typed.isEmpty { terminal?.show("To skip these questions next time, add \(commandLine(typed))\n\n") }
@@ -175,6 +176,7 @@ struct ImportedFiles {
             choices.portraitColumns[parts[0]] = parts[1]
         }
         choices.sheet = invocation.value("sheet")
+        try choices.addTableRoles(invocation.value("table") ?? "")
         choices.inheritsCustomerFromAbove = invocation.flags.contains("named-once")
         choices.zone = invocation.value("zone")
         choices.currency = invocation.value("currency")?.uppercased()

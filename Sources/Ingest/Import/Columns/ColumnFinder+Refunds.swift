@@ -12,8 +12,10 @@ extension ColumnFinder {
         let isTravelTable = names.contains {
             ["aller", "hin", "hinfahrt", "hinreise", "heen", "outbound"].contains($0.normalised)
         }
+        // The option may be meant for a table of refunds whose column has the same name as the orders' amount.
+        let isAmount = userColumn(for: .refunded).map(columns.amount.columns.contains) == true
         columns.refunded =
-            isSpecified(.refunded)
+            isSpecified(.refunded) && !isAmount
             ? userColumn(for: .refunded)
             : returned.first {
                 profiles[$0].isAmount && !profiles[$0].isYesOrNo && !isRate($0) && !isTravelTable

@@ -222,7 +222,7 @@ extension ColumnFinder {
             }
     }
 
-    private func isTypeColumn(_ column: Int) -> Bool {
+    func isTypeColumn(_ column: Int) -> Bool {
         ["typ", "tipo", "soort", "类型"].contains(where: names[column].normalised.contains)
     }
 

@@ -24,13 +24,14 @@ struct ColumnFinder {
         case customers
         /// The table has no purchases. For example, it lists products, stock, prices or order line items.
         case noPurchases
-        /// The table only lists the numbers of returned orders, in column `key`.
-        case returns(key: Int)
         case unclear
     }
 
     func find() throws(Refusal) -> Classification {
-        if table.isQuotationOrCartTable {
+        if table.lentColumn.map({ ColumnName($0).hasAny(.money) }) == true {
+            return .none(.noPurchases, "it is a price list")
+        }
+        if table.isQuotationOrCartTable && choices.role(of: table) != .orders {
             return .none(.noPurchases, "its name suggests quotes or abandoned baskets, which are not sales")
         }
         if table.sample.isEmpty { return .none(.noPurchases, "it has a header but no rows") }
@@ -46,9 +47,6 @@ struct ColumnFinder {
         let cannotHaveOrders = times.isEmpty || customers.isEmpty || table.sheet != nil && !hasMoney
         let found = Result(catching: self.amount)
         let amount = cannotHaveOrders ? try? found.get() : try found.get()
-        if table.isReturnsTable, let key, names[key].has(.order), !mayHavePartialReturns(given: key) {
-            return .none(.returns(key: key), "it lists returned orders: import it together with the orders")
-        }
         guard let amount, !times.isEmpty, !customers.isEmpty else {
             let lacksAmount = if case .success(let amount) = found { amount == nil } else { !hasMoney }
             let amountHint = lacksAmount ? suggestions(table.plausibleAmounts) : ""
@@ -97,7 +95,7 @@ struct ColumnFinder {
     }
 
     /// Finds the columns that hold the remaining parts of the customer's name and of the order time.
-    private func findCustomerAndTimeParts(_ columns: inout Columns) {
+    func findCustomerAndTimeParts(_ columns: inout Columns) {
         let times = columns.times
         columns.fullName =
             choices.columns[.buyer] == nil ? fullName(columns.customers[0]) : choices.fullNameColumns(in: table)
@@ -167,16 +165,6 @@ struct ColumnFinder {
             "\(quoted($0)), such as \(profiles[$0].example.prefix(24))"
         }
         return examples.isEmpty ? "" : ": perhaps \(examples.joined(separator: "; or "))"
-    }
-
-    /// Returns true if the table lists items, or has numbers that may be amounts. In that case an order may have been
-    /// returned only in part.
-    private func mayHavePartialReturns(given key: Int) -> Bool {
-        names.indices.contains {
-            $0 != key
-                && (names[$0].has(.item)
-                    || profiles[$0].nonzeroRows > 0 && !profiles[$0].isTime && !names[$0].has(.number))
-        }
     }
 
     /// A hint about a column that is named like a time but holds something else. Empty if there is no such column.

@@ -123,7 +123,7 @@ struct ColumnName {
         }
     }
 
-    private func mentions(_ stems: [Vocabulary.Stem]) -> Bool {
+    func mentions(_ stems: [Vocabulary.Stem]) -> Bool {
         stems.contains { $0.occurs(in: Array(normalised.utf8)) }
     }
     func has(_ concept: Concepts) -> Bool { concepts.contains(concept) }

@@ -24,6 +24,17 @@ struct Columns {
         }
     }
 
+    /// How to read a table in which every row is a refund. Its `orderKey` is the refund's own number.
+    struct RefundTable {
+        /// The yes/no columns, of which one must say yes.
+        var flags: [Int]
+        /// True if the rows have no amounts, so that each one refunds its whole order.
+        var listsWholeOrders: Bool
+        /// The same for all tables with these columns. Tables with amounts have lower numbers than those without.
+        var layout: Int32 = 0
+    }
+
+    var refundTable: RefundTable?
     /// The column that has the same value on all rows of an order. If there is no such column, each row is an order
     /// without a number.
     var orderKey: Int?

@@ -199,7 +199,7 @@ enum Vocabulary {
         refund, erstatt, ruckzahl, ruckerstatt, gutgeschrieben, gutschrift, rembours, reembols, rimbors, zwrot, returned, =returns, \
         retourn, retoure, retour wert, terugbetaal, terugbetal, aterbetal, tilbagebetal, tilbakebetal, =iade, vracen, =avoir, 退款, 返金, \
         환불, возвр, credited, chargeback, devoluc, devolvid, =reso, estorn, =retour, zwroc, 返品, επιστροφ, مسترجع, مرتجع, החזר, คืนเงิน, \
-        hoan tien, pengembalian
+        hoan tien, pengembalian, 退货, 退貨, 退回, 반품
         """,
         .currency: """
         νομισμ, عملة, מטבע, สกุลเงิน, tien te, mata uang, currency, wahrung, devise, moneda, valuta, moeda, waluta, =mena, 币种, 幣別, \

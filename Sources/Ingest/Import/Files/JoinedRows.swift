@@ -1,5 +1,6 @@
 // Joins a table of items with the tables of their orders. The result reads like an export with one row per item, so
-// the same rules detect its columns. The orders are held in memory, and the items are streamed.
+// the same rules detect its columns. The orders are held in memory, and the items are streamed. Payments are joined as
+// if they were items.
 import Codec
 
 /// The rows of order tables with the same columns, by order number.
@@ -43,6 +44,7 @@ final class JoinedRows: RowSource {
     let header: [String]
     private let items: Table
     private let key: Int
+    private let listsPayments: Bool
     private let itemColumns: [Int]
     /// Only one of the item tables that share `orders` yields the orders without items.
     private let listsEmptyOrders: Bool
@@ -52,8 +54,9 @@ final class JoinedRows: RowSource {
     /// The orders that remain to be checked for items, once all items have been read.
     private var remaining: Range<Int>?
 
-    init(_ items: Table, key: Int, _ orders: OrderRows) throws(Refusal) {
-        (self.items, self.key, self.orders) = (items, key, orders)
+    /// `cents` is a column whose amounts are in minor units.
+    init(_ items: Table, key: Int, _ orders: OrderRows, listsPayments: Bool, cents: Int?) throws(Refusal) {
+        (self.items, self.key, self.orders, self.listsPayments) = (items, key, orders, listsPayments)
         listsEmptyOrders = !orders.hasItems.contains(true)
         // The order's date decides. An item's own date matters only if it is that of a return or a cancellation.
         itemColumns = items.columns.indices.filter {
@@ -64,7 +67,11 @@ final class JoinedRows: RowSource {
         let taken = Set(names.map(ColumnName.normalised) + ["id", "name"]).subtracting([""])
         header =
             names
-            + itemColumns.map { items.columns[$0] }.map { taken.contains($0.normalised) ? "item \($0.text)" : $0.text }
+            + itemColumns.map { column in
+                let name = items.columns[column]
+                let prefix = !taken.contains(name.normalised) ? "" : listsPayments ? "payment " : "item "
+                return prefix + name.text + (column == cents ? " (cents)" : "")
+            }
         var hasMatch = false
         try items.rewind()
         while let item = try items.rows.next() {
@@ -103,7 +110,7 @@ final class JoinedRows: RowSource {
         while let index = remaining?.popFirst() {
             if orders.hasItems[index] { continue }
             row.begin(orders.rows[index].number, from: orders.rows[index], width: header.count)
-            row.exclusion = .noItems
+            row.exclusion = listsPayments ? .noPayments : .noItems
             return row
         }
         return nil
@@ -116,7 +123,7 @@ final class JoinedRows: RowSource {
         row.begin(
             item.number, from: index.map { orders.rows[$0] }, width: header.count - itemColumns.count,
             isRepeat: isRepeat)
-        if index == nil { row.exclusion = items.isDecoration(item) ? .total : .noOrder }
+        if index == nil { row.exclusion = items.isDecoration(item) ? .total : listsPayments ? .strayPayment : .noOrder }
         for column in itemColumns {
             row.append(item[column])
             row.endCell(

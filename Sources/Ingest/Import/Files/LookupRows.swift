@@ -1,21 +1,12 @@
-// Adds a column to a table by looking up each row's customer in a table of customers.
+// Adds columns to a table, whose cells are looked up in another table.
 
 final class LookupRows: RowSource {
     private let table: Table
-    private let key: Int
-    private var values: [String: String] = [:]
+    private let appendCells: (_ original: Row, _ extended: Row) -> Void
     private let row = Row()
 
-    init(_ table: Table, key: Int, in source: Table, key sourceKey: Int, value: Int) throws(Refusal) {
-        (self.table, self.key) = (table, key)
-        try source.rewind()
-        while let row = try source.rows.next() {
-            guard let id = CustomerText.identifier(row[sourceKey]) else { continue }
-            if let earlier = values.updateValue(row.text(value), forKey: id), earlier != row.text(value) {
-                throw Refusal(
-                    "\(source.name), row \(row.number): an earlier row also has the customer '\(id)'. Keep one of them")
-            }
-        }
+    fileprivate init(_ table: Table, _ appendCells: @escaping (Row, Row) -> Void) {
+        (self.table, self.appendCells) = (table, appendCells)
     }
 
     func rewind() throws(Refusal) { try table.rows.rewind() }
@@ -23,8 +14,41 @@ final class LookupRows: RowSource {
     func next() throws(Refusal) -> Row? {
         guard let original = try table.rows.next() else { return nil }
         row.begin(original.number, from: original.copy, width: table.columns.count)
-        if let id = CustomerText.identifier(row[key]), let value = values[id] { row.append(Array(value.utf8)) }
-        row.endCell()
+        if !original.isBlank { appendCells(original, row) }
         return row
+    }
+}
+
+extension Table {
+    /// Returns this table with further columns. `note` is added to the description of its format.
+    func appending(
+        _ names: [String], note: String = "", _ appendCells: @escaping (_ original: Row, _ extended: Row) -> Void
+    ) throws(Refusal) -> Table {
+        let extended = try Table(
+            file: file, sheet: sheet, rows: LookupRows(self, appendCells), format: format + note,
+            header: (headerRow, columns.map(\.text) + names), isContinuation: isContinuation)
+        return extended ?? self
+    }
+
+    /// Returns the cells of the `values` columns by the id in `key`. `subject` says what such an id stands for.
+    func lookup(_ values: [Int], by key: Int, subject: String) throws(Refusal) -> [String: [(String, isNumber: Bool)]] {
+        var cells: [String: [(String, isNumber: Bool)]] = [:]
+        try rewind()
+        while let row = try rows.next() {
+            guard let id = CustomerText.identifier(row[key]) else { continue }
+            let earlier = cells.updateValue(values.map { (row.text($0), row.isNumber($0)) }, forKey: id)
+            if let earlier, earlier.map(\.0) != values.map(row.text) {
+                throw Refusal(
+                    "\(name), row \(row.number): an earlier row also has the \(subject) '\(id)'. Keep one of them")
+            }
+        }
+        return cells
+    }
+}
+
+extension Row {
+    func appendCell(_ text: String, isNumber: Bool = false) {
+        append(Array(text.utf8))
+        endCell(isNumber: isNumber)
     }
 }

@@ -11,6 +11,9 @@ final class TableFile {
 
     init(name: String, path: String) { (self.name, self.path) = (name, path) }
 
+    /// The name without folders or archives.
+    var ownName: String { String((name.split { "/:".contains($0) }.last ?? "").drop { $0 == " " }) }
+
     /// Returns the name that messages use for this file, or for one of its sheets.
     func label(sheet: String?) -> String {
         let label = hasNamesake ? path : name
@@ -41,6 +44,8 @@ final class Table {
     private(set) var sampleCopies: [[Int]] = []
     /// The name of the column that was copied into an order table.
     var lentColumn: String?
+    /// Whether every row is a refund or a return. `TableSelection` decides this.
+    var listsRefunds = false
     private(set) lazy var parsed = ParsedSample(sample)
 
     static let sampleRows = 5_000
@@ -99,43 +104,31 @@ final class Table {
     /// The table's name in messages: the file name, such as `orders.csv`, and the sheet if there is one.
     var name: String { file.label(sheet: sheet) + (isContinuation ? ", from row \(headerRow)" : "") }
 
-    /// The order tables that this table of items is joined with.
+    /// The order tables that this table of items or payments is joined with.
     var orderTables: [Table] { (rows as? JoinedRows)?.orders.tables ?? [] }
 
     /// Returns whether both tables are parts of one sheet.
     func isInSameSheet(as other: Table) -> Bool { file === other.file && sheet == other.sheet }
 
-    /// Whether the file or sheet has a name such as `Returns.csv`, optionally with a month. If so, every row is a
-    /// return.
-    var isReturnsTable: Bool { isNamed(Table.returnNames) }
-
     /// Whether the name of the file or sheet shows that the table lists price quotations or abandoned checkouts, which
     /// are not purchases.
     var isQuotationOrCartTable: Bool {
-        isNamed(Table.quoteNames) || ["abandoned", "checkouts export"].contains(where: baseName.contains)
+        let words = Table.distinctiveWords(of: ownName)
+        return !words.isEmpty && words.allSatisfy(Table.quoteNames.contains)
+            || ["abandoned", "checkouts export"].contains(where: ColumnName.normalised(ownName).contains)
     }
 
-    /// The normalised name of the sheet or file. For a file in a zip archive, the archive's name is omitted.
-    var baseName: String {
-        ColumnName.normalised(sheet ?? String(file.name.split { "/:".contains($0) }.last ?? ""))
-    }
+    /// The name of the sheet or file. For a file in a zip archive, the archive's name is omitted.
+    var ownName: String { sheet ?? file.ownName }
 
-    private func isNamed(_ names: Set<String>) -> Bool {
-        let words = baseName.replacing("credit ", with: "credit").split(separator: " ").map(String.init).filter {
-            !Table.fileExtensions.contains($0)
+    /// Returns the normalised words of a file's or a sheet's name, without numbers, months and the extension.
+    static func distinctiveWords(of name: String) -> [String] {
+        ColumnName.normalised(name).replacing("credit ", with: "credit").split(separator: " ").map(String.init).filter {
+            !fileExtensions.contains($0) && !$0.allSatisfy(\.isNumber) && TimeWords.month(named: $0) == nil
         }
-        return words.contains(where: names.contains)
-            && words.allSatisfy {
-                names.contains($0) || $0.allSatisfy(\.isNumber) || TimeWords.month(named: $0) != nil
-            }
     }
 
     private static let fileExtensions: Set<String> = ["csv", "tsv", "txt", "xlsx"]
-    private static let returnNames: Set<String> = [
-        "returns", "refunds", "retouren", "rucksendungen", "erstattungen", "gutschriften", "retours", "remboursements",
-        "avoirs", "creditnote", "creditnotes", "creditmemos",
-        "devoluciones", "reembolsos", "resi", "rimborsi", "devolucoes", "zwroty", "退货", "退款", "返品",
-    ]
     private static let quoteNames: Set<String> = [
         "angebote", "quotes", "quotations", "devis", "presupuestos", "preventivi", "orcamentos", "offertes", "見積", "报价",
     ]

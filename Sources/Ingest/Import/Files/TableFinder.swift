@@ -6,6 +6,8 @@ enum TableFinder {
         var tables: [Table] = []
         /// The sheets and archive entries that may hold orders but could not be read as a table, each with the reason.
         var unread: [String] = []
+        /// Whether the file has no table, and no date that could be an order's either.
+        var lacksDates = false
 
         mutating func append(_ other: Contents) {
             tables += other.tables
@@ -60,8 +62,10 @@ enum TableFinder {
     {
         let encoding = try TextEncoding.detect(file)
         let text = try TextStream(file, encoding)
-        // A plain list of email addresses has no separator to detect.
-        let mayBeList = try file.firstBytes(4_096).contains(UInt8(ascii: "@")) && mayListCustomers
+        // A plain list of email addresses or returned orders has no separator to detect.
+        let mayBeList =
+            try file.firstBytes(4_096).contains(UInt8(ascii: "@")) && mayListCustomers
+            || Table.meansRefunds(source.ownName)
         guard let dialect = try Dialect.detect(text) ?? (mayBeList ? Dialect(separator: 0x2C) : nil) else {
             throw Refusal(
                 "\(source.name): no columns were found: the file must have commas, semicolons or tabs between its "
@@ -78,17 +82,22 @@ enum TableFinder {
     ) throws(Refusal) -> Contents {
         guard let best = try Table(file: file, sheet: sheet, rows: rows, format: format) else {
             try rows.rewind()
-            if mayListCustomers, let first = try rows.next(),
+            if mayListCustomers || Table.meansRefunds(sheet ?? file.ownName), let first = try rows.next(),
                 let table = try Table(
                     file: file, sheet: sheet, rows: rows, format: format, header: (first.number, first.texts))
             {
                 return Contents(tables: [table])
             }
             try rows.rewind()
-            let count = try rows.countRemaining()
+            var (count, hasDates) = (0, false)
+            while let row = try rows.next() {
+                count += row.isBlank ? 0 : 1
+                hasDates = hasDates || (0..<row.count).contains { CellTime(row[$0]) != nil }
+            }
             if count == 0 { return Contents() }
             let name = file.label(sheet: sheet)
-            return Contents(unread: ["\(name): \(count.counted("row")), no header row with order columns"])
+            return Contents(
+                unread: ["\(name): \(count.counted("row")), no header row with order columns"], lacksDates: !hasDates)
         }
         let parts = try TableRows.parts(of: rows, best)
         if parts.isEmpty || parts.count == 1 && parts[0].header == best.headerRow { return Contents(tables: [best]) }

@@ -1,4 +1,5 @@
-// Decides which tables of an import belong together: an order table with its item table, and the sheets of a workbook.
+// Decides which tables of an import belong together: an order table with its items, payments or prices, and the sheets
+// of a workbook. Also marks the tables of refunds.
 import Model
 
 struct TableSelection {
@@ -6,21 +7,49 @@ struct TableSelection {
     private(set) var files: [[Table]]
     /// The sheets that are left out, each with the reason.
     private(set) var unread: [String] = []
-    private let choices: ImportChoices
+    let choices: ImportChoices
+    private let currency: String?
 
-    init(_ files: [[Table]], _ choices: ImportChoices) throws(Refusal) {
+    /// The tables that may describe sales.
+    var saleTables: [Table] { files.joined().filter { !$0.listsRefunds && !$0.isQuotationOrCartTable } }
+
+    init(_ files: [[Table]], _ choices: ImportChoices, currency: String?) throws(Refusal) {
         self.files = try choices.sheets(of: files)
-        self.choices = choices
+        (self.choices, self.currency) = (choices, choices.currency ?? currency)
+        for table in self.files.joined() where choices.role(of: table) == .ignored {
+            unread.append("\(table.name): \(try table.countRows().counted("row")), named in --table")
+            replace(table, with: nil)
+        }
+        for table in self.files.joined() {
+            let others = self.files.joined().filter { !$0.hasSameColumns(table) }
+            table.listsRefunds = try finder(table).listsRefunds(beside: others)
+        }
         guard self.files.joined().count > 1 else { return }
-        for table in self.files.joined() { try addLastingIDs(from: finder(table)) }
-        try joinItems()
+        for table in saleTables { try addLastingIDs(from: finder(table)) }
+        try addPrices()
+        try join { $0.listsItems && $0.hasAmount }
+        try join(asPayments: true) { $0.listsPayments }
+        // These items may have a price under an unfamiliar name, which the user can choose in the joined table.
+        try join { $0.listsItems }
         if choices.sheet != nil { return }
         for index in files.indices { try selectSheets(ofFile: index) }
     }
 
     /// Returns a finder whose refusals are discarded. They are raised again if the table is read.
-    private func finder(_ table: Table) -> ColumnFinder {
+    func finder(_ table: Table) -> ColumnFinder {
         ColumnFinder(table: table, choices: choices, refusals: Refusals())
+    }
+
+    mutating func replace(_ table: Table, with other: Table?) {
+        other?.listsRefunds = table.listsRefunds
+        files = files.map { $0.compactMap { $0 === table ? other : $0 } }
+    }
+
+    /// Keeps the candidates that are nearest to `table`. Each export may have a workbook or a folder of its own, and may
+    /// reuse the numbers of another.
+    func closest<Candidate>(_ all: [Candidate], to table: Table, _ source: (Candidate) -> Table) -> [Candidate] {
+        let best = all.map { source($0).file.closeness(to: table.file) }.max()
+        return all.filter { source($0).file.closeness(to: table.file) == best }
     }
 
     /// Copies the `lastingID` of a table of customers into the order tables that refer to it.
@@ -31,47 +60,60 @@ struct TableSelection {
                 let key = finder(table).customers().first,
                 let sourceKey = source.table.column(named: table.columns[key].text)
             else { continue }
-            let extended = try Table(
-                file: table.file, sheet: table.sheet,
-                rows: LookupRows(table, key: key, in: source.table, key: sourceKey, value: id), format: table.format,
-                header: (table.headerRow, (table.columns + [source.names[id]]).map(\.text)),
-                isContinuation: table.isContinuation)
-            files = files.map { $0.compactMap { $0 === table ? extended : $0 } }
+            let ids = try source.table.lookup([id], by: sourceKey, subject: "customer")
+            let extended = try table.appending([source.names[id].text]) { row, extended in
+                extended.appendCell(CustomerText.identifier(row[key]).flatMap { ids[$0]?[0].0 } ?? "")
+            }
+            replace(table, with: extended)
             source.table.lentColumn = source.names[id].text
         }
     }
 
-    /// Replaces the order tables without amounts, and their item tables, with joined tables.
-    private mutating func joinItems() throws(Refusal) {
-        let finders = files.joined().filter { !$0.isReturnsTable && !$0.isQuotationOrCartTable }.map(finder)
+    /// Replaces the order tables without amounts, and the tables of their items or payments, with joined tables.
+    private mutating func join(asPayments: Bool = false, _ isPart: (ColumnFinder) -> Bool) throws(Refusal) {
+        let finders = saleTables.filter(\.orderTables.isEmpty).map(finder)
         let orderTables = finders.filter { $0.hasCustomerAndTime && !$0.hasAmount }
         var joins: [(items: Table, rows: JoinedRows)] = []
-        for items in finders where !orderTables.isEmpty && items.listsItems {
-            var found = orderTables.compactMap { orders in
+        for items in finders where !orderTables.isEmpty && isPart(items) {
+            let all = orderTables.compactMap { orders in
                 items.sharedKey(with: orders).map { (table: orders.table, key: $0) }
             }
-            // Each export may have a workbook or a folder of its own, and may reuse the numbers of another.
-            let closest = found.map { $0.table.file.closeness(to: items.table.file) }.max()
-            found.removeAll { $0.table.file.closeness(to: items.table.file) != closest }
+            let found = closest(all, to: items.table, \.table)
             guard let key = found.first?.key else { continue }
             let tables = found.map(\.table)
             let earlier = joins.first { $0.rows.orders.tables.contains { $0 === tables[0] } }
             try refuseRivals(tables, as: "the orders of \(items.table.name)")
-            try refuseRivals([earlier?.items ?? items.table, items.table], as: "the items of \(tables[0].name)")
+            let parts = "the \(asPayments ? "payments" : "items") of \(tables[0].name)"
+            try refuseRivals([earlier?.items ?? items.table, items.table], as: parts)
             let orders = if let earlier { earlier.rows.orders } else { try OrderRows(tables, key: key.orders) }
-            joins.append((items.table, try JoinedRows(items.table, key: key.items, orders)))
+            let cents = asPayments ? try centsColumn(of: items) : nil
+            let rows = try JoinedRows(items.table, key: key.items, orders, listsPayments: asPayments, cents: cents)
+            joins.append((items.table, rows))
         }
         for (items, rows) in joins {
             let joined = try Table(
                 file: items.file, sheet: items.sheet, rows: rows,
                 format: "\(items.format), joined with \(rows.orders.name) on '\(rows.header[rows.orders.key])'",
                 header: (items.headerRow, rows.header))
-            files = files.map { tables in
-                tables.filter { table in !rows.orders.tables.contains { $0 === table } }.compactMap {
-                    $0 === items ? joined : $0
-                }
-            }
+            replace(items, with: joined)
+            for table in rows.orders.tables { replace(table, with: nil) }
         }
+    }
+
+    /// Returns the amount column if the user says that it is in cents. Throws if it may be, because databases often
+    /// keep payments as whole numbers of cents.
+    private func centsColumn(of payments: ColumnFinder) throws(Refusal) -> Int? {
+        guard let column = (try? payments.amount())?.columns[0] else { return nil }
+        let table = payments.table
+        if let role = choices.role(of: table) { return role == .paymentsInCents ? column : nil }
+        let amounts = table.sample.map { $0[column] }.filter { !$0.isEmpty }.map { Int($0) }
+        guard !amounts.contains(nil), amounts.mostly({ $0 ?? 0 >= 500 }), currency.flatMap(Currencies.exponent) != 0,
+            !MoneyParser.mentionsUnit(table.columns[column].text)
+        else { return nil }
+        throw choices.refusal(
+            table,
+            "'\(table.columns[column].text)' has only whole numbers, such as \(table.profiles[column].example), which may be cents",
+            or: [.paymentsInCents, .payments])
     }
 
     private func refuseRivals(_ tables: [Table], as subject: String) throws(Refusal) {
@@ -85,7 +127,7 @@ struct TableSelection {
     /// is left out, unless it has the orders' amount column. If different sheets remain, the user must choose.
     private mutating func selectSheets(ofFile file: Int) throws(Refusal) {
         var sheets: [(table: Table, layout: [String], isPlausible: Bool)] = []
-        for table in files[file] where table.sheet != nil && !table.isContinuation && !table.isReturnsTable {
+        for table in files[file] where table.sheet != nil && !table.isContinuation && !table.listsRefunds {
             let finder = finder(table)
             if case .some(.none) = try? finder.find() { continue }
             guard let columns = finder.assumedColumns() else { continue }
@@ -129,22 +171,34 @@ extension TableFile {
 }
 
 extension ColumnFinder {
-    fileprivate var hasCustomerAndTime: Bool { !customers().isEmpty && (try? orderTimes())?.isEmpty == false }
+    var hasCustomerAndTime: Bool { !customers().isEmpty && (try? orderTimes())?.isEmpty == false }
 
     /// Whether the table has an amount, or several columns that could be the amount.
-    fileprivate var hasAmount: Bool {
+    var hasAmount: Bool {
         do { return try amount() != nil } catch { return true }
     }
 
     /// Whether the rows are sold items that cannot be imported without their orders.
     fileprivate var listsItems: Bool {
-        !hasCustomerAndTime && !table.sample.isEmpty && !ColumnName(table.baseName).has(.returned)
+        !hasCustomerAndTime && !table.sample.isEmpty && table.lentColumn == nil && !listsPayments
             && (hasAmount || quantity != nil)
             && (userColumn(for: .amount) != nil || names.contains { $0.hasAny([.item, .quantity, .price]) })
     }
 
+    /// Whether the rows are payments, of which an order may have several.
+    var listsPayments: Bool {
+        if [.payments, .paymentsInCents].contains(choices.role(of: table)) { return true }
+        let name = ColumnName(table.ownName)
+        // Payments that could be imported by themselves are joined only if they name an order.
+        let isNamed =
+            hasCustomerAndTime
+            ? name.has(.paid) && orderReferences.contains { names[$0].has(.order) }
+            : name.has(.transaction) || (names + [name]).contains { $0.has(.paid) }
+        return isNamed && hasAmount && quantity == nil && !names.contains { $0.has(.item) }
+    }
+
     /// The column that is named as an order number, which a bare `id` or `Units on order` is not.
-    fileprivate var namedOrderKey: Int? {
+    var namedOrderKey: Int? {
         orderNumbers(time: nil) {
             names[$0].hasAny([.order, .invoice, .transaction]) && !names[$0].has(.unit) && isClearlyOrderNumber($0)
         }.key
@@ -163,7 +217,7 @@ extension ColumnFinder {
         }
         guard let key = userColumn(for: .order) ?? table.column(named: "order id") ?? namedOrderKey else { return nil }
         // A table of customers has an `id` too, so the table or a column must be named after orders.
-        let isOrderTable = (orders.names + [ColumnName(orders.table.baseName)]).contains {
+        let isOrderTable = (orders.names + [ColumnName(orders.table.ownName)]).contains {
             $0.hasAny([.order, .invoice, .transaction]) && !$0.has(.lifetime)
         }
         let id = isOrderTable ? orders.table.column(named: "id") : nil

@@ -359,11 +359,14 @@ struct FinalOrders {
             ledger.orders[Int(refund.order)].isReturn && !ledger.orders[Int(refund.order)].isReplaced
         }.map { index, refund in
             (
-                index: index, time: refund.time ?? .max,
+                index: index, layout: refund.listLayout ?? -1, time: refund.time ?? .max,
                 namesSale: !refund.original.isEmpty && (refund.isOriginalCertain || haveOriginalNumbers)
             )
-        }.sorted { $0.namesSale == $1.namesSale ? ($0.time, $0.index) < ($1.time, $1.index) : $0.namesSale }
-        for (index, _, namesSale) in queue {
+        }.sorted {
+            ($0.layout, $0.namesSale ? 0 : 1, $0.time, $0.index) < ($1.layout, $1.namesSale ? 0 : 1, $1.time, $1.index)
+        }
+        var shown = ShownRefunds(ledger, sales, earlier)
+        for (index, _, _, namesSale) in queue {
             let refund = ledger.returns[index]
             let creditNote = ledger.orders[Int(refund.order)]
             if refund.statusDescribesOrder && !repeated.contains(index) {
@@ -372,7 +375,7 @@ struct FinalOrders {
                     cancellations.append(order)
                 }
             }
-            var rest = refund.minorUnits
+            guard var rest = shown.remainder(of: refund, orders) else { continue }
             if let reason = repeated.contains(index)
                 ? .repeated : apply(refund, &rest, namesSale: namesSale, sales, &known)
             {

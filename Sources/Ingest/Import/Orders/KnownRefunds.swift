@@ -45,6 +45,6 @@ struct KnownRefunds {
 
     /// Returns the event id for a new refund. A known one of the same sale may have the credit note's id already.
     func eventID(_ creditNote: String, for sale: Int) -> String {
-        counts[sale].map { "\(creditNote)+\($0)" } ?? creditNote
+        creditNote.isEmpty ? "" : counts[sale].map { "\(creditNote)+\($0)" } ?? creditNote
     }
 }

@@ -108,6 +108,10 @@ struct Return {
     /// The product's index, or -1 if the file names no product.
     var product: Int32
     var row: Int32
+    /// The layout of the row's table, if that is a table of refunds.
+    var listLayout: Int32?
+    /// Whether the row has no amount, and refunds all that is left of its order.
+    var isWhole = false
 
     func repeats(_ other: Return) -> Bool { (order, minorUnits, time) == (other.order, other.minorUnits, other.time) }
 }
@@ -141,6 +145,8 @@ final class OrderLedger {
     var returns: [Return] = []
     var datedRefunds: [DatedRefund] = []
     var soldLines: [SoldLine] = []
+    /// The value of the lines that were left out of each order because they were returned.
+    var returnedItems: [Int: Int64] = [:]
     /// The number of reversed refunds for each order and amount.
     private(set) var reversals: [RefundReversal: Int] = [:]
     /// Pairs of duplicate orders whose amounts differ between tables. Only `kept` counts.
@@ -229,6 +235,18 @@ final class OrderLedger {
 
     /// Returns the index of the order with this number, or nil if no table has it.
     func order(named key: String) -> Int? { orderIndexes[key].map(Int.init) }
+
+    /// Lets `order(named:)` find the orders that have both a number and an id by either.
+    func indexOtherNumbers() {
+        for (index, number) in names.numbers.sorted(by: { $0.key < $1.key }) {
+            for name in [number, orders[Int(index)].id] where orderIndexes[name] == nil { orderIndexes[name] = index }
+        }
+    }
+
+    /// Returns the number as the orders have it, with or without a leading `#`.
+    func spelling(ofNumber number: String) -> String {
+        [number, SaleReport.plain(number), "#\(number)"].first { orderIndexes[$0] != nil } ?? number
+    }
 
     func isKnown(_ key: String, in table: Int32) -> Bool {
         order(named: key).map { orders[$0].table == table } ?? false

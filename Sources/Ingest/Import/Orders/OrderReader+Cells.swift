@@ -35,16 +35,16 @@ extension OrderReader {
         var currency = moneyParser.currency(row)
         let amount = minorUnits(row, &currency)
         // A footer may have arbitrary text in the status column. Do not refuse that text as an unknown status.
-        var status = status(row, isFooter: time == nil && amount == nil)
+        var status =
+            columns.refundTable.map { refundStatus(row, $0) } ?? status(row, isFooter: time == nil && amount == nil)
         // A return that was only requested or was rejected leaves the order's own row a sale. But a row may instead
         // describe the return itself, and then it does not count at all.
-        var isReturn = isReturnsTable || self.isReturn(row, status, amount)
+        var isReturn = columns.refundTable != nil || self.isReturn(row, status, amount)
         if status == .sale,
             let unfulfilled = statusOfUnfulfilledReturn(row, in: isReturn ? columns.statuses : columns.typeColumns)
         {
             (status, isReturn) = (unfulfilled, true)
         }
-        if isReturnsTable && status != .open && status != .gone { status = .refund }
         return RowValues(
             customer: customer, guest: customer == nil ? guest(row) : nil, time: time, amount: amount,
             currency: currency, statesCurrency: currency >= 0 && !moneyParser.usesFallback,
@@ -279,7 +279,7 @@ extension OrderReader {
         case .product(let price, let quantity):
             return moneyParser.product(row, price, quantity, &currency)
         case .parts(let plus, let minus):
-            guard var sum = moneyParser.minorUnits(row, plus[0], &currency) else { return nil }
+            guard let first = plus.first, var sum = moneyParser.minorUnits(row, first, &currency) else { return nil }
             for column in plus.dropFirst() { sum += moneyParser.minorUnits(row, column, &currency) ?? 0 }
             for column in minus { sum -= abs(moneyParser.minorUnits(row, column, &currency) ?? 0) }
             return sum

@@ -53,14 +53,6 @@ extension OrderReader {
             if time == nil || customer == nil && amount == nil { return .failure(.total) }
             return .failure(customer == nil ? .noCustomer : .noNumber)
         }
-        if isReturnsTable {
-            var index = ledger.order("\(text)\nreturned", table: tableIndex, row: row.number)
-            if let customer, !matches(customer, index) {
-                index = order("\(text)\nreturned", of: customer, sharingNumberWith: index, row)
-            }
-            ledger.orders[index].id = IDSpelling.number(text)
-            return .success(index)
-        }
         let isSale = amount != nil && !values.isReturn
         let index = order(IDSpelling.number(text), customer, isSale ? time : nil, row)
         lastOrder = index
@@ -87,7 +79,7 @@ extension OrderReader {
     }
 
     private func lacksOptionalNumber(_ row: Row, _ key: Int, _ customer: String?, _ time: Int64?) -> Bool {
-        columns.isNumberOptional && row[key].isEmpty && customer != nil && time != nil && !isReturnsTable
+        columns.isNumberOptional && row[key].isEmpty && customer != nil && time != nil
     }
 
     /// Returns whether the row describes a purchased item rather than a total.

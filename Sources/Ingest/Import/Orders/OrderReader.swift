@@ -12,7 +12,7 @@ final class OrderReader {
     let moneyParser: MoneyParser
     /// Returns a row's product. It is set only if a return may have to be matched with a sale.
     var productName: ((Row) -> String?)?
-    private let refusals: Refusals
+    let refusals: Refusals
     /// The columns that hold amounts. The first column is the row's main amount.
     let amountColumns: [Int]
     private(set) var unreadable = UnreadableRows()
@@ -45,8 +45,6 @@ final class OrderReader {
     var unfulfilledReturnCache: [String: OrderStatus?] = [:]
     /// Whether the statuses are order states rather than document types such as `Sale` and `Refund`.
     private let statusesAreStates: Bool
-    /// Whether every row is a return. If so, a row's order number refers to the original sale.
-    let isReturnsTable: Bool
     /// Whether the table lists invoices. An invoice and its payment row then count as one sale.
     let hasInvoices: Bool
     /// The previous row's customer, which a ditto mark (`"`) refers to.
@@ -89,7 +87,6 @@ final class OrderReader {
             statusValues.contains { StatusWords.meaning($0) == .sale }
             && !statusValues.contains(where: StatusWords.isDocumentType)
         hasInvoices = statusValues.contains(where: StatusWords.isInvoice)
-        isReturnsTable = table.isReturnsTable && columns.refunded == nil
         header = table.columns.firstIndex { !$0.text.isEmpty }.map { ($0, Array(table.columns[$0].text.utf8)) }
         inheritsCustomerFromAbove = choices.inheritsCustomerFromAbove
         saleStatuses = Set(choices.saleStatuses.map(ColumnName.normalised))
@@ -110,7 +107,10 @@ final class OrderReader {
             ledger.orders[index].customer = ledger.customer(name)
         }
         for (column, words) in unknownStatuses.sorted(by: { $0.key < $1.key }) {
-            refusals.add(ColumnFinder.unknownStatus(table, column, Array(words)))
+            refusals.add(
+                columns.refundTable == nil
+                    ? ColumnFinder.unknownStatus(table, column, Array(words))
+                    : unknownRefundStatus(column, words.sorted()))
         }
     }
 
@@ -140,6 +140,7 @@ final class OrderReader {
     /// Adds the row to its order and returns nil, or returns the reason for leaving it out. A row without a currency
     /// inherits the order's currency.
     private func record(_ row: Row, _ values: inout RowValues) -> ExclusionReason? {
+        if let refunds = columns.refundTable { return recordRefund(row, &values, refunds) }
         if isSubtotal(row, values.amount) { return .total }
         remember(customerOf: row, values)
         let index: Int
@@ -185,7 +186,10 @@ final class OrderReader {
         merge(row, into: index, values, status)
         defer { readOtherAmounts(row, into: index, amount, isReturn: isReturn, isSold: exclusion == nil, currency) }
         // A line that states a refund stays in the order, because that refund is deducted from the order.
-        if let exclusion, !statesRefund(row, amount, currency) { return exclusion }
+        if let exclusion, !statesRefund(row, amount, currency) {
+            if exclusion == .returnedItem { ledger.returnedItems[index, default: 0] &+= amount ?? 0 }
+            return exclusion
+        }
         // An order with other rows still counts, but its total will be too low.
         if hasUnreadableAmount(row, values) { return unpaid ?? .noAmount }
         ledger.reconciliation.adjust(.discounts, by: discount, in: currency)
@@ -212,7 +216,7 @@ final class OrderReader {
 
     /// Gives the row and its order the same currency. Returns false if the row explicitly states a conflicting
     /// currency.
-    private func shareCurrency(_ values: inout RowValues, with index: Int) -> Bool {
+    func shareCurrency(_ values: inout RowValues, with index: Int) -> Bool {
         let order = ledger.orders[index]
         if order.currency < 0 && values.currency >= 0 {
             ledger.reconciliation.restate(order.sumOfRows, from: order.currency, to: values.currency)
@@ -345,6 +349,7 @@ final class OrderReader {
             let kept = refundedLines.removeValue(forKey: index) ?? RowSum()
             ledger.reconciliation.leaveOut(
                 rows: order.rows - kept.rows, order.amount.sum &- kept.sum, of: order, as: reason)
+            if reason == .returnedItem { ledger.returnedItems[index] = order.amount.sum &- kept.sum }
             ledger.orders[index].status = .sale
             (ledger.orders[index].amount, ledger.orders[index].rows) = (kept, kept.rows)
             portraits?.store.discardLines(of: index)
@@ -373,11 +378,11 @@ final class OrderReader {
         ledger.returns.append(
             Return(
                 order: Int32(index),
-                original: (columns.originalOrderNumber ?? (isReturnsTable ? columns.orderKey : nil)).map {
+                original: columns.originalOrderNumber.map {
                     IDSpelling.number(row.text($0))
                 } ?? "",
                 isOriginalCertain: columns.originalOrderNumber != nil,
-                statusDescribesOrder: hasRefundStatus && statusesAreStates && !isReturnsTable && amount > 0,
+                statusDescribesOrder: hasRefundStatus && statusesAreStates && amount > 0,
                 time: time,
                 minorUnits: abs(amount), product: productName?(row).map(ledger.product) ?? -1,
                 row: Int32(row.number)))

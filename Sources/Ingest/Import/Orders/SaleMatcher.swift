@@ -34,8 +34,9 @@ struct SaleMatcher {
 
     /// Looks up a sale by order number. Returns its index in the final orders, or nil if it is not among them.
     func sale(named number: String) -> Int? {
-        ledger.order(named: number).flatMap { finalIndexes[$0] < 0 ? nil : Int(finalIndexes[$0]) }
-            ?? earlierOrders[number]
+        var index = ledger.order(named: number)
+        while let replacement = index.flatMap({ ledger.replacements[Int32($0)] }) { index = Int(replacement) }
+        return index.flatMap { finalIndexes[$0] < 0 ? nil : Int(finalIndexes[$0]) } ?? earlierOrders[number]
     }
 
     /// Returns the sale that a return names, even if several orders have its number.
@@ -47,6 +48,8 @@ struct SaleMatcher {
         }
         .map { Int(finalIndexes[$0]) }
     }
+
+    func orders(of customer: Int32) -> [Int] { ordersByCustomer[customer, default: []] }
 
     /// Returns whether the customer placed an order before the return.
     func hasOrder(before refund: Return, _ orders: [FinalOrder]) -> Bool {

@@ -1,0 +1,227 @@
+// Recognises a table of refunds or returns, and finds its columns. Unlike a table of orders, it may lack a customer, a
+// date and an amount.
+
+extension ColumnFinder {
+    /// Returns whether every row is a refund. Throws if only the table's name suggests so. `others` are the import's
+    /// tables that have different columns.
+    func listsRefunds(beside others: [Table]) throws(Refusal) -> Bool {
+        if table.sample.isEmpty || table.isQuotationOrCartTable { return false }
+        if let role = choices.role(of: table) { return role == .refunds || role == .fullRefunds }
+        if Table.meansRefunds(table.ownName) { return true }
+        let isHinted = ColumnName(table.ownName).mentionsReturn || Table.meansRefunds(table.file.ownName)
+        let chosen = userColumn(for: .refunded).flatMap { column in
+            others.allSatisfy { $0.column(named: names[column].text) == nil } ? column : nil
+        }
+        let filled = names.indices.filter { (names[$0].mentionsReturn || $0 == chosen) && describesEveryRow($0) }
+        let isDated = hasCustomerAndTime
+        // A rented item has a date of return too, beside that of its order.
+        let facts = filled.filter { !profiles[$0].isTime || !isDated || (try? orderTimes())?.first == $0 }
+        if isDated && hasAmount {
+            let amount = (try? amount())?.columns[0]
+            if facts.contains(where: { $0 == amount || profiles[$0].isTime || isRefundID($0) }) { return true }
+            let isNegative = amount.map { table.parsed.values($0).allSatisfy { $0 < 0 } } == true
+            let isRefundType = refundStatuses.contains { meanings(in: $0) == [.refund] }
+            if !others.isEmpty, isNegative || isRefundType || facts.contains(where: { profiles[$0].isAmount }) {
+                return true
+            }
+            // An export of orders may be named after the refunds that it includes.
+            let showsRefunds = amount.map { table.parsed.values($0).contains { $0 < 0 } } == true || mentionsRefunds
+            if showsRefunds || names.contains(where: \.mentionsReturn) && facts.isEmpty { return false }
+        } else if isHinted || !orderReferences.isEmpty || isDated
+            || names.contains(where: { $0.hasAll([.order, .item]) })
+        {
+            if !facts.isEmpty || !refundFlags.isEmpty && !isDated && !hasAmount && quantity == nil { return true }
+        }
+        guard isHinted else { return false }
+        throw choices.refusal(
+            table, "its name suggests refunds, but its columns do not show whether every row is one",
+            or: [.refunds, .orders, .ignored])
+    }
+
+    /// Whether some rows state a refund, by a column of their own or by their status.
+    var mentionsRefunds: Bool {
+        names.indices.contains { names[$0].mentionsReturn && (profiles[$0].nonzeroRows > 0 || profiles[$0].isTime) }
+            || refundFlags.contains { profiles[$0].valueCounts.keys.contains(where: ColumnProfile.isTicked) }
+            || refundStatuses.contains { !meanings(in: $0).isDisjoint(with: [.refund, .returned, .partlyReturned]) }
+    }
+
+    private func meanings(in column: Int) -> Set<OrderStatus?> {
+        Set(profiles[column].valueCounts.keys.map(StatusWords.meaning))
+    }
+
+    /// Returns whether nearly every row has a date, an id, a number other than 0, or a reason in this column.
+    private func describesEveryRow(_ column: Int) -> Bool {
+        let (name, profile) = (names[column], profiles[column])
+        guard profile.isMostlyFilled, !refundFlags.contains(column), !isRate(column),
+            !name.hasAny([.status, .dueOrBirthDate, .remaining, .lifetime, .shipping]), !name.isIncidental
+        else { return false }
+        if profile.isAmount { return !profile.isSparse }
+        return profile.isTime || profile.endsInDigit || isRefundID(column)
+            || name.isReason && !profile.valueCounts.keys.contains(where: StatusWords.isPlaceholder)
+    }
+
+    private func isRefundID(_ column: Int) -> Bool {
+        names[column].mentionsReturn && names[column].has(.number) && profiles[column].example.hasNonzeroDigit
+            && !names[column].hasAny([.amount, .quantity, .original, .customer, .shipping, .status])
+            && !names[column].isIncidental
+            && !names[column].isReason && !names[column].isIrrelevantNumber
+    }
+
+    /// The columns that say yes or no to the refund, as `Returned` does and `Refunded in full` does not.
+    private var refundFlags: [Int] {
+        names.indices.filter {
+            names[$0].mentionsReturn && names[$0].concepts.isSubset(of: [.returned, .laterEvent, .order, .item])
+                && !names[$0].isQualified && (profiles[$0].isYesOrNo || profiles[$0].isCheckMark)
+        }
+    }
+
+    /// The status columns, except for those that describe the order or a parcel.
+    private var refundStatuses: [Int] {
+        names.indices.filter { column in
+            let (name, profile) = (names[column], profiles[column])
+            if profile.isYesOrNo && name.isApproval { return true }
+            let others: ColumnName.Concepts = name.mentionsReturn ? [] : [.order, .item, .customer, .laterEvent]
+            return name.has(.status) && profile.filledRows > 0 && !profile.isTime && !name.isReason
+                && !name.hasAny(others.union([.shipping, .otherParty])) && !name.isIncidental
+                && (name.normalised != "state" || !meanings(in: column).isSubset(of: [nil]))
+        }
+    }
+
+    /// The columns whose names allow them to hold the number of the refunded order.
+    var orderReferences: [Int] {
+        names.indices.filter {
+            names[$0].hasAny([.order, .invoice, .transaction, .original]) && profiles[$0].example.hasNonzeroDigit
+                && !profiles[$0].isTime && (names[$0].has(.number) || !table.holdsMoney($0))
+                && !names[$0].hasAny([.item, .status, .quantity, .customer, .lifetime, .incidental])
+        }
+    }
+
+    /// The columns that may identify the returned item or its product, ids first.
+    var itemReferences: [Int] {
+        let all = names.indices.filter {
+            names[$0].has(.item) && profiles[$0].filledRows > 0 && !profiles[$0].isTime && !isRefundID($0)
+                && !names[$0].hasAny([.money, .quantity, .status, .returned, .discount, .tax])
+        }
+        return all.filter { names[$0].has(.number) } + all.filter { !names[$0].has(.number) }
+    }
+
+    var returnedQuantity: Int? {
+        let returned = names.indices.first { column in
+            // A bare `Returned` beside a product counts pieces, unless it has decimals.
+            let isCount =
+                ["returned", "returns", "退货", "退回", "返品"].contains(names[column].normalised) && !itemReferences.isEmpty
+                && profiles[column].valueCounts.keys.allSatisfy { Int8($0) != nil } && !refundFlags.contains(column)
+            return names[column].mentionsReturn && profiles[column].isAmount && column != userColumn(for: .refunded)
+                && (names[column].has(.quantity) || isCount)
+        }
+        return returned ?? quantity
+    }
+
+    /// Returns the amount of a row, or nil if the row stands for a returned item or a whole order.
+    func refundAmount(key: Int?) throws(Refusal) -> Columns.Amount? {
+        if choices.role(of: table) == .fullRefunds { return nil }
+        let count = returnedQuantity
+        func reading(_ column: Int) -> Columns.Amount {
+            Columns.Amount(column, times: names[column].has(.unit) ? count : nil)
+        }
+        if let chosen = userColumn(for: .refunded) { return reading(chosen) }
+        let numbers = names.indices.filter { column in
+            profiles[column].isAmount && profiles[column].nonzeroRows > 0 && !isRate(column)
+                && ![key, count].contains(column) && !(refundFlags + refundStatuses + itemReferences).contains(column)
+                && !names[column].hasAny([.number, .quantity, .time, .customer, .phone, .status])
+                && !names[column].isIncidental
+                && !names[column].isReason && (!profiles[column].isYesOrNo || names[column].hasAny(.money))
+        }
+        let named = numbers.filter {
+            names[$0].mentionsReturn && !names[$0].hasAny([.tax, .shipping, .discount, .converted, .remaining])
+                && (!names[$0].has(.otherAmount) || names[$0].normalised.contains("credit"))
+        }
+        let totals = named.filter { names[$0].has(.total) }
+        var candidates = totals.isEmpty ? named : totals
+        if let chosen = userColumn(for: .amount), named.contains(chosen) { return reading(chosen) }
+        if let first = candidates.first {
+            let values = table.parsed.values(first).map(abs)
+            if candidates.allSatisfy({ table.parsed.values($0).map(abs) == values }) { return reading(first) }
+        } else if let amount = try? amount() {
+            let name = names[amount.columns[0]]
+            if let count, amount.quantity != nil || name.has(.price) && !name.has(.total) && count != quantity {
+                return .product(price: amount.columns[0], quantity: count)
+            }
+            // The amount is that of the sale, of which only a part may have come back.
+            let isPart = count != nil && quantity != nil && count != quantity
+            let isOrderTotal = name.hasAny([.order, .original]) && (count != nil || !itemReferences.isEmpty)
+            return isPart || isOrderTotal ? nil : amount
+        } else {
+            candidates = numbers
+            if candidates.isEmpty { return nil }
+        }
+        var question = Question.column(.refunded, in: table, among: candidates)
+        question.choices.removeLast()
+        throw choices.refusal(
+            table, "it lists refunds, but it is not clear which column has the refunded amount",
+            or: (key == nil ? [] : [.fullRefunds]) + [.ignored], columns: question)
+    }
+
+    /// Returns the roles of the columns. `blank` is an empty column, which takes the roles that the table lacks.
+    func refundColumns(key: Int?, amount: Columns.Amount?, blank: Int) -> Columns {
+        let dates =
+            names.indices.filter { names[$0].mentionsReturn && profiles[$0].isTime } + ((try? orderTimes()) ?? [])
+        let customers = customers()
+        var columns = Columns(
+            customers: customers.isEmpty ? [blank] : customers, times: [dates.first ?? blank],
+            amount: amount ?? .column(blank))
+        if !customers.isEmpty {
+            findCustomerAndTimeParts(&columns)
+            findGuestName(&columns)
+        }
+        var money = columns
+        findMoney(&money)
+        if amount?.quantity != nil { refusals.attempt { () throws(Refusal) in try findDiscounts(&columns) } }
+        let id = names.indices.first { $0 != key && isRefundID($0) && !names[$0].has(.item) }
+        let numbers = names.indices.filter { isRefundID($0) || names[$0].normalised == "id" }
+        columns.orderKey = id ?? (numbers + (key == nil ? orderReferences : [])).first { $0 != key }
+        (columns.originalOrderNumber, columns.currency, columns.pastTimes) = (key, money.currency, [])
+        (columns.statuses, columns.typeColumns) = (refundStatuses, refundStatuses.filter(isTypeColumn))
+        (columns.quantity, columns.product) = (amount?.quantity, itemReferences.first)
+        columns.refundTable = Columns.RefundTable(flags: refundFlags, listsWholeOrders: amount == nil)
+        return columns
+    }
+}
+
+extension Table {
+    /// Returns whether the name of a file or a sheet is one such as `Retouren 2025`, `order_item_refunds` or `退货明细`.
+    static func meansRefunds(_ name: String) -> Bool {
+        let words = distinctiveWords(of: name).filter { !neutralWords.contains($0) }
+        // Chinese and Japanese names have no spaces, so look for "and", "with" and "without" inside the word.
+        return !words.isEmpty && words.allSatisfy { ColumnName($0).mentionsReturn }
+            && !name.contains { "含及和与與无無未不と".contains($0) }
+    }
+
+    private static let neutralWords: Set<String> = [
+        "order", "item", "items", "line", "lines", "customer", "product", "export", "report", "list", "data", "raw",
+        "all", "details", "requests",
+    ]
+}
+
+extension ColumnName {
+    /// Whether the name is about a return. That includes words which are too vague to mark a refund among orders.
+    var mentionsReturn: Bool {
+        (has(.returned) || mentions(ColumnName.returnWords)) && !isHypothetical && !mentions(ColumnName.deadlineWords)
+    }
+
+    /// A credit note is no note.
+    fileprivate var isIncidental: Bool { has(.incidental) && !normalised.contains("credit") }
+    fileprivate var isReason: Bool { mentions(ColumnName.reasonWords) }
+    fileprivate var isApproval: Bool { mentions(ColumnName.approvalWords) }
+    fileprivate var isQualified: Bool { mentions(ColumnName.qualifiers) }
+
+    private static let returnWords = Vocabulary.stems(
+        """
+        =return, credit note, creditnote, credit memo, creditmemo, nota de credito, nota di credito, =rma, rucksend, \
+        ruckgabe, =retours, =avoirs, =resi, =retur, returer, palautu, vratk, iadeler, 售后, 售後
+        """)
+    private static let deadlineWords = Vocabulary.stems("deadline, window, =by, eligib, 无理由")
+    private static let reasonWords = Vocabulary.stems("reason, grund, motif, motivo, reden, powod, причин, 原因, 理由, 사유")
+    private static let approvalWords = Vocabulary.stems("approved, accepted, genehmigt, approuve, aprobad, 同意, 通过")
+    private static let qualifiers = Vocabulary.stems("full, partial, teil, stock, label, 部分, 全额")
+}

@@ -1,0 +1,70 @@
+// Copies the prices of a price list into the tables of orders or items that name only their products.
+
+extension TableSelection {
+    mutating func addPrices() throws(Refusal) {
+        let finders = saleTables.map(finder)
+        for sales in finders where !sales.hasAmount && (sales.hasCustomerAndTime || sales.namedOrderKey != nil) {
+            let found = finders.filter { $0.table !== sales.table && $0.listsPrices }.compactMap { list in
+                sales.productKey(in: list).map { (list: list, key: $0) }
+            }
+            let closest = closest(found, to: sales.table, \.list.table)
+            guard let (list, key) = closest.first else { continue }
+            if let other = closest.dropFirst().first?.list.table {
+                throw choices.refusal(
+                    other, "both this table and \(list.table.name) could give the prices for \(sales.table.name)",
+                    or: [.ignored])
+            }
+            let details = list.names.indices.filter { column in
+                let name = list.names[column]
+                return (name.has(.currency) || name.hasAll([.item, .name]) || name.normalised.contains("category"))
+                    && !list.profiles[column].isAmount && sales.table.column(named: name.text) == nil
+            }
+            let prices = list.priceCandidates
+            let cells = try list.table.lookup(prices + details, by: key.list, subject: "product")
+            let names = prices.map { list.names[$0] }.map { $0.has(.unit) ? $0.text : "unit \($0.text)" }
+            let priced = try sales.table.appending(
+                names + details.map { list.names[$0].text }, note: ", with the prices of \(list.table.name)"
+            ) { row, extended in
+                guard let id = CustomerText.identifier(row[key.sales]) else { return }
+                // An empty cell would make the item free, whereas this one is reported as unreadable.
+                guard let found = cells[id], !found[0].0.isEmpty else {
+                    return extended.appendCell("no price for \(id)")
+                }
+                for (text, isNumber) in found { extended.appendCell(text, isNumber: isNumber) }
+            }
+            replace(sales.table, with: priced)
+            list.table.lentColumn = list.names[prices[0]].text
+        }
+    }
+}
+
+extension ColumnFinder {
+    fileprivate var listsPrices: Bool {
+        !priceCandidates.isEmpty && namedOrderKey == nil && !names.contains { $0.hasAny([.customer, .email]) }
+            && choices.role(of: table) == nil
+    }
+
+    /// Returns the column by which these rows refer to their products, and its counterpart in the price list.
+    fileprivate func productKey(in list: ColumnFinder) -> (sales: Int, list: Int)? {
+        let keys = names.indices.compactMap { column -> (sales: Int, list: Int)? in
+            let name = names[column]
+            guard name.hasAny([.item, .number]), name.normalised != "id", !name.hasAny([.order, .customer, .quantity])
+            else { return nil }
+            // `product_id` or `pizza_id` may be just `id` in the list, which is then named after them.
+            let listName = ColumnName(list.table.ownName)
+            let isNamesake =
+                name.has(.item) && listName.hasAny([.item, .price])
+                || name.normalised.split(separator: " ").first.map(listName.normalised.contains) == true
+            let own =
+                isNamesake
+                ? list.names.firstIndex { $0.concepts.isSubset(of: [.number, .item]) && $0.hasAny([.number, .item]) }
+                : nil
+            guard let other = list.table.column(named: name.text) ?? own,
+                name.has(.item) || list.profiles[other].isMostlyDistinct
+            else { return nil }
+            let known = Set(list.table.sample.map { $0[other] })
+            return table.sample.contains { known.contains($0[column]) } ? (column, other) : nil
+        }
+        return keys.first { list.profiles[$0.list].isMostlyDistinct } ?? keys.first
+    }
+}
