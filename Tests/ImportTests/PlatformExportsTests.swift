@@ -270,7 +270,7 @@ import Testing
         let files = [MemoryFile("Returns.csv", Array(returns.utf8)), MemoryFile(Self.table("Status", "paid", "paid"))]
         let importer = try Importer.read(files, currency: "EUR")
         #expect(ImportResults.orders(importer.events) == ["c0 5.00", "c1 5.00 -5.00"])
-        #expect(importer.report.contains("1 listed order was returned in full"))
+        #expect(importer.report.contains("each listed order was returned in full"))
     }
 
     @Test(arguments: ["Return requested", "Refund pending", "Return rejected", "Rejected"])
