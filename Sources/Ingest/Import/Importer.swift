@@ -369,7 +369,7 @@ package final class Importer {
             ?? [currency].compactMap { $0 }
         // A currency symbol next to the amounts also counts, as in 1,200円.
         let symbolCodes = columns.amounts.prefix(1).flatMap { column in
-            table.profiles[column].valueCounts.keys.prefix(20).flatMap { text in
+            table.profiles[column].variety.flatMap { text in
                 let symbol = text.filter { !$0.isNumber && !" .,-'\u{A0}\u{202F}".contains($0) }
                 return CurrencySymbols.currencies(symbol) ?? []
             }

@@ -125,7 +125,7 @@ extension ColumnFinder {
     /// Returns true if the column looks like a count: all values are integers, and most are small.
     private func isCount(_ column: Int, upTo limit: Double = 50) -> Bool {
         guard profiles[column].isAmount,
-            profiles[column].valueCounts.keys.allSatisfy({ Int(IDSpelling.number($0)) != nil })
+            profiles[column].variety.allSatisfy({ Int(IDSpelling.number($0)) != nil })
         else {
             return false
         }

@@ -73,7 +73,7 @@ extension ColumnFinder {
     /// Returns true if the option, the name or the cells say that a discount column holds rates.
     func isDiscountRate(_ column: Int) -> Bool {
         if let form = choices.discounts { return form == .percent }
-        return isRate(column) || profiles[column].valueCounts.keys.contains { $0.contains("%") }
+        return isRate(column) || profiles[column].variety.contains { $0.contains("%") }
     }
 
     /// Returns why a discount would be deducted twice if its column were read, or nil if it would not.
@@ -134,7 +134,7 @@ extension ColumnFinder {
 
     /// Returns the distinct nonzero numbers in a discount column. A column of voucher codes has none.
     private func nonzeroNumbers(in column: Int) -> [Double] {
-        let texts = profiles[column].valueCounts.keys
+        let texts = profiles[column].variety
         let numbers = texts.compactMap(\.discountNumber)
         guard numbers.count * 10 >= texts.count * 9 else { return [] }
         return numbers.filter { $0 != 0 }
@@ -142,7 +142,7 @@ extension ColumnFinder {
 
     /// Returns the form of one of the `discountColumns`.
     private func form(of column: Int, _ key: Int?) throws(Refusal) -> Discount.Form {
-        let texts = profiles[column].valueCounts.keys
+        let texts = profiles[column].variety
         let nonzero = nonzeroNumbers(in: column)
         // Among fractions, 1 is a discount of 100%. If it is the only discount, it is more likely to be 1%.
         let areFractions = nonzero.allSatisfy { $0 <= 1 } && nonzero.contains { $0 < 1 }

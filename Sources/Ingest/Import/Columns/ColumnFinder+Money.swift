@@ -129,7 +129,7 @@ extension ColumnFinder {
         let costs = names.indices.filter { column in
             (isFee(column) || names[column].has(.shipping)) && profiles[column].isAmount
                 && profiles[column].nonzeroRows > 0
-                && profiles[column].valueCounts.keys.allSatisfy { (parseAmount($0)?.coefficient ?? 0) <= 0 }
+                && profiles[column].variety.allSatisfy { (parseAmount($0)?.coefficient ?? 0) <= 0 }
         }
         guard costs.contains(where: isFee) else { return nil }
         let gross = costs.reduce(table.parsed.values(total)) { zip($0, table.parsed.values($1)).map(-) }

@@ -2,7 +2,7 @@
 // the finder throws a `Refusal`. This import error names the columns in question and the option that resolves the
 // ambiguity.
 //
-// The finder judges each column by its name and by its profile, which counts the kinds of value in a sample of rows.
+// The finder judges each column by its name and by its profile, which counts the kinds of value in all rows. It compares columns with each other in the table's sample.
 
 struct ColumnFinder {
     let table: Table

@@ -1,94 +1,74 @@
 // Classifies the values of a column, independently of its name.
 import Model
 
-/// Counts how many values of each kind a column has in the sample, which is the first rows of the table.
+/// Counts how many values of each kind a column has in all rows of its table.
 struct ColumnProfile {
-    /// The number of rows in the sample, including those in which this column is empty.
-    private(set) var rows = 0
+    /// The number of rows, including those in which this column is empty.
+    let rows: Int
     /// The number of rows that have a value.
-    private(set) var filledRows = 0
+    let filledRows: Int
     /// The number of values that are a date, with or without a time of day.
-    private(set) var times = 0
+    let times: Int
     /// The count of numbers that may be spreadsheet serial dates or Unix timestamps.
-    private(set) var serialTimes = 0
+    let serialTimes: Int
     /// The number of values that are a time of day without a date.
-    private(set) var timesOfDay = 0
+    let timesOfDay: Int
     /// The number of values that are numbers.
-    private(set) var amounts = 0
+    let amounts: Int
     /// The number of rows that have a non-zero number.
-    private(set) var nonzeroRows = 0
+    let nonzeroRows: Int
     /// The number of amounts that have non-zero cents or are `0.00`. A value such as `17.00` does not count, because a
     /// spreadsheet may format any number that way.
-    private(set) var amountsWithCents = 0
+    let amountsWithCents: Int
     /// The number of values that look like email addresses.
-    private(set) var emails = 0
+    let emails: Int
     /// The number of three-letter currency codes.
-    private(set) var currencies = 0
+    let currencies: Int
     /// The number of currency codes, symbols and names, such as `EUR`, `€` and `Euro`.
-    private(set) var currencyWords = 0
+    let currencyWords: Int
     /// The number of values with spaces and no digits, such as full names.
-    private(set) var multiWordNames = 0
+    let multiWordNames: Int
     /// The number of values with letters and no digits, such as full, first or last names.
-    private(set) var textsWithoutDigits = 0
+    let textsWithoutDigits: Int
     /// The number of phrases, with or without digits, such as `2 croissants`.
-    private(set) var freeTexts = 0
+    let freeTexts: Int
     /// The number of values that have only upper-case letters and digits, such as booking codes.
-    private(set) var uppercaseCodes = 0
+    let uppercaseCodes: Int
     /// The number of values that have no spaces and end in a digit, such as `#1042` and `INV-17`.
-    private(set) var valuesEndingInDigit = 0
+    let valuesEndingInDigit: Int
     /// The number of values that are masked with asterisks, such as `138****1111`.
-    private(set) var masked = 0
+    let masked: Int
     /// The number of values that equal the previous value.
-    private(set) var repeated = 0
+    let repeated: Int
     /// Whether a workbook displays any of the numbers as a percentage.
-    private(set) var hasPercentFormat = false
+    let hasPercentFormat: Bool
     /// The first non-empty value.
-    private(set) var example = ""
-    /// The number of rows for each distinct value, for up to `maxDistinctValues` values.
-    private(set) var valueCounts: [String: Int] = [:]
-    private var previous = ""
+    let example: String
+    /// The number of rows for each distinct value, for the first `maxDistinctValues` values.
+    let valueCounts: [String: Int]
+    /// The keys of `valueCounts`, and a value of every form that occurs only later, such as the first negative amount.
+    let variety: Set<String>
 
     static let maxDistinctValues = 200
 
-    mutating func add(_ row: Row, _ column: Int) {
-        rows += 1
-        let bytes = row[column]
-        if bytes.isEmpty { return }
-        filledRows += 1
-        let text = String(decoding: bytes, as: UTF8.self)
-        if example.isEmpty { example = text }
-        if row.isPercent(column) { hasPercentFormat = true }
-        if text == previous { repeated += 1 }
-        previous = text
-        if valueCounts.count < ColumnProfile.maxDistinctValues || valueCounts[text] != nil {
-            valueCounts[text, default: 0] += 1
+    init(_ counter: ColumnCounter, rows: Int) {
+        func count(_ form: CellForm) -> Int {
+            counter.forms.reduce(0) { $0 + ($1.form.contains(form) ? $1.rows : 0) }
         }
-        if CellTime.timeOfDay(bytes) != nil { timesOfDay += 1 }
-        if CellTime(bytes) != nil { times += 1 } else if CellTime(number: bytes) != nil { serialTimes += 1 }
-        if let amount = CellAmount.shape(bytes) {
-            amounts += 1
-            if amount.isNonzero { nonzeroRows += 1 }
-            if let separator = amount.decimalSeparator, bytes.dropLast(2).last == separator,
-                !text.hasSuffix("00") || !amount.isNonzero
-            {
-                amountsWithCents += 1
-            }
-        }
-        if let atSign = bytes.firstIndex(of: 0x40), atSign > 0, bytes[atSign...].contains(0x2E) { emails += 1 }
-        if bytes.count == 3, Currencies.exponent(text.uppercased()) != nil { currencies += 1 }
-        if bytes.count <= 48, CellCurrency.codes(text) != nil { currencyWords += 1 }
-        if text.contains("**") { masked += 1 }
-        if text.contains(" "), !text.contains(where: \.isNumber) { multiWordNames += 1 }
-        if bytes.contains(0x20), bytes.count(where: { $0 >= 0x61 && $0 <= 0x7A || $0 >= 0x80 }) > 2 {
-            freeTexts += 1
-        }
-        if text.contains(where: \.isLetter), !text.contains(where: { $0.isNumber || "@_#/".contains($0) }) {
-            textsWithoutDigits += 1
-        }
-        if bytes.count >= 5, bytes.allSatisfy({ $0 >= 0x41 && $0 <= 0x5A || $0 &- 0x30 < 10 }) { uppercaseCodes += 1 }
-        if bytes.last.map({ $0 &- 0x30 < 10 }) == true, bytes.count <= 40, !bytes.contains(0x20) {
-            valuesEndingInDigit += 1
-        }
+        (self.rows, filledRows) = (rows, count([]))
+        (times, serialTimes, timesOfDay) = (count(.time), count(.serialTime), count(.timeOfDay))
+        (amounts, nonzeroRows, amountsWithCents) = (count(.amount), count(.nonzero), count(.cents))
+        (emails, masked, freeTexts) = (count(.email), count(.masked), count(.freeText))
+        (multiWordNames, textsWithoutDigits) = (count(.multiWordName), count(.textWithoutDigits))
+        (uppercaseCodes, valuesEndingInDigit) = (count(.uppercaseCode), count(.endsInDigit))
+        (repeated, hasPercentFormat) = (counter.repeated, counter.hasPercentFormat)
+        example = counter.values.first?.text ?? ""
+        valueCounts = Dictionary(counter.values.map { ($0.text, $0.rows) }, uniquingKeysWith: +)
+        variety = Set(valueCounts.keys).union(counter.forms.map(\.example))
+        // A column of currencies has few distinct values.
+        currencies = valueCounts.filter { Currencies.exponent($0.key.uppercased()) != nil }.values.reduce(0, +)
+        currencyWords = valueCounts.filter { $0.key.utf8.count <= 48 && CellCurrency.codes($0.key) != nil }.values
+            .reduce(0, +)
     }
 
     /// Returns true if `count` covers nearly all values. A few exceptions are allowed, such as the total rows at the

@@ -1,4 +1,4 @@
-// Parses the sample of an imported table, which is its first rows, into numbers and dates so that columns can be
+// Parses the sample of an imported table into numbers and dates so that columns can be
 // compared. These values never reach the output.
 import Intake
 import Model

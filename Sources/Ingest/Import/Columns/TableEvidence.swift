@@ -142,10 +142,9 @@ struct DateOrderEvidence {
     private var onlyDayFirst = 0
     /// The number of dates that are valid only if the month comes first.
     private var onlyMonthFirst = 0
-    /// A sample of rows, each with its order number and both interpretations of its date.
+    /// Each row's order number and both interpretations of its date, until a date settles the order.
     private var days: [(dayFirst: Int64, monthFirst: Int64, number: Int64)] = []
 
-    private static let maxDays = 20_000
     /// The number of native dates, which the spreadsheet stores as dates rather than as text, and how many of them have
     /// a day above 12.
     private var (nativeDates, unambiguousNativeDates) = (0, 0)
@@ -162,13 +161,13 @@ struct DateOrderEvidence {
         // The workbook reader formats native dates with the year first.
         if row[column].count > 9, row[column][4] == 0x2D {
             nativeDates += 1
-            if row.text(column).dropFirst(8).prefix(2) > "12" { unambiguousNativeDates += 1 }
+            if (row[column][8], row[column][9]) > (0x31, 0x32) { unambiguousNativeDates += 1 }
         } else if row[column].contains(0x2F), !time.isAmbiguous, textDate == nil {
             textDate = (row.text(column), row.number, column)
         }
         if time.isAmbiguous && ambiguous == nil { ambiguous = (row.text(column), row.number, column) }
         learn(time)
-        guard isPrimaryTimeColumn, days.count < DateOrderEvidence.maxDays, onlyDayFirst + onlyMonthFirst == 0,
+        guard isPrimaryTimeColumn, onlyDayFirst + onlyMonthFirst == 0,
             let one = time.dayFirst, let other = time.monthFirst
         else { return }
         let digits = key.map { row[$0].filter { $0 &- 0x30 < 10 } } ?? []

@@ -1,4 +1,4 @@
-// Groups the first rows of an imported table into visits, each with one customer and one day. A column of order numbers
+// Groups the sampled rows of an imported table into visits, each with one customer and one day. A column of order numbers
 // must agree with these groups.
 
 struct Visits {

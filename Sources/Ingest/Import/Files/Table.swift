@@ -1,4 +1,4 @@
-// A table in a file or a sheet: its header, and a sample of the rows below it.
+// A table in a file or a sheet: its header, the profiles of its columns, and a sample of its rows.
 
 /// A file or a zip entry that holds tables. Shops reuse the names of their exports, so files are compared by identity.
 final class TableFile {
@@ -35,21 +35,29 @@ final class Table {
     let columns: [ColumnName]
     /// The non-empty cells above the header.
     let titles: [String]
-    private(set) var profiles: [ColumnProfile]
-    /// The first rows below the header, up to `retainedRows`.
+    private(set) var profiles: [ColumnProfile] = []
+    /// All rows of a short table. Of a long one, rows from all its parts and of every kind, as `RowSampler` chooses them.
     private(set) var sample: [[String]] = []
     /// The original row number of each row in `sample`.
     private(set) var sampleRowNumbers: [Int] = []
     /// The columns of each row in `sample` that repeat a merged cell or a joined order, and so are not added again.
     private(set) var sampleCopies: [[Int]] = []
+    /// The number of the last row that may be another header.
+    private(set) var lastHeaderRow = 0
+    /// The bytes of the column names.
+    private let headerCells: [[UInt8]]
+    private let headerHashes: Set<UInt64>
     /// The name of the column that was copied into an order table.
     var lentColumn: String?
     /// Whether every row is a refund or a return. `TableSelection` decides this.
     var listsRefunds = false
-    private(set) lazy var parsed = ParsedSample(sample)
+    private(set) var parsed = ParsedSample([])
 
-    static let sampleRows = 5_000
-    private static let retainedRows = 1_000
+    /// The number of rows that are sampled evenly. A very wide table has fewer, to save memory.
+    var evenSampleRows: Int { columns.count > 200 ? Table.previewRows : 5_000 }
+
+    /// The number of rows from which the order number is guessed, so that the sample can keep whole orders.
+    private static let previewRows = 1_000
     /// The number of rows to search for the header. It leaves enough room for any titles above the header.
     private static let headerSearchRows = 60
 
@@ -64,29 +72,43 @@ final class Table {
             file, sheet, rows, format, isContinuation
         )
         (headerRow, columns, titles) = (header.number, header.names.map(ColumnName.init), header.titles)
-        profiles = Array(repeating: ColumnProfile(), count: columns.count)
-        try rewind()
-        var count = 0
-        while count < Table.sampleRows, let row = try rows.next() {
-            if row.exclusion != nil || isDecoration(row) { continue }
-            for column in columns.indices { profiles[column].add(row, column) }
-            if count < Table.retainedRows {
-                sample.append(columns.indices.map(row.text))
-                sampleRowNumbers.append(row.number)
-                sampleCopies.append(columns.indices.filter(row.isMergedCopy))
-            }
-            count += 1
+        headerCells = columns.map { Array($0.text.utf8) }
+        headerHashes = Set(headerCells.map { $0.withUnsafeBytes(StableHash.of) })
+        try adopt(RowSampler(self, limit: Table.previewRows))
+        guard sample.count == Table.previewRows else { return }
+        let finder = ColumnFinder(table: self, choices: ImportChoices(), refusals: Refusals())
+        try adopt(RowSampler(self, key: finder.orderNumbers(time: nil).key, quantity: finder.quantity))
+    }
+
+    private func adopt(_ sampler: RowSampler) throws(Refusal) {
+        (profiles, lastHeaderRow) = (sampler.profiles, sampler.lastHeaderRow)
+        (sample, sampleRowNumbers, sampleCopies) = ([], [], [])
+        let row = Row()
+        for copy in try sampler.sample() {
+            row.begin(copy.number, from: copy, width: columns.count)
+            sample.append(columns.indices.map(row.text))
+            sampleRowNumbers.append(row.number)
+            sampleCopies.append(columns.indices.filter(row.isMergedCopy))
         }
+        parsed = ParsedSample(sample)
     }
 
     /// Returns whether the row is blank, a total, a section heading such as a month, or a repeat of the header.
-    func isDecoration(_ row: Row) -> Bool {
-        row.isBlank || row.isTotalRow || columns.count > 3 && row.filledCount == 1 || isRepeatedHeader(row)
+    /// `hasTime` saves the slow test for a total if the row is known to have a date.
+    func isDecoration(_ row: Row, hasTime: Bool = false) -> Bool {
+        row.isBlank || !hasTime && row.isTotalRow || columns.count > 3 && row.filledCount == 1 || isRepeatedHeader(row)
     }
 
     func isRepeatedHeader(_ row: Row) -> Bool {
-        let same = columns.indices.count { !columns[$0].text.isEmpty && row.text($0) == columns[$0].text }
+        let same = zip(0..<row.count, headerCells).count { !$1.isEmpty && row[$0].elementsEqual($1) }
         return same > 1 && same * 2 > row.filledCount
+    }
+
+    /// Returns whether the row begins with one of the column names, and consists mostly of them, in any order.
+    func mayBeHeader(_ row: Row) -> Bool {
+        func isName(_ column: Int) -> Bool { !row[column].isEmpty && headerHashes.contains(StableHash.of(row[column])) }
+        guard let first = (0..<4).first(where: { !row[$0].isEmpty }), isName(first) else { return false }
+        return row.filledCount >= 3 && (0..<row.count).count(where: isName) * 2 > row.filledCount
     }
 
     /// Rewinds to the first row below the header.

@@ -100,7 +100,9 @@ enum TableFinder {
                 unread: ["\(name): \(count.counted("row")), no header row with order columns"], lacksDates: !hasDates)
         }
         let parts = try TableRows.parts(of: rows, best)
-        if parts.isEmpty || parts.count == 1 && parts[0].header == best.headerRow { return Contents(tables: [best]) }
+        if parts.allSatisfy({ $0.header == best.headerRow && $0.names.count == best.columns.count }) {
+            return Contents(tables: [best])
+        }
         var tables: [Table] = []
         for part in parts {
             let table = try Table(

@@ -28,27 +28,28 @@ final class TableRows: RowSource {
         var names: [String]
     }
 
+    /// Each part reads the rows above it again, so their number is limited.
+    private static let maxParts = 100
+
     /// Splits `rows` into tables. Someone who inserts a column partway down a sheet usually repeats the header there.
     /// `best` is the table as read with the highest-scoring header.
     static func parts(of rows: any RowSource, _ best: Table) throws(Refusal) -> [Part] {
-        let known = Set(best.columns.map(\.text).filter { !$0.isEmpty })
         var parts: [(row: Int, names: [String])] = []
-        var count = 0
         try rows.rewind()
-        while count < Table.sampleRows, let row = try rows.next() {
-            count += 1
-            guard let first = (0..<min(row.count, 4)).first(where: { !row[$0].isEmpty }),
-                known.contains(row.text(first))
-            else { continue }
+        while let row = try rows.next(), row.number <= max(best.headerRow, best.lastHeaderRow) {
+            guard best.mayBeHeader(row) else { continue }
             let names = row.texts
-            let filled = names.count { !$0.isEmpty }
-            guard filled >= 3, names.count(where: known.contains) * 2 > filled else { continue }
             // A header does not start a new table if it merely repeats the previous one, as at a page break, or only
             // adds columns at the end.
             if let last = parts.last, haveSameLayout(last.names, names) {
                 if names.count > last.names.count { parts[parts.count - 1].names = names }
             } else {
                 parts.append((row.number, names))
+            }
+            if parts.count > maxParts {
+                throw Refusal(
+                    "\(best.name), row \(row.number): the columns have changed \(maxParts) times. Save the parts as separate "
+                        + "files, or give them the same columns")
             }
         }
         return parts.indices.map { index in

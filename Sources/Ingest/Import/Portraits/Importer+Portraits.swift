@@ -103,7 +103,7 @@ extension Importer {
             let isOther = index >= customerTables.count
             let columns = portraitColumns(StandardColumns(table: table, roles: nil), nil, nil, onlyConsents: isOther)
             if columns.isEmpty { continue }
-            let reader = ProfileReader(table, ledger, buyers: buyers, choices)
+            let reader = try ProfileReader(table, ledger, buyers: buyers, choices)
             if reader.hasOnlyAddresses(columns) { continue }
             // A date without a time is parsed as the end of that day. The export may be from the morning, so use the
             // start of the day instead.

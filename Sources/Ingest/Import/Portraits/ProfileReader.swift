@@ -11,7 +11,7 @@ struct ProfileReader {
     private var mainIdentifier: PortraitSource?
 
     /// `buyers` are the ids of the customers in the orders.
-    init(_ table: Table, _ ledger: OrderLedger, buyers: Set<String>, _ choices: ImportChoices) {
+    init(_ table: Table, _ ledger: OrderLedger, buyers: Set<String>, _ choices: ImportChoices) throws(Refusal) {
         (self.table, self.ledger) = (table, ledger)
         let standardColumns = StandardColumns(table: table, roles: nil)
         let chosen = choices.columns[.buyer].flatMap { PortraitColumn.source(named: $0, in: table) }
@@ -28,10 +28,10 @@ struct ProfileReader {
             return
         }
         var bestCount = -1
-        for source in [chosen].compactMap({ $0 }) + identifiers + standardColumns.sources(of: "name") {
+        let sources = [chosen].compactMap({ $0 }) + identifiers + standardColumns.sources(of: "name")
+        for (source, count) in zip(sources, try knownCustomerCounts(sources)) {
             let ids = Set(
                 table.sample.compactMap { row in identifier(source.columns.map { row[$0] }, source) })
-            let count = ids.count { ledger.index(ofCustomer: $0) != nil }
             // A column of personal names is a candidate only if the orders contain some of those names. Its format
             // proves nothing, because names fall into the catch-all kind of id.
             let isCandidate = count > 0 || source == chosen || identifiers.contains(source)
@@ -43,6 +43,19 @@ struct ProfileReader {
                 (mainIdentifier, bestCount) = (source, count)
             }
         }
+    }
+
+    /// Returns how many of the orders' customers each source names. They may be anywhere in a long list.
+    private func knownCustomerCounts(_ sources: [PortraitSource]) throws(Refusal) -> [Int] {
+        var known = sources.map { _ in Set<Int32>() }
+        try table.rewind()
+        while let row = try table.rows.next() {
+            for (index, source) in sources.enumerated() {
+                let id = identifier(source.columns.map(row.text), source)
+                if let customer = id.flatMap(ledger.index(ofCustomer:)) { known[index].insert(customer) }
+            }
+        }
+        return known.map(\.count)
     }
 
     /// Returns true if the table would only give addresses to people whom it knows by nothing but those addresses.

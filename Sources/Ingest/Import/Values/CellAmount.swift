@@ -13,7 +13,9 @@ enum CellAmount {
         var isAmbiguous: Bool
     }
 
-    static func shape(_ text: UnsafeRawBufferPointer) -> Shape? {
+    static func shape(_ text: UnsafeRawBufferPointer, isMoneyText: (UnsafeRawBufferPointer) -> Bool = isMoneyText)
+        -> Shape?
+    {
         guard text.count <= 40 else { return nil }
         var (digits, digitsAfter, digitsBefore) = (0, 0, 0)
         var (points, commas, others) = (0, 0, 0)
@@ -67,7 +69,7 @@ enum CellAmount {
     }
 
     /// Returns whether the letters in the text are a currency symbol or code.
-    private static func isMoneyText(_ text: UnsafeRawBufferPointer) -> Bool {
+    static func isMoneyText(_ text: UnsafeRawBufferPointer) -> Bool {
         do throws(AmountText.Problem) { _ = try AmountText(text, decimalSeparator: 0x2E) } catch {
             return (try? AmountText(text, decimalSeparator: 0x2C)) != nil
         }

@@ -115,7 +115,7 @@ final class MoneyParser {
         let symbol = row.text(amountColumn).drop { $0 != " " }
         let isColumnFormat =
             row.isNumber(amountColumn) && !symbol.isEmpty
-            && table.profiles[amountColumn].valueCounts.keys.allSatisfy { $0.hasSuffix(symbol) }
+            && table.profiles[amountColumn].variety.allSatisfy { $0.hasSuffix(symbol) }
         if isColumnFormat { return }
         throw Refusal(
             "\(cell(amountColumn)) contradicts '\(row.text(column))' in '\(table.columns[column].text)': correct one of them. "
