@@ -134,9 +134,12 @@ def test_limits_are_stated_and_refuse_before_any_byte(shop: Shop) -> None:
     mei.call("POST", piece + "0", b"x", status=409)
     shop.disk.set_space(200 << 20, UNLIMITED)
     expect(mei.confirm(upload, status=507)["code"], "disk_full")
-    shop.disk.set_space(UNLIMITED, UNLIMITED)
+    shop.disk.set_space(257 << 20, UNLIMITED)
     mei.send(upload)
     await_totals(shop, TOTALS)
+    # Unpacking must not take the reserve either.
+    upload = mei.read(mei.store({"week.csv.gz": gzip.compress(WEEK.encode() + b"\n" * (2 << 20))}))
+    expect_words(upload["problem"]["detail"], "unpack")
 
 
 def test_a_bomb_and_a_file_of_another_kind_fail_and_are_deleted(shop: Shop) -> None:
@@ -176,21 +179,21 @@ def test_names_and_answers_reach_no_path_and_no_option(shop: Shop) -> None:
 
 
 def test_answers_are_remembered_for_the_same_columns_and_backed_up(shop: Shop) -> None:
-    start_with_uploads(shop, backup={"folder": "backups"})
+    start_with_uploads(shop)
     mei = Uploader(shop)
     upload = mei.read(mei.store({"first.csv": DOUBTFUL}))
     (question,) = upload["result"]["questions"]
     expect((upload["state"], question["option"]), ("asking", "dates"))
     mei.confirm(upload, status=409)
     mei.send(mei.read(upload, ["dates=mdy"]))
-    # The cockpit's folder is lost, together with the token.
-    pending = mei.store({"pending.csv": DOUBTFUL.replace("ann", "never-backed-up")})
+    pending = mei.store({"pending.csv": DOUBTFUL})
     shop.rfmd(f"backup {shop.folder}/backup")
     shop.stop()
     expect(stored_names(shop), [])
     (shop.data / "cockpit/uploads.db").unlink()
     shop.rfmd(f"restore {shop.folder}/backup --yes")
     shop.start()
+    expect(stored_names(shop), [])
     mei.call("GET", f"/{pending['id']}", status=404)
 
     upload = mei.read(mei.store({"second.csv": DOUBTFUL.replace("03/02", "03/09")}))

@@ -3,6 +3,7 @@ import Cockpit
 import Disk
 import Glibc
 import LocalLog
+import Model
 import Settings
 import TextIO
 
@@ -35,6 +36,12 @@ struct UploadFolder: Sendable {
         guard let free = Folder.freeBytes(at: path), free < needed else { return }
         throw UploadFailure(
             .diskFull, "the server's disk has \(free >> 20) MiB free, and this upload needs \(needed >> 20) MiB")
+    }
+
+    /// How many bytes the import may unpack. Its temporary files are often on the same disk as this folder.
+    var unpackLimit: Int {
+        let room = Folder.freeBytes(at: path).map { Int($0 - Self.reserveBytes) } ?? .max
+        return max(1, min(room, Limits.uploadUnpackedBytes))
     }
 
     func create(_ files: [Upload.File]) throws(UploadFailure) {
