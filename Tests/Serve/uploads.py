@@ -6,6 +6,7 @@ import pathlib
 import re
 import signal
 import sqlite3
+import time
 from contextlib import closing
 
 from disk import UNLIMITED
@@ -57,9 +58,9 @@ def make_import_hang(shop: Shop) -> None:
 
 
 def await_import(shop: Shop) -> int:
-    shop.wait_for("the import's process", lambda: imports(shop))
-    (pid,) = imports(shop)
-    return pid
+    found = []
+    shop.wait_for("the import's process", lambda: found.extend(imports(shop)) or found)
+    return found[0]
 
 
 def test_nothing_is_written_until_a_manager_confirms_and_nothing_twice(shop: Shop) -> None:
@@ -261,10 +262,10 @@ def test_an_upload_that_broke_off_is_completed_by_repeating_it(shop: Shop) -> No
     files = {"year.csv": HEADER + "".join(rows)}
     upload = mei.confirm(mei.read(mei.store(files)))
     pid = await_import(shop)
-    # The test asks without a pause, so that it is sure to see the first records long before the last are sent.
+    # The import is killed as soon as its first records are in the log.
     with closing(sqlite3.connect(f"file:{shop.data}/log.db?mode=ro", uri=True)) as log:
         while is_running(pid) and not log.execute(REQUESTS_END).fetchone()[0]:
-            pass
+            time.sleep(0.02)
     os.kill(pid, signal.SIGKILL)
     expect(mei.wait(upload)["problem"]["code"], "incomplete")
     expect(stored_names(shop), [])
