@@ -66,9 +66,7 @@ struct ImportedFiles {
         let optOuts = try invocation.all("opt-outs").map { try DiskFile($0) }
         var interview = terminal.map { ImportInterview($0) }
         var answers: ImportAnswers
-        do { answers = try ImportAnswers(invocation.all("answer")) } catch {
-            throw invocation.usageError(error.message)
-        }
+        do { answers = try ImportAnswers(invocation.all("answer")) } catch { throw usageError(error, invocation) }
         while true {
             let answered = answers.applied(to: invocation)
             var choices = try Self.choices(answered)
@@ -133,7 +131,13 @@ struct ImportedFiles {
 
     /// Parses the export options.
     static func choices(_ invocation: Invocation) throws -> ImportChoices {
-        do throws(Refusal) { return try parseChoices(invocation) } catch { throw invocation.usageError(error.message) }
+        do throws(Refusal) { return try parseChoices(invocation) } catch { throw usageError(error, invocation) }
+    }
+
+    /// With `--json`, an invalid answer is also a refusal, so that the caller can correct it.
+    private static func usageError(_ refusal: Refusal, _ invocation: Invocation) -> any Error {
+        if invocation.printsImportAsJSON { ImportJSON.print(Refused(refusal: refusal)) }
+        return invocation.usageError(refusal.message)
     }
 
     /// Returns the options on the command line that both `rfmd import` and `rfmd explore` accept, except for --config.
