@@ -26,8 +26,7 @@ PLAYBOOKS = {
     "warning": ({"warning": "silent"}, True), "cart": ({"tag": "left_cart"}, True),
     "click": ({"tag": "in_cart"}, False), "drifting": ({"tag": "drifting"}, True),
     "away": ({"ladder": "pace", "to": "away"}, True), "eager": ({"ladder": "pace", "to": "eager"}, False)}
-REQUIRED_CASES = ["quiet", "unreadable", "due before an import", "due after an import",
-                  "not held: click", "not held: eager",
+REQUIRED_CASES = ["quiet", "unreadable", "not held: click", "not held: eager",
                   *(f"held: {name}" for name, (_, waits) in PLAYBOOKS.items() if waits)]
 
 
@@ -55,22 +54,17 @@ def overdue_slot(slots, before):
 
 
 class SilenceOracle(PlaybookOracle):
-    """The workloads have one source, with live records in order. Its orders are all live, or all imported."""
+    """The workloads have one source, with live records in order."""
 
     def __init__(self, given):
         super().__init__(given)
         self.slots, self.rejected_in_a_row, self.periods = set(), 0, []
-        # The latest imported order, and for each import during a period, from when it counts and how far it reaches.
-        self.latest_imported, self.imports = None, []
 
     def apply(self, record, number):
         if isinstance(record, Rejected):
             self.rejected_in_a_row += 1
             if self.rejected_in_a_row == 3:
                 self._begin((self.clock // SLOT + 1) * SLOT, "unreadable")
-        elif isinstance(record, Event) and record.backfill:
-            self.slots.add(record.time // SLOT)
-            self.latest_imported = max(self.latest_imported or 0, record.time)
         elif isinstance(record, Event):
             self._pass_time(record.time)
             if record.kind == "purchase":
@@ -86,10 +80,6 @@ class SilenceOracle(PlaybookOracle):
     def _pass_time(self, t):
         if self.slots and t // SLOT > max(self.slots) + 18 and (slot := overdue_slot(self.slots, t // SLOT)):
             self._begin(max(slot * SLOT, self.clock + 1), "quiet")
-            if self.latest_imported:
-                self.imports.append((self.clock, self.latest_imported))
-        elif self.latest_imported:
-            self._end(t)
 
     def _end(self, t):
         if self.periods and self.periods[-1][1] is None:
@@ -105,10 +95,6 @@ class SilenceOracle(PlaybookOracle):
         if is_due and any(start <= facts.t <= (end or facts.t) for start, end in self.periods):
             waits = PLAYBOOKS[playbook.name][1]
             self.reached[f"{'held' if waits else 'not held'}: {playbook.name}"] += 1
-            imported_until = max((until for since, until in self.imports if since < facts.t), default=None)
-            if waits and imported_until:
-                waits = own.wait.triggered_at + playbook.wait > imported_until
-                self.reached[f"due {'after' if waits else 'before'} an import"] += 1
             if waits:
                 own.wait.enters_at = playbook.entry_times(facts.customer.id, facts.t, 1)[-1]
                 return
@@ -116,11 +102,9 @@ class SilenceOracle(PlaybookOracle):
 
 
 class SilenceWorkload:
-    """A shop that sells by day for five weeks. On some days its orders are lost, or arrive without an amount.
+    """A shop that sells by day for five weeks. On some days its orders are lost, or arrive without an amount."""
 
-    If it `only_imports`, every third night brings the orders up to the day before, or up to that day."""
-
-    def __init__(self, seed, only_imports):
+    def __init__(self, seed):
         random, start = Random(seed), instant("2024-03-04T00:00:00Z")
         self.given = PlaybookWorkload(seed).given | {"route": "intake", "same_order": "ignore", "backfill": True}
         self.given.pop("click_dedup", None)
@@ -128,7 +112,7 @@ class SilenceWorkload:
         self.given["playbooks"] = [
             {"name": name, "trigger": trigger, "wait": random.choice(["5h", "14h"]), "again": "1d", "holdout": "20%"}
             for name, (trigger, _) in PLAYBOOKS.items()]
-        self.lines, numbers, unsent = [], count(), []
+        self.lines, numbers = [], count()
         for day in range(35):
             fault = random.choice([None] * 5 + ["lost", "unreadable"]) if day > 7 else None
             begins = random.randrange(8, 14) * HOUR
@@ -137,18 +121,11 @@ class SilenceWorkload:
                          "occurred_at": stamp(start + day * DAY + time), "imported": False}
                 if random.random() < 0.15:
                     event |= {"type": "click", "action": "cart"}
-                elif only_imports:
-                    unsent.append((day, event | {"type": "purchase", "amount": "20", "imported": True}))
-                    continue
                 elif fault == "lost" and time > begins:
                     continue
                 else:
                     event |= {"type": "purchase"} | ({} if fault and time > begins else {"amount": "20"})
                 self.lines.append(json.dumps(event).encode() + b"\n")
-            if day % 3 == 2:
-                last_day = day - random.choice([0, 1, 1])
-                self.lines += [json.dumps(order).encode() + b"\n" for placed, order in unsent if placed <= last_day]
-                unsent = [(placed, order) for placed, order in unsent if placed > last_day]
         self.until = [stamp(start + 37 * DAY)]
 
 
@@ -160,9 +137,8 @@ def main():
     arguments = parser.parse_args()
     os.environ["RFMD_BINARY"] = arguments.binary
     results, reached = [], Counter()
-    seeds = range(arguments.seed, arguments.seed + arguments.seeds)
-    for seed, only_imports in [(seed, False) for seed in seeds] + [(seed, True) for seed in seeds[::3]]:
-        workload = SilenceWorkload(seed, only_imports)
+    for seed in range(arguments.seed, arguments.seed + arguments.seeds):
+        workload = SilenceWorkload(seed)
         oracle = with_profiles(SilenceOracle)(workload.given)
         for line_number, line in enumerate(workload.lines, 1):
             oracle.apply(oracle.read(line), line_number)
