@@ -144,6 +144,13 @@ import Testing
         #expect(Self.orders(of: "rare", in: try Importer.read(files, currency: "EUR")) == ["rare 92.50"])
     }
 
+    @Test(arguments: positions) func theOnlySoldProductIsFoundInALongPriceList(position: Int) throws {
+        let orders = "Order ID,Customer ID,Order date,Product ID,Quantity\n7,rare,2025-03-14,P99999,2"
+        let prices = Self.table("Product ID,Price", at: position, ["P99999,50.00"]) { "P\(10_000 + $0),20.00" }
+        let files = [MemoryFile("orders.csv", Array(orders.utf8)), MemoryFile("products.csv", Array(prices.utf8))]
+        #expect(Self.orders(of: "rare", in: try Importer.read(files, currency: "EUR")) == ["rare 100.00"])
+    }
+
     /// Only one date of birth shows that the day comes first, and only one customer has opted out.
     @Test(arguments: positions) func aCustomerExportIsCheckedThroughout(position: Int) throws {
         let header = "Customer ID,Date of birth,Newsletter,Unsubscribed at"

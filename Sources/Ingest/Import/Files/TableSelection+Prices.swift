@@ -62,8 +62,13 @@ extension ColumnFinder {
             guard let other = list.table.column(named: name.text) ?? own,
                 name.has(.item) || list.profiles[other].isMostlyDistinct
             else { return nil }
-            let known = Set(list.table.sample.map { $0[other] })
-            return table.sample.contains { known.contains($0[column]) } ? (column, other) : nil
+            // The sold products may be anywhere in a long list. The list has been read once, so this cannot fail.
+            let sold = Set(table.sample.map { $0[column] })
+            try? list.table.rewind()
+            while let row = try? list.table.rows.next() {
+                if sold.contains(row.text(other)) { return (column, other) }
+            }
+            return nil
         }
         return keys.first { list.profiles[$0.list].isMostlyDistinct } ?? keys.first
     }
