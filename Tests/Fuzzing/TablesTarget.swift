@@ -36,6 +36,7 @@ enum TablesCheck {
         }
         var environment = ImportEnvironment(
             now: now, zones: { name in TestZones.all.first { $0.name == name } }, progress: { _, _ in })
+        environment.maxUnpackedBytes = 1 << 20
         let files = FuzzInputReader.parts(of: bytes).map(InMemoryFile.init)
         let customers = files.dropFirst().first
         if customers != nil {

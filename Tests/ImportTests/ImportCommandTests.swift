@@ -96,7 +96,7 @@ import Testing
         #expect(report.contains("'1' counts as 20.00 in \(path): 2/orders.csv rather than 30.00"), "\(report)")
     }
 
-    @Test(arguments: ["2024.xls", "2024.ODS", "2024.csv.gz"])
+    @Test(arguments: ["2024.xlsb", "2024.ODS", "2024.tar.gz"])
     func unreadFilesInAFolderAreListed(name: String) throws {
         let folder = try TemporaryFolder()
         _ = try folder.write(orders, to: "2025.csv")
@@ -104,6 +104,21 @@ import Testing
         let result = try run([folder.url.path, "--currency", "EUR"])
         #expect(result.status == 0, "\(result.errorText)")
         #expect(result.outputText.contains("/\(name): unsupported file format"), "\(result.outputText)")
+    }
+
+    @Test func aFolderYieldsItsWorkbooksAndCompressedFiles() throws {
+        let folder = try TemporaryFolder()
+        let workbook = Repository.root.appending(path: "Tests/ImportTests/Workbooks/orders.xls")
+        try FileManager.default.copyItem(at: workbook, to: folder.url("2024.XLS"))
+        try #require(try Command.run("gzip", [try folder.write(orders, to: "2025.csv")]).status == 0)
+        let result = try run([folder.url.path, "--currency", "MYR", "--zone", "UTC"])
+        #expect(result.outputText.contains("5 orders of 4 customers"), "\(result.outputText)\(result.errorText)")
+    }
+
+    @Test func aFolderOfAnotherFormatIsRefusedWithItsName() throws {
+        let folder = try TemporaryFolder()
+        _ = try folder.write("PAR1\u{15}", to: "orders.parquet")
+        #expect(try run([folder.url.path]).errorText.contains("orders.parquet is a Parquet file"))
     }
 
     @Test func unreadZipEntriesAreListed() throws {
@@ -114,13 +129,13 @@ import Testing
             with zipfile.ZipFile(sys.argv[1], "w") as archive:
                 archive.writestr("a.csv", sys.argv[2])
                 archive.writestr("b.csv", "3,2025-09-16,cy,70.00\\n\\n4,2025-09-17,di,80.00\\n")
-                archive.writestr("c.xlsx", "a workbook")
+                archive.writestr("c.ods", "a workbook")
                 archive.writestr("logo.png", "a picture")
             """
         try #require(try Command.run("python3", ["-c", script, path, orders]).status == 0)
         let report = try run([path, "--currency", "EUR"]).outputText
         #expect(report.contains("all.zip: b.csv: 2 rows, no header row with order columns. It is left out\n"))
-        #expect(report.contains("all.zip: c.xlsx: cannot be read inside a zip archive"))
+        #expect(report.contains("all.zip: c.ods: unsupported file format"))
         #expect(report.contains("2 orders of 2 customers") && !report.contains("logo.png"))
     }
 

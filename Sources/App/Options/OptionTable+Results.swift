@@ -13,7 +13,7 @@ extension OptionTable {
             remove NAME: delete a campaign's records.
             measure LIST FILE...: measure the campaign from order exports or event files, without a cockpit.
 
-            LIST is a CSV, TSV or XLSX file with a column of customer ids, and optionally the columns 'group' and \
+            LIST is a CSV, TSV or Excel file with a column of customer ids, and optionally the columns 'group' and \
             'sent'. Without a control group, the result is only a before-and-after comparison. 'measure' reads its \
             files the same way as 'rfmd explore', and accepts the same file options.
             """,

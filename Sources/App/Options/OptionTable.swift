@@ -212,11 +212,13 @@ package enum OptionTable {
                 it, paste it into the configuration, and edit it there.
                 """, operands: "[NAME]", operandCount: 0...1),
         CommandSpec(
-            "import", "convert a shop's order exports (CSV, TSV, XLSX) to events, and write or send them", group: .data,
+            "import", "convert a shop's order exports (CSV, TSV, Excel) to events, and write or send them",
+            group: .data,
             details: """
                 First prints a report: the meaning of each column, the number of orders and customers, and which \
                 rows were skipped and why. If the files are ambiguous, the import stops and tells you which option \
-                to pass. If FILE is a folder, all tables in it are read. '-' is standard input. \
+                to pass. FILE may be packed with zip or gzip. If it is a folder, all tables in it are read. \
+                '-' is standard input. \
                 With --customers or --opt-outs, FILE may be omitted.
                 """,
             options: [

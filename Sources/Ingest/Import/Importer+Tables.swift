@@ -28,7 +28,7 @@ extension Importer {
                 unreadParts.append("\(file.shortName): named in --table")
                 continue
             }
-            let found = try TableFinder.contents(of: file)
+            let found = try TableFinder.contents(of: file, limit: unpackLimit)
             if found.tables.isEmpty && !(found.lacksDates && files.count > 1) {
                 throw missingHeader(in: file, isAlone: files.count == 1)
             }

@@ -109,13 +109,16 @@ package final class Importer {
     let refusals = Refusals()
     private(set) var knownCustomers = KnownCustomers()
     let optOuts: [OptOutList]
+    let unpackLimit: UnpackLimit
 
     /// Reads all files without writing or sending anything.
     package init(
         _ files: [any ImportFile], customers: (any ImportFile)? = nil, optOuts: [any ImportFile] = [],
         _ choices: ImportChoices, _ environment: ImportEnvironment
     ) throws(Refusal) {
-        self.optOuts = try optOuts.map { (file) throws(Refusal) in try OptOutList(file) }
+        let limit = UnpackLimit(environment.maxUnpackedBytes)
+        unpackLimit = limit
+        self.optOuts = try optOuts.map { (file) throws(Refusal) in try OptOutList(file, limit) }
         (self.choices, self.environment) = (choices, environment)
         let joinsPayers = !choices.keepsSalesApart && !choices.separatesPayments
         links = CustomerLinks(environment.identity, environment.prefixes, joinsPayers: joinsPayers)
@@ -132,7 +135,7 @@ package final class Importer {
         }
         var customerTables: [Table] = []
         if let customers {
-            customerTables = try TableFinder.contents(of: customers, mayListCustomers: true).tables
+            customerTables = try TableFinder.contents(of: customers, mayListCustomers: true, limit: limit).tables
             knownCustomers = try KnownCustomers(file: customers.shortName, customerTables, links)
         }
         let (opened, refundTables) = try open(files)
@@ -248,7 +251,7 @@ package final class Importer {
 
     /// Notes in the report that these files have an unsupported format.
     package func addUnreadFiles(_ paths: [String]) {
-        for path in paths { unreadParts.append("\(path): unsupported file format (unpack it or save it as XLSX)") }
+        unreadParts += paths.map(FileSelection.note)
     }
 
     package var isEmpty: Bool { latestOrderTime == nil && (!tables.isEmpty || profileCount == 0) }

@@ -1,4 +1,4 @@
-// Reads the recipients of a campaign from a CSV, TSV or XLSX file (docs/campaigns.md). Each recipient belongs to a
+// Reads the recipients of a campaign from a text file or a workbook (docs/campaigns.md). Each recipient belongs to a
 // group, also called an arm. A group is either a campaign variant or the control group.
 import Codec
 import Model
@@ -51,15 +51,15 @@ package struct RecipientList {
     /// `zone` is the default for times without a time zone. `now` is the wall-clock time in ms.
     package init(_ file: any ImportFile, _ choices: Choices, zone: ZoneTable, now: Int64) throws(Refusal) {
         self.choices = choices
-        if try TableFinder.isArchive(file) {
-            sheets = try TableFinder.contents(of: file, mayListCustomers: true).tables.map {
-                ($0.name, $0.sheet, $0.rows)
-            }
-        } else {
+        if let file = try TableFinder.text(of: file) {
             // A plain list of ids has no separator to detect.
             let text = try TextStream(file, try TextEncoding.detect(file))
             let dialect = try Dialect.detect(text) ?? Dialect(separator: 0x2C)
             sheets = [(file.shortName, nil, DelimitedRows(text, dialect, name: file.shortName))]
+        } else {
+            sheets = try TableFinder.contents(of: file, mayListCustomers: true).tables.map {
+                ($0.name, $0.sheet, $0.rows)
+            }
         }
         var headers: [(sheet: Int, row: Int, columns: [ColumnName])] = []
         for index in sheets.indices {

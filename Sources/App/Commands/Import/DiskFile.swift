@@ -22,25 +22,13 @@ final class DiskFile: ImportFile {
         guard let entries = Files.names(inFolder: path) else {
             throw TextFailure(text: "cannot open '\(path)': \(String(cString: strerror(errno)))")
         }
-        var names: [String] = []
-        var unread: [String] = []
-        for name in entries {
-            let isTable = ([".csv", ".tsv", ".txt", ".xlsx", ".zip"] + suffixes).contains {
-                name.lowercased().hasSuffix($0)
-            }
-            // A name such as `~$orders.xlsx` is the lock file of an open workbook.
-            if name.hasPrefix(".") || name.hasPrefix("~$") { continue }
-            if isTable {
-                names.append(name)
-            } else if FileNames.isWorkbookOrArchive(name) {
-                unread.append(name)
-            }
-        }
-        if names.isEmpty {
-            throw TextFailure(text: "'\(path)' is a folder that contains no CSV, TSV or XLSX files")
-        }
         let prefix = path.hasSuffix("/") ? path : path + "/"
-        return (names.sorted().map { prefix + $0 }, unread.sorted().map { prefix + $0 })
+        let files = entries.filter { stat(prefix + $0, &status) != 0 || status.st_mode & S_IFMT != S_IFDIR }
+        let selection = FileSelection(files, alsoEndingWith: suffixes)
+        if selection.tables.isEmpty {
+            throw TextFailure(text: "'\(path)' is a folder that contains no CSV, TSV, XLSX, XLS, zip or gzip files")
+        }
+        return (selection.tables.map { prefix + $0 }, selection.unread.map { prefix + $0 })
     }
 
     init(_ path: String) throws(TextFailure) {

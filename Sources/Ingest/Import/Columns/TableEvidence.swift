@@ -66,7 +66,7 @@ struct TableEvidence {
 
     /// Returns the order of day and month, or nil if the table has no ambiguous date.
     func dateOrder(_ choices: ImportChoices) throws(Refusal) -> DateOrder? {
-        if table.format == "XLSX", choices.dateOrder == nil, let (text, row, column) = dates.unconvertedDate {
+        if table.format.hasPrefix("XLS"), choices.dateOrder == nil, let (text, row, column) = dates.unconvertedDate {
             throw Refusal(
                 "\(table.name): a spreadsheet swapped days and months in '\(table.columns[column].text)': it converted the values that are still valid when swapped into "
                     + "dates, but left '\(text)' in row \(row) as text. Export again and import that file without opening it in a spreadsheet. If "

@@ -1,4 +1,4 @@
-// Classifies the number format of an XLSX cell by what it displays: a plain number, a percentage, a time or money.
+// Classifies the number format of a workbook's cell by what it displays: a plain number, a percentage, a time or money.
 import Intake
 
 enum NumberFormat: Equatable {

@@ -4,6 +4,8 @@ import Model
 final class SheetRows: RowSource, XMLHandler {
     private let workbook: Workbook
     private let entryPath: String
+    private let meter: UnpackLimit.Meter
+    private let cells = SheetCells()
     /// This is nil once the sheet has been parsed to its end.
     private var reader: XMLReader?
 
@@ -24,23 +26,18 @@ final class SheetRows: RowSource, XMLHandler {
     private var textStart = 0
     private var isInPhoneticRun = false
 
-    /// The last row of each vertically merged range, keyed by column and first row. XLSX lists merged ranges after the
-    /// rows, so the ranges apply only after the sheet has been read to its end once.
-    private var mergedRanges: [Int: [Int: Int]] = [:]
-    private var mergedCount = 0
-    /// The most recently started merged range of each column, with its value.
-    private var activeMerges: [Int: (last: Int, text: [UInt8], isNumber: Bool)] = [:]
-    private static let maxMergedRanges = 100_000
-
     private enum Kind { case number, sharedString, text, boolean, formulaError }
 
-    init(_ workbook: Workbook, _ entryPath: String) { (self.workbook, self.entryPath) = (workbook, entryPath) }
+    init(_ workbook: Workbook, _ entryPath: String) {
+        (self.workbook, self.entryPath, meter) = (workbook, entryPath, workbook.archive.newMeter())
+        cells.uses1904Dates = workbook.uses1904Dates
+    }
 
     func rewind() throws(Refusal) {
-        reader = try workbook.archive.entry(entryPath).map { XMLReader($0, self) }
+        reader = try workbook.archive.entry(entryPath, meter).map { XMLReader($0, self) }
         (consumedCount, rowNumber) = (ready.count, 0)
         (isInValue, isInPhoneticRun) = (false, false)
-        activeMerges.removeAll()
+        cells.rewind(maxSize: meter.maxSize)
     }
 
     func next() throws(Refusal) -> Row? {
@@ -50,6 +47,7 @@ final class SheetRows: RowSource, XMLHandler {
             ready.removeAll(keepingCapacity: true)
             consumedCount = 0
             if try !reader.parseChunk() { self.reader = nil }
+            try meter.reach(cells.size)
         }
         consumedCount += 1
         return ready[consumedCount - 1]
@@ -66,8 +64,7 @@ final class SheetRows: RowSource, XMLHandler {
         case "row":
             rowNumber = attributes["r"].map { SheetRows.number($0) } ?? rowNumber + 1
             row = spare.popLast() ?? Row()
-            row.begin(rowNumber)
-            row.serialDateOffset = workbook.serialDateOffset
+            cells.begin(row, number: rowNumber)
         default: break
         }
     }
@@ -80,7 +77,7 @@ final class SheetRows: RowSource, XMLHandler {
         case "rPh": isInPhoneticRun = false
         case "c": endCell()
         case "row":
-            if let last = activeMerges.keys.max() { while row.count <= last { endEmptyCell() } }
+            cells.endRow()
             ready.append(row)
         default: break
         }
@@ -107,7 +104,7 @@ final class SheetRows: RowSource, XMLHandler {
                 column = column * 26 + Int(cursor.pointee | 0x20) - 0x60
                 cursor += 1
             }
-            while row.count < min(column, Limits.importColumns) - 1 { endEmptyCell() }
+            cells.pad(to: min(column, Limits.importColumns) - 1)
         }
         style = attributes["s"].map(SheetRows.number) ?? 0
         let type = attributes["t"]
@@ -119,83 +116,32 @@ final class SheetRows: RowSource, XMLHandler {
                 : type?.isSame(as: "b") == true ? .boolean : type?.isSame(as: "e") == true ? .formulaError : .text
     }
 
+    private func endCell() {
+        if value.isEmpty { return cells.addEmpty() }
+        value.withUnsafeBytes { bytes in
+            switch kind {
+            case .sharedString:
+                workbook.sharedStrings.withString(Int(String(decoding: bytes, as: UTF8.self)) ?? -1) { cells.add($0) }
+            case .text: cells.add(bytes)
+            case .boolean: Array((bytes.first == 0x31 ? "TRUE" : "FALSE").utf8).withUnsafeBytes { cells.add($0) }
+            case .formulaError: cells.add(UnsafeRawBufferPointer(start: nil, count: 0))
+            case .number: cells.add(bytes, as: workbook.styles.format(ofStyle: style))
+            }
+        }
+    }
+
     // MARK: Merged cells
 
-    /// Records a merged range such as `A2:A3`.
+    /// Records a merged range such as `A2:A3`. XLSX lists merged ranges after the rows, so the ranges apply only after
+    /// the sheet has been read to its end once.
     private func addMergedRange(_ range: String) {
-        let corners = range.split(separator: ":")
-        guard corners.count == 2, let first = SheetRows.coordinates(corners[0]),
-            let last = SheetRows.coordinates(corners[1]),
-            first.row < last.row, first.column == last.column, mergedCount < SheetRows.maxMergedRanges,
-            mergedRanges[first.column]?[first.row] == nil
-        else { return }
-        mergedCount += 1
-        mergedRanges[first.column, default: [:]][first.row] = last.row
+        let corners = range.split(separator: ":").compactMap(SheetRows.coordinates)
+        if corners.count == 2 { cells.merge(from: corners[0], to: corners[1]) }
     }
 
     private static func coordinates(_ cell: Substring) -> (column: Int, row: Int)? {
         let letters = cell.prefix(while: \.isLetter).uppercased()
         guard let row = Int(cell.dropFirst(letters.count)), letters.count <= 3 else { return nil }
         return (letters.utf8.reduce(0) { $0 * 26 + Int($1) - 0x40 } - 1, row)
-    }
-
-    private func rememberMergedValue(_ column: Int) {
-        guard !mergedRanges.isEmpty, let last = mergedRanges[column]?[rowNumber] else { return }
-        activeMerges[column] = (last, Array(row[column]), row.isNumber(column))
-    }
-
-    /// Ends an empty cell. If it is part of a merged range, it gets the value of the range's first cell.
-    private func endEmptyCell() {
-        guard let cell = activeMerges[row.count], rowNumber <= cell.last else { return row.endCell() }
-        row.append(cell.text)
-        row.endCell(isNumber: cell.isNumber, isMergedCopy: cell.isNumber)
-    }
-
-    private func endCell() {
-        if value.isEmpty { return endEmptyCell() }
-        let column = row.count
-        defer { rememberMergedValue(column) }
-        let format = workbook.styles.format(ofStyle: style)
-        var isNumber = false
-        value.withUnsafeBytes { bytes in
-            switch kind {
-            case .sharedString:
-                workbook.sharedStrings.withString(Int(String(decoding: bytes, as: UTF8.self)) ?? -1) { row.append($0) }
-            case .text: row.append(bytes)
-            case .boolean: row.append(Array((bytes.first == 0x31 ? "TRUE" : "FALSE").utf8))
-            case .formulaError: break
-            case .number: isNumber = append(number: bytes, format)
-            }
-        }
-        row.endCell(isNumber: isNumber, isPercent: isNumber && format == .percent)
-    }
-
-    /// Appends a numeric cell. Returns false if the cell is empty or is formatted as a date or time.
-    private func append(number bytes: UnsafeRawBufferPointer, _ format: NumberFormat) -> Bool {
-        if bytes.isEmpty { return false }
-        if format == .time, let number = Double(String(decoding: bytes, as: UTF8.self)), number >= 0,
-            number < 2_958_466
-        {
-            append(time: Int64((number * 86_400).rounded()))
-            return false
-        }
-        // Expand scientific notation for integers of up to 15 digits, which are exact.
-        if bytes.contains(0x45), let number = Double(String(decoding: bytes, as: UTF8.self)), number.magnitude < 1e15,
-            number == number.rounded()
-        {
-            row.append(Array(String(Int64(number)).utf8))
-        } else {
-            row.append(bytes)
-        }
-        if case .money(let symbol) = format { row.append(Array(" \(symbol)".utf8)) }
-        return true
-    }
-
-    /// Appends a date and time, given in seconds since the spreadsheet epoch, 1899-12-30. A value of less than one day
-    /// is treated as a time of day. `endCell` trims the blank after a date that has no time.
-    private func append(time seconds: Int64) {
-        let text = CivilTime.text((seconds + (workbook.serialDateOffset - 25_569) * 86_400) * 1_000).utf8
-        if seconds >= 86_400 { row.append(Array(text.prefix(10)) + [0x20]) }
-        if seconds == 0 || seconds % 86_400 != 0 { row.append(Array(text.dropFirst(11).prefix(8))) }
     }
 }

@@ -150,7 +150,7 @@ final class Table {
         }
     }
 
-    private static let fileExtensions: Set<String> = ["csv", "tsv", "txt", "xlsx"]
+    private static let fileExtensions: Set<String> = ["csv", "tsv", "txt", "xlsx", "xlsm", "xls", "gz"]
     private static let quoteNames: Set<String> = [
         "angebote", "quotes", "quotations", "devis", "presupuestos", "preventivi", "orcamentos", "offertes", "見積", "报价",
     ]

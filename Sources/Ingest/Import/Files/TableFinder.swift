@@ -1,7 +1,7 @@
-// Detects the type of a file and finds the tables in it.
+// Finds the tables in a file, in the sheets of a workbook, and in the files that an archive holds.
 import Model
 
-enum TableFinder {
+struct TableFinder {
     struct Contents {
         var tables: [Table] = []
         /// The sheets and archive entries that may hold orders but could not be read as a table, each with the reason.
@@ -15,51 +15,58 @@ enum TableFinder {
         }
     }
 
+    private let mayListCustomers: Bool
+    private let limit: UnpackLimit
+    /// The number of archives around the current file.
+    private var depth = 0
+    /// An archive can be made to contain itself.
+    private static let maxDepth = 4
+
     /// Returns the tables in a file. A list of customers may have too few familiar column names for its header to be
     /// recognised. In that case, `mayListCustomers` makes the first row the header.
-    static func contents(of file: any ImportFile, mayListCustomers: Bool = false) throws(Refusal) -> Contents {
-        if try isArchive(file) { return try zipContents(file, mayListCustomers) }
-        return try delimitedContents(file, as: TableFile(name: file.shortName, path: file.name), mayListCustomers)
-    }
-
-    /// Returns true for a workbook or another zip archive, and false for text. Throws for any other file.
-    static func isArchive(_ file: any ImportFile) throws(Refusal) -> Bool {
-        let firstBytes = try file.firstBytes(512)
-        if firstBytes.allSatisfy({ $0 <= 0x20 }) && file.size <= 512 { throw Refusal("\(file.shortName) is empty") }
-        for (signature, advice) in unsupportedFormats where firstBytes.starts(with: signature) {
-            throw Refusal("\(file.shortName) is \(advice)")
-        }
-        return firstBytes.starts(with: ZipArchive.signature)
-    }
-
-    /// The signatures of unsupported formats that users are likely to have, each with advice on what to do.
-    private static let unsupportedFormats: [(signature: [UInt8], advice: String)] = [
-        (
-            [0xD0, 0xCF, 0x11, 0xE0],
-            "an old-format (.xls) or password-protected workbook: open it in a spreadsheet and save it as XLSX, without a password"
-        ),
-        (Array("%PDF".utf8), "a PDF: export the orders as CSV or XLSX"),
-        ([0x1F, 0x8B], "compressed: unpack it with gunzip"),
-        ([0x28, 0xB5, 0x2F, 0xFD], "compressed: unpack it with unzstd"),
-        ([0xFD, 0x37, 0x7A, 0x58], "compressed: unpack it with unxz"),
-        (Array("{".utf8), "JSON, not a table: rfmd replay and the intake can read it with a mapping (docs/mapping.md)"),
-        (
-            Array("[{".utf8),
-            "JSON, not a table: rfmd replay and the intake can read it with a mapping (docs/mapping.md)"
-        ),
-        (Array("<".utf8), "a web page, regardless of its file extension: open it in a spreadsheet and save it as XLSX"),
-    ]
-
-    /// Unsupported formats that are zip archives, each recognised by one of its entries.
-    private static let unsupportedZipFormats: [(part: String, advice: String)] = [
-        ("content.xml", "a LibreOffice spreadsheet (.ods): open it in LibreOffice and save it as XLSX or CSV"),
-        ("Document.iwa", "an Apple Numbers spreadsheet: open it in Numbers and export it as XLSX or CSV"),
-        ("word/document.xml", "a Word document: save its table as XLSX or CSV"),
-    ]
-
-    private static func delimitedContents(_ file: any ImportFile, as source: TableFile, _ mayListCustomers: Bool)
+    static func contents(of file: any ImportFile, mayListCustomers: Bool = false, limit: UnpackLimit = UnpackLimit())
         throws(Refusal) -> Contents
     {
+        try TableFinder(mayListCustomers: mayListCustomers, limit: limit)
+            .contents(of: file, as: TableFile(name: file.shortName, path: file.name))
+    }
+
+    /// Returns the file, unpacked if necessary, if it is text. Returns nil for a workbook or a zip archive.
+    static func text(of file: any ImportFile) throws(Refusal) -> (any ImportFile)? {
+        let name = file.shortName
+        let file = try FileFormat(of: file, named: name) == .gzip ? Gzip.unpack(file, as: name, UnpackLimit()) : file
+        return try FileFormat(of: file, named: name) == .text ? file : nil
+    }
+
+    private func contents(of file: any ImportFile, as source: TableFile) throws(Refusal) -> Contents {
+        switch try FileFormat(of: file, named: source.name) {
+        case .empty:
+            guard depth > 0 else { throw Refusal("\(source.name) is empty") }
+            return Contents()
+        case .text: return try delimitedContents(file, as: source)
+        case .gzip: return try inside(source).contents(of: Gzip.unpack(file, as: source.name, limit), as: source)
+        case .xls:
+            return try contents(XLSWorkbook.sheets(of: file, named: source.name, limit), in: source, format: "XLS")
+        case .zip:
+            // libzip jumps around in an archive, which an entry of another archive cannot do quickly.
+            let file = file is ZipEntry ? try TemporaryFile(copying: file) : file
+            let archive = try ZipArchive(file, named: source.name, limit)
+            guard let workbook = try Workbook(archive) else {
+                return try inside(source).contents(of: archive, as: source)
+            }
+            return try contents(workbook.sheets.map { ($0, SheetRows(workbook, $1)) }, in: source, format: "XLSX")
+        }
+    }
+
+    /// Returns the finder for the files in an archive.
+    private func inside(_ archive: TableFile) throws(Refusal) -> TableFinder {
+        guard depth < TableFinder.maxDepth else {
+            throw Refusal("\(archive.name) is packed more than \(TableFinder.maxDepth) times: unpack it first")
+        }
+        return TableFinder(mayListCustomers: mayListCustomers, limit: limit, depth: depth + 1)
+    }
+
+    private func delimitedContents(_ file: any ImportFile, as source: TableFile) throws(Refusal) -> Contents {
         let encoding = try TextEncoding.detect(file)
         let text = try TextStream(file, encoding)
         // A plain list of email addresses or returned orders has no separator to detect.
@@ -67,19 +74,30 @@ enum TableFinder {
             try file.firstBytes(4_096).contains(UInt8(ascii: "@")) && mayListCustomers
             || Table.meansRefunds(source.ownName)
         guard let dialect = try Dialect.detect(text) ?? (mayBeList ? Dialect(separator: 0x2C) : nil) else {
+            // An archive may have a note beside its tables.
+            if file is ZipEntry { return Contents(unread: ["\(source.name): no columns were found"]) }
             throw Refusal(
                 "\(source.name): no columns were found: the file must have commas, semicolons or tabs between its "
-                    + "cells, or be an XLSX workbook")
+                    + "cells, or be an Excel workbook")
         }
         let format = "\(encoding.name), \(dialect.name) between columns"
         return try contents(
-            file: source, sheet: nil, rows: DelimitedRows(text, dialect, name: source.name), format: format,
-            mayListCustomers)
+            file: source, sheet: nil, rows: DelimitedRows(text, dialect, name: source.name), format: format)
     }
 
-    private static func contents(
-        file: TableFile, sheet: String?, rows: any RowSource, format: String, _ mayListCustomers: Bool
-    ) throws(Refusal) -> Contents {
+    private func contents(_ sheets: [(name: String, rows: any RowSource)], in source: TableFile, format: String)
+        throws(Refusal) -> Contents
+    {
+        var all = Contents()
+        for (name, rows) in sheets {
+            all.append(try contents(file: source, sheet: sheets.count > 1 ? name : nil, rows: rows, format: format))
+        }
+        return all
+    }
+
+    private func contents(file: TableFile, sheet: String?, rows: any RowSource, format: String) throws(Refusal)
+        -> Contents
+    {
         guard let best = try Table(file: file, sheet: sheet, rows: rows, format: format) else {
             try rows.rewind()
             if mayListCustomers || Table.meansRefunds(sheet ?? file.ownName), let first = try rows.next(),
@@ -113,37 +131,23 @@ enum TableFinder {
         return Contents(tables: tables)
     }
 
-    /// Returns the tables of an XLSX workbook or of a zip archive of delimited files.
-    private static func zipContents(_ file: any ImportFile, _ mayListCustomers: Bool) throws(Refusal) -> Contents {
-        let archive = try ZipArchive(file)
-        var all = Contents()
-        if let workbook = try Workbook(archive) {
-            let source = TableFile(name: file.shortName, path: file.name)
-            for (name, part) in workbook.sheets {
-                let sheet = workbook.sheets.count > 1 ? name : nil
-                let rows = SheetRows(workbook, part)
-                all.append(try contents(file: source, sheet: sheet, rows: rows, format: "XLSX", mayListCustomers))
-            }
-            return all
+    private func contents(of archive: ZipArchive, as source: TableFile) throws(Refusal) -> Contents {
+        let names = archive.names
+        for (part, advice) in FileFormat.foreignArchives where names.contains(where: { $0.hasSuffix(part) }) {
+            throw Refusal("\(source.name) is \(advice)")
         }
-        for (part, advice) in unsupportedZipFormats where archive.names.contains(where: { $0.hasSuffix(part) }) {
-            throw Refusal("\(file.shortName) is \(advice)")
+        let selection = FileSelection(names)
+        var all = Contents(unread: selection.unread.map { FileSelection.note(unread: "\(source.name): \($0)") })
+        let chosen = Set(selection.tables)
+        for (index, name) in names.enumerated().sorted(by: { $0.element < $1.element }) where chosen.contains(name) {
+            let entry = try ZipEntry(archive, index: index, name: name, archive.newMeter())
+            let file = TableFile(name: "\(source.name): \(entry.shortName)", path: "\(source.path): \(name)")
+            all.append(try contents(of: entry, as: file))
         }
-        let names = archive.names.filter { name in
-            [".csv", ".tsv", ".txt"].contains { name.lowercased().hasSuffix($0) } && !name.hasPrefix("__MACOSX")
-        }
-        if names.isEmpty {
+        if all.tables.isEmpty, !all.lacksDates, depth == 1 {
             throw Refusal(
-                "\(file.shortName) is a zip archive with no workbook or CSV files: unpack it and import only the file with the orders"
+                "\(source.name) is a zip archive with no workbook or CSV file that has a header row: unpack it and import only the file with the orders"
             )
-        }
-        for name in names.sorted() {
-            guard let entry = try archive.entry(name) else { continue }
-            let source = TableFile(name: "\(file.shortName): \(entry.shortName)", path: "\(file.name): \(name)")
-            all.append(try delimitedContents(entry, as: source, mayListCustomers))
-        }
-        for name in archive.names.sorted() where !name.hasPrefix("__MACOSX") && FileNames.isWorkbookOrArchive(name) {
-            all.unread.append("\(file.shortName): \(name): cannot be read inside a zip archive, so unpack it first")
         }
         return all
     }

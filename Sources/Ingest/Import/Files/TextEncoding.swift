@@ -72,15 +72,7 @@ struct TextEncoding: Equatable {
         private static let sampleBytes = 1 << 20
 
         mutating func run(_ file: any ImportFile) throws(Refusal) {
-            let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: 1 << 18, alignment: 16)
-            defer { buffer.deallocate() }
-            var offset = 0
-            while true {
-                let count = try file.read(at: offset, into: buffer)
-                if count == 0 { break }
-                offset += count
-                consume(UnsafeRawBufferPointer(rebasing: buffer[..<count]))
-            }
+            try file.forEachChunk { consume($0) }
             if pendingBytes > 0 { invalidBytes += 1 }
         }
 

@@ -6,8 +6,7 @@ final class Workbook {
     let sheets: [(name: String, entryPath: String)]
     let sharedStrings: SharedStrings
     let styles: CellStyles
-    /// The number of days from 1899-12-30 to the workbook's epoch. Workbooks from old Macs use 1904-01-01 as the epoch.
-    let serialDateOffset: Int64
+    let uses1904Dates: Bool
     let archive: ZipArchive
 
     /// Returns nil if the archive is not a workbook.
@@ -17,7 +16,7 @@ final class Workbook {
         let list = SheetList()
         try XMLReader.read(workbookEntry, list)
         if let links = try archive.entry("xl/_rels/workbook.xml.rels") { try XMLReader.read(links, list) }
-        serialDateOffset = list.uses1904Dates ? 1_462 : 0
+        uses1904Dates = list.uses1904Dates
         sheets = list.sheets.compactMap { name, id in
             guard let target = list.targets[id] else { return nil }
             return (name, target.hasPrefix("/") ? String(target.dropFirst()) : "xl/\(target)")
@@ -91,8 +90,9 @@ final class SharedStrings: XMLHandler {
         isTooLong = bytes.count > Limits.importSharedBytes
     }
 
+    /// Passes an empty string if there is none with this index.
     func withString(_ index: Int, _ body: (UnsafeRawBufferPointer) -> Void) {
-        guard endOffsets.indices.contains(index) else { return }
+        guard endOffsets.indices.contains(index) else { return body(UnsafeRawBufferPointer(start: nil, count: 0)) }
         bytes.withUnsafeBytes { all in
             body(UnsafeRawBufferPointer(rebasing: all[(index == 0 ? 0 : endOffsets[index - 1])..<endOffsets[index]]))
         }
@@ -101,7 +101,7 @@ final class SharedStrings: XMLHandler {
 
 /// The workbook's cell styles, which determine whether a number is a plain number, a percentage, a time or money.
 final class CellStyles: XMLHandler {
-    private var formatCodes: [Int: String] = [:]
+    var formatCodes: [Int: String] = [:]
     private var formats: [NumberFormat] = []
     private var isInCellFormats = false
 
@@ -112,16 +112,17 @@ final class CellStyles: XMLHandler {
                 formatCodes[id] = EscapedText.unescaped(attributes.text("formatCode") ?? "")
             }
         case "cellXfs": isInCellFormats = true
-        case "xf":
-            guard isInCellFormats else { break }
-            let id = attributes.text("numFmtId").flatMap { Int($0) } ?? 0
-            formats.append(formatCodes[id].map { NumberFormat(code: $0) } ?? NumberFormat(builtIn: id))
+        case "xf": if isInCellFormats { addStyle(formatID: attributes.text("numFmtId").flatMap { Int($0) } ?? 0) }
         default: break
         }
     }
 
     func end(_ name: XMLName) { if name == "cellXfs" { isInCellFormats = false } }
     func text(_ bytes: UnsafeRawBufferPointer) {}
+
+    func addStyle(formatID id: Int) {
+        formats.append(formatCodes[id].map { NumberFormat(code: $0) } ?? NumberFormat(builtIn: id))
+    }
 
     func format(ofStyle index: Int) -> NumberFormat { formats.indices.contains(index) ? formats[index] : .number }
 }

@@ -1,5 +1,6 @@
 // Uses libzip to read a zip archive from an `ImportFile` without loading the whole archive into memory.
 import CZip
+import Glibc
 import Model
 
 final class ZipArchive {
@@ -8,11 +9,10 @@ final class ZipArchive {
     fileprivate let fileName: String
     /// The source that libzip reads from. It must live as long as the archive.
     private let bytes: ZipSource
+    private let limit: UnpackLimit
 
-    static let signature: [UInt8] = [0x50, 0x4B, 0x03, 0x04]
-
-    init(_ file: any ImportFile) throws(Refusal) {
-        (bytes, fileName) = (ZipSource(file), file.shortName)
+    init(_ file: any ImportFile, named name: String, _ limit: UnpackLimit) throws(Refusal) {
+        (bytes, fileName, self.limit) = (ZipSource(file), name, limit)
         var zipError = zip_error_t()
         zip_error_init(&zipError)
         defer { zip_error_fini(&zipError) }
@@ -24,40 +24,63 @@ final class ZipArchive {
         guard let source, let archive = zip_open_from_source(source, ZIP_RDONLY, &zipError) else {
             let reason = String(cString: zip_error_strerror(&zipError))
             if let source { zip_source_free(source) }
-            throw Refusal("\(file.shortName) is damaged, or was not downloaded completely: \(reason)")
+            throw Refusal("\(name) is damaged, or was not downloaded completely: \(reason)")
         }
         self.archive = archive
     }
 
     deinit { zip_discard(archive) }
 
+    /// The paths of the entries, in the archive's order.
     var names: [String] {
-        (0..<zip_get_num_entries(archive, 0)).compactMap { index in
-            zip_get_name(archive, zip_uint64_t(index), 0).map { String(cString: $0) }
+        let indices = 0..<zip_uint64_t(zip_get_num_entries(archive, 0))
+        let stored = indices.map { index in
+            zip_get_name(archive, index, zip_flags_t(ZIP_FL_ENC_RAW)).map {
+                Array(UnsafeRawBufferPointer(start: $0, count: strlen($0)))
+            } ?? []
+        }
+        // Windows stores names in its local encoding without saying so. libzip assumes CP437 unless they are UTF-8.
+        // Accented letters in CP437 are not valid GB2312, so Chinese names can be told from them.
+        let chinese = CodePage("GB2312")
+        return zip(indices, stored).map { index, bytes in
+            let name = String(validating: bytes, as: UTF8.self) ?? chinese?.decode(bytes)
+            return (name ?? zip_get_name(archive, index, 0).map { String(cString: $0) } ?? "").replacing(
+                "\\", with: "/")
         }
     }
 
-    /// Opens an entry, or returns nil if there is none with that name.
-    func entry(_ name: String) throws(Refusal) -> ZipEntry? {
-        guard zip_name_locate(archive, name, zip_flags_t(ZIP_FL_NOCASE)) >= 0 else { return nil }
-        return try ZipEntry(self, name)
+    func newMeter() -> UnpackLimit.Meter { UnpackLimit.Meter(limit, fileName) }
+
+    /// Opens an entry, or returns nil if there is none with that name. To open it again, pass the same meter.
+    func entry(_ name: String, _ meter: UnpackLimit.Meter? = nil) throws(Refusal) -> ZipEntry? {
+        let index = zip_name_locate(archive, name, zip_flags_t(ZIP_FL_NOCASE))
+        return index < 0 ? nil : try ZipEntry(self, index: Int(index), name: name, meter ?? newMeter())
     }
 }
 
 /// One file in a zip archive, decompressed sequentially.
 final class ZipEntry: ImportFile {
     let name: String
+    /// The size that the archive states, which may be false.
     let size: Int
     private let archive: ZipArchive
+    private let index: zip_uint64_t
+    private let meter: UnpackLimit.Meter
     private var file: OpaquePointer?
     private var offset = 0
 
-    fileprivate init(_ archive: ZipArchive, _ name: String) throws(Refusal) {
-        (self.archive, self.name) = (archive, name)
+    init(_ archive: ZipArchive, index: Int, name: String, _ meter: UnpackLimit.Meter) throws(Refusal) {
+        (self.archive, self.index, self.name, self.meter) = (archive, zip_uint64_t(index), name, meter)
         var status = zip_stat_t()
         zip_stat_init(&status)
-        zip_stat(archive.archive, name, zip_flags_t(ZIP_FL_NOCASE), &status)
-        size = Int(status.size)
+        zip_stat_index(archive.archive, self.index, 0, &status)
+        size = Int(clamping: status.size)
+        if status.encryption_method != ZIP_EM_NONE {
+            throw Refusal(
+                "\(archive.fileName) is an encrypted zip archive: unpack it with its password, and import the files in it"
+            )
+        }
+        try meter.reach(size)
         try rewind()
     }
 
@@ -66,10 +89,10 @@ final class ZipEntry: ImportFile {
     private func rewind() throws(Refusal) {
         if let file { zip_fclose(file) }
         offset = 0
-        file = zip_fopen(archive.archive, name, zip_flags_t(ZIP_FL_NOCASE))
+        file = zip_fopen_index(archive.archive, index, 0)
         if file == nil {
             throw Refusal(
-                "\(archive.fileName): '\(name)' in the archive cannot be unpacked: \(String(cString: zip_strerror(archive.archive))). If it is password-protected, save it without a password"
+                "\(archive.fileName): '\(name)' in the archive cannot be unpacked: \(String(cString: zip_strerror(archive.archive))). Unpack the archive with another program, and import the files in it"
             )
         }
     }
@@ -92,6 +115,7 @@ final class ZipEntry: ImportFile {
             throw Refusal("\(archive.fileName): '\(name)' in the archive is damaged: download or save the file again")
         }
         offset += Int(count)
+        try meter.reach(offset)
         return Int(count)
     }
 }

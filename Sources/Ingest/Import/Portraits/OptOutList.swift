@@ -8,10 +8,10 @@ struct OptOutList {
     private(set) var addresses: [String] = []
     private var rowsWithoutAddress: [Int] = []
 
-    init(_ file: any ImportFile) throws(Refusal) {
+    init(_ file: any ImportFile, _ limit: UnpackLimit) throws(Refusal) {
         name = file.shortName
         var sources: [Table] = []
-        for table in try TableFinder.contents(of: file, mayListCustomers: true).tables {
+        for table in try TableFinder.contents(of: file, mayListCustomers: true, limit: limit).tables {
             let found = try read(table)
             if !found.isEmpty && !table.isContinuation { sources.append(table) }
             addresses += found
