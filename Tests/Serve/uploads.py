@@ -140,7 +140,7 @@ def test_limits_are_stated_and_refuse_before_any_byte(shop: Shop) -> None:
     await_totals(shop, TOTALS)
     # Unpacking must not take the reserve either.
     upload = mei.read(mei.store({"week.csv.gz": gzip.compress(WEEK.encode() + b"\n" * (2 << 20))}))
-    expect_words(upload["problem"]["detail"], "unpack")
+    expect_words(upload["problem"]["detail"], "too large when unpacked")
 
 
 def test_a_bomb_and_a_file_of_another_kind_fail_and_are_deleted(shop: Shop) -> None:
@@ -148,7 +148,8 @@ def test_a_bomb_and_a_file_of_another_kind_fail_and_are_deleted(shop: Shop) -> N
     mei = Uploader(shop)
     megabytes = (mei.call("GET", "")["limits"]["unpacked_bytes"] >> 20) + 1
     bomb = gzip.compress(WEEK.encode()) + gzip.compress(b"\n" * (1 << 20)) * megabytes
-    for name, data, words in ("orders.csv.gz", bomb, "unpack"), ("scan.pdf", b"%PDF-1.7\n\0\1", "PDF"):
+    cases = ("orders.csv.gz", bomb, "too large when unpacked"), ("scan.pdf", b"%PDF-1.7\n\0\1", "PDF")
+    for name, data, words in cases:
         upload = mei.read(mei.store({name: data}))
         expect((upload["state"], upload["problem"]["code"]), ("failed", "refused"))
         expect_words(upload["problem"]["detail"], name, words)
