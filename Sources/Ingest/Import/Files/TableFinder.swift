@@ -144,7 +144,7 @@ struct TableFinder {
             let file = TableFile(name: "\(source.name): \(entry.shortName)", path: "\(source.path): \(name)")
             all.append(try contents(of: entry, as: file))
         }
-        if all.tables.isEmpty, !all.lacksDates, depth == 1 {
+        if all.tables.isEmpty, depth == 1 {
             throw Refusal(
                 "\(source.name) is a zip archive with no workbook or CSV file that has a header row: unpack it and import only the file with the orders"
             )
