@@ -126,7 +126,7 @@ def whole_upload(language: str, theme: str, width: int, words: list[str], place:
         look(visit, "transfer")
         uploads.finish("fieldset", state="asking", result={"message": "Use --amount.", "questions": QUESTIONS})
         expect(uploads.received == [file["buffer"] for file in FILES], f"the server got {uploads.received}")
-        expect_text(visit, "main form", asked, "03/04/2025", "What about of-a-later-release?")
+        expect_text(visit, "main form", asked, "03/04/2025", "What about of-a-later-release?", "Use --amount.")
         look(visit, "questions")
         for choice in ("Price × Qty", "a=<u>"):
             page.press(f"label:has-text('{choice}') input", "Space")

@@ -21,7 +21,7 @@ package struct Question: Equatable, Sendable {
     package var choices: [Choice] = []
     package var suggestion: String?
     /// The table, the column and the cell that the text names, so that a page can word it in another language.
-    package private(set) var table, column, example: String?
+    package internal(set) var table, column, example: String?
 
     /// The value of `--no-sales` for the answer "none". Once that option is set, any unknown status that it omits counts
     /// as a sale, so this matches no status. The word "none" would not do, because a column may contain it.

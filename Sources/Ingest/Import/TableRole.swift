@@ -48,7 +48,7 @@ extension ImportChoices {
             return Question.Choice(
                 name: role.rawValue, detail: role.detail, options: ["table": all.sorted().joined(separator: ",")])
         }
-        return Question(option: "table", text: "What does \(label) contain?", choices: choices)
+        return Question(option: "table", text: "What does \(label) contain?", choices: choices, table: label)
     }
 
     /// Returns a refusal that asks which of the `roles` a table has. `columns` offers further choices before them.

@@ -53,7 +53,8 @@ extension OrderReader {
             asking: [
                 .values(
                     "no-sales", "Which values of '\(name)' in \(table.name) mean that no money went back?",
-                    words.map { ($0, "") })
+                    words.map { ($0, "") }
+                ).about(table, column: name)
             ])
     }
 

@@ -81,13 +81,15 @@ export function questionsForm({ message, questions }, submit, cancelButton) {
     const values = new FormData(event.target);
     submit(questions.flatMap((question, index) => answersTo(question, values.getAll(`question-${index}`))));
   };
-  const reason = h('p', { class: 'verbatim', lang: 'en' }, message);
+  const reason = h('div', {}, h('p', { class: 'verbatim', lang: 'en' }, message)),
+    // Whoever is offered to leave a table out must know what is wrong with it.
+    open = questions.some(({ option }) => option === 'table');
   return h(
     'form',
     { class: 'stack', onsubmit },
     questions.map(questionField),
     h('div', { class: 'buttons' }, h('button', { class: 'primary' }, t('question.continue')), cancelButton),
-    h('details', { class: 'about' }, h('summary', {}, icon('right', 12), t('question.why')), h('div', {}, reason)),
+    h('details', { class: 'about', open }, h('summary', {}, icon('right', 12), t('question.why')), reason),
   );
 }
 
