@@ -30,6 +30,8 @@ extension Importer {
             rowsLeftOut: reconciliation.exclusions.values.flatMap(\.values).reduce(0) { $0 + $1.tally.rows })
     }
 
+    package var firstOrderTime: Int64? { finalOrders.orders.first?.time }
+
     /// The number of people who have an order that counts.
     package var customerCount: Int { customerCount(of: finalOrders.orders) }
 

@@ -42,7 +42,7 @@ struct EarlierOrderSearch {
         var found: [EarlierOrder] = []
         try shards.forEachShard { shard in
             let engine = shard.engine
-            let idsByKey = Dictionary(ids.map { (Array($0.utf8).withUnsafeBytes(engine.key(ofOrder:)), $0) }) { $1 }
+            let idsByKey = Dictionary(ids.map { (shard.key(ofOrder: $0), $0) }) { $1 }
             for ordinal in 0..<shard.customers.customerCount {
                 let customer = shard.customers.withID(ordinal) { Array($0) }
                 for key in engine.orderKeys(of: ordinal) {

@@ -4,6 +4,7 @@ import Codec
 import Config
 import Glibc
 import Import
+import Intake
 import Model
 import Offline
 import Options
@@ -27,8 +28,12 @@ enum ImportCommand {
     private static func importFiles(_ invocation: Invocation) throws {
         try ImportedFiles.requireFiles(invocation)
         _ = try ImportedFiles.choices(invocation)
-        for flag in ["fit", "announce"] where invocation.flags.contains(flag) && !invocation.flags.contains("send") {
-            throw invocation.usageError("--\(flag) needs --send")
+        let needsBrokers = !invocation.flags.isDisjoint(with: ["send", "compare"])
+        if invocation.flags.contains("fit") && !invocation.flags.contains("send") {
+            throw invocation.usageError("--fit needs --send")
+        }
+        if invocation.flags.contains("announce") && !needsBrokers {
+            throw invocation.usageError("--announce needs --send or --compare")
         }
         if invocation.printsImportAsJSON && invocation.writesEventsToStandardOutput {
             throw invocation.usageError("--json needs standard output, so --output must name a file")
@@ -37,7 +42,6 @@ enum ImportCommand {
         var configuration: Configuration?
         let path = invocation.value("config") ?? OptionTable.defaultConfig
         if invocation.value("config") != nil || access(path, R_OK) == 0 {
-            let needsBrokers = !invocation.flags.isDisjoint(with: ["send", "compare"])
             configuration = try Configuration.load(path, isForKafka: needsBrokers)
             if needsBrokers { configuration = try configuration?.withEdits() }
         }
@@ -121,6 +125,9 @@ enum ImportCommand {
             // The orders have been sent, so do not fail if this user lacks permission to read the published fits (churn
             // models).
             let isFitMissing = (try? ImportFitter(configuration).isFitMissing()) == true
+            if configuration.watchOptions.mayLiveOnFiles && !invocation.flags.contains("announce") {
+                report("Add --announce for later files, so that they raise warnings and start playbooks\n")
+            }
             return next.printAfterSending(to: configuration.settings, isFitMissing: isFitMissing)
         }
         if !isDryRun && invocation.importTarget == nil { report("Nothing was written: add --output FILE or --send\n") }

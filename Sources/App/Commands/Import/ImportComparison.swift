@@ -1,5 +1,6 @@
 // Implements `rfmd import --compare`. It applies the imported events to private copies of the daemon's shards, and
 // looks at what becomes of each order. The engine's own rules therefore decide what is a duplicate.
+import Analysis
 import Cockpit
 import Codec
 import Config
@@ -18,14 +19,24 @@ struct ImportComparison {
         static let changes: [Effect] = [.amount, .refund, .cancellation, .date]
     }
 
-    private typealias Event = (json: [UInt8], headers: [RecordHeader])
+    private struct OrderName: Hashable {
+        let customer: String
+        let id: String
+    }
+
     /// `amount` is in minor units of the shop's currency, after refunds. For a change, it is the difference.
     private typealias Total = (orders: Int, amount: Int64)
 
     private var totals: [Effect: Total] = [:]
-    private var examples: [(order: String, customer: String, effect: Effect, before: Int64, after: Int64)] = []
+    private var examples: [(order: OrderName, effect: Effect, before: Int64, after: Int64)] = []
     private let money: MoneyRules
+    /// Whether sending would emit events. A shop's first orders never do.
+    private var isAnnounced = false
+    /// In a shop that lives on files, the last day that they have covered, and whether these files begin well after it.
+    private var knownUntil: (day: String, hasGap: Bool)?
 
+    /// A shop may be closed for a long weekend.
+    private static let maxGap = 3 * CivilTime.millisecondsPerDay
     private static let maxExamples = 5
 
     /// Call this after `ImportSender.prepare`.
@@ -33,49 +44,57 @@ struct ImportComparison {
         throws(TextFailure)
     {
         money = configuration.version.money
-        var waiting: [String: [String: [Event]]] = [:]
-        importer.forEachOrderEvent { event in
-            let header = RecordHeader("rfm-backfill", event.isAlreadyKnown ? "told" : "true")
-            waiting[event.customer, default: [:]][event.order, default: []].append((Array(event.json), [header]))
-        }
-        let (progress, count) = (ImportProgress(invocation), waiting.count)
+        let (progress, (orders, refunds, cancellations)) = (ImportProgress(invocation), importer.eventCounts)
         defer { progress.end() }
-        progress.update(.comparing, rows: 0, of: count)
-        var shardsLeft = live.counts[live.outputs.journal] ?? 0
+        var (shardsLeft, applied) = (live.counts[live.outputs.journal] ?? 0, 0)
         if shardsLeft == 0 { throw TextFailure(text: "there is no state to compare with yet: start rfmd first") }
+        var finished: Set<String> = []
         try ShardCopies(configuration, live).forEachShard { shard in
             shardsLeft -= 1
-            for customer in waiting.keys.sorted() {
-                Array(customer.utf8).withUnsafeBytes { id in
-                    // A new customer is the same in every shard.
-                    guard shardsLeft == 0 || shard.customers.ordinal(of: id) != nil else { return }
-                    let orders = waiting.removeValue(forKey: customer) ?? [:]
-                    for (order, events) in orders.sorted(by: { $0.key < $1.key }) { add(events, order, of: id, shard) }
-                }
+            isAnnounced = isAnnounced || invocation.flags.contains("announce") && shard.hasOrders
+            if let time = shard.engine.ordersKnownUntil {
+                let day = CivilTime.text(day: configuration.version.zone.day(of: time))
+                knownUntil = (day, importer.firstOrderTime ?? time > time + Self.maxGap)
             }
-            progress.update(.comparing, rows: count - waiting.count, of: count)
+            var (names, earlier) = ([OrderName](), [OrderName: StoredOrder?]())
+            importer.forEachOrderEvent { event in
+                // A new customer is the same in every shard, so the last one takes them all.
+                let name = OrderName(customer: event.customer, id: event.order)
+                guard shardsLeft == 0 ? !finished.contains(name.customer) : shard.ordinal(of: name.customer) != nil
+                else { return }
+                if applied % 10_000 == 0 {
+                    progress.update(.comparing, rows: applied, of: orders + refunds + cancellations)
+                }
+                applied += 1
+                if earlier[name] == nil {
+                    earlier[name] = .some(shard.order(name.id, of: name.customer))
+                    names.append(name)
+                }
+                apply(event, to: shard)
+            }
+            for name in names {
+                finished.insert(name.customer)
+                if let order = shard.order(name.id, of: name.customer) { count(name, earlier[name] ?? nil, order) }
+            }
         }
     }
 
-    /// Applies the events of one order, and counts their effect.
-    private mutating func add(
-        _ events: [Event], _ order: String, of customer: UnsafeRawBufferPointer, _ shard: ShardCopy
-    ) {
-        let key = Array(order.utf8).withUnsafeBytes(shard.engine.key(ofOrder:))
-        func stored() -> StoredOrder? {
-            shard.customers.ordinal(of: customer).flatMap { shard.engine.storedOrder(key, of: $0) }
+    /// Also counts an order that is so old that the engine keeps only its customer's totals.
+    private mutating func apply(_ event: ImportedEvent, to shard: ShardCopy) {
+        let header = RecordHeader("rfm-backfill", event.isAlreadyKnown ? "told" : "true")
+        let outcome = Array(event.customer.utf8).withUnsafeBytes { shard.apply(event.json, key: $0, [header]) }
+        let decoder = shard.decoder
+        guard outcome == .accepted || outcome == .duplicate, decoder.event.pointee.kind == .order,
+            !decoder.orderState.pointee.isVoided, shard.order(event.order, of: event.customer) == nil
+        else { return }
+        var returned = decoder.orderState.pointee.returned ?? 0
+        if decoder.event.pointee.isForeignCurrency {
+            returned = decoder.paid.pointee.rate.toBase(returned, places: money.exponent)
         }
-        let before = stored()
-        let outcomes = events.map { event in
-            event.json.withUnsafeBytes { shard.apply($0, key: customer, event.headers) }
-        }
-        guard let after = stored() else {
-            // The engine has only the totals of the customer's old orders.
-            guard let net = net(of: events) else { return }
-            if outcomes.contains(.accepted) { return count(.new, net) }
-            if outcomes.contains(.duplicate) { count(.known, net) }
-            return
-        }
+        count(outcome == .accepted ? .new : .known, (decoder.event.pointee.amount ?? 0) - returned)
+    }
+
+    private mutating func count(_ name: OrderName, _ before: StoredOrder?, _ after: StoredOrder) {
         guard let before else { return after.isCancelled ? () : count(.new, after.net) }
         let effect: Effect =
             if after.isCancelled {
@@ -91,25 +110,7 @@ struct ImportComparison {
             }
         if effect == .known { return count(.known, after.net) }
         count(effect, after.net - before.net)
-        if examples.count < Self.maxExamples {
-            examples.append((order, String(decoding: customer, as: UTF8.self), effect, before.net, after.net))
-        }
-    }
-
-    /// Returns what the events say is left of their order, or nil if they cancel it.
-    private func net(of events: [Event]) -> Int64? {
-        let decoder = RecordDecoder(.native(topic: ""), money: money)
-        for event in events {
-            guard case .event = event.json.withUnsafeBytes({ decoder.decode($0) }), decoder.event.pointee.kind == .order
-            else { continue }
-            let (decoded, state) = (decoder.event.pointee, decoder.orderState.pointee)
-            let returned = state.returned ?? 0
-            let refund =
-                decoded.isForeignCurrency
-                ? decoder.paid.pointee.rate.toBase(returned, places: money.exponent) : returned
-            return state.isVoided ? nil : (decoded.amount ?? 0) - refund
-        }
-        return nil
+        if examples.count < Self.maxExamples { examples.append((name, effect, before.net, after.net)) }
     }
 
     private mutating func count(_ effect: Effect, _ amount: Int64) {
@@ -121,6 +122,10 @@ struct ImportComparison {
 
     private func total(_ effects: [Effect]) -> Total {
         effects.compactMap { totals[$0] }.reduce((0, 0)) { ($0.0 + $1.orders, $0.1 &+ $1.amount) }
+    }
+
+    var counts: (new: Int64, changed: Int64, known: Int64) {
+        (Int64(total([.new]).orders), Int64(total(Effect.changes).orders), Int64(total([.known]).orders))
     }
 
     var text: String {
@@ -137,10 +142,15 @@ struct ImportComparison {
             "  \(changed.orders.counted("order has", "orders have")) changed"
                 + (kinds.isEmpty ? "" : " by \(amount(changed.amount)): \(kinds.joined(separator: ", "))"))
         lines += examples.map {
-            "    \(ShellText.escaped($0.order)) of \(ShellText.escaped($0.customer)): \($0.effect.rawValue), "
+            "    \(ShellText.escaped($0.order.id)) of \(ShellText.escaped($0.order.customer)): \($0.effect.rawValue), "
                 + "from \(amount($0.before)) to \(amount($0.after))"
         }
         lines.append("  \(known.orders.counted("order is", "orders are")) already known: \(amount(known.amount))")
+        if let knownUntil, knownUntil.hasGap {
+            lines.append(
+                "Warning: rfmd's orders end on \(knownUntil.day), and the files begin more than three days later. If a file is "
+                    + "missing, import it first, because its buyers would otherwise seem not to have ordered")
+        }
         return lines.map { "\($0)\n" }.joined()
     }
 
@@ -150,13 +160,16 @@ struct ImportComparison {
             json.money("amount", total(effects).amount, exponent: money.exponent)
         }
         json.string("currency", money.currency)
+        json.bool("is_announced", isAnnounced)
+        json.string("known_until", knownUntil?.day)
+        json.bool("has_gap", knownUntil?.hasGap == true)
         json.object("new") { write([.new]) }
         json.object("changed") {
             write(Effect.changes)
             for effect in Effect.changes { json.number("\(effect.rawValue)s", Int64(total([effect]).orders)) }
             json.objects("examples", examples) {
-                json.string("order_id", $0.order)
-                json.string("customer_id", $0.customer)
+                json.string("order_id", $0.order.id)
+                json.string("customer_id", $0.order.customer)
                 json.string("kind", $0.effect.rawValue)
                 json.money("before", $0.before, exponent: money.exponent)
                 json.money("after", $0.after, exponent: money.exponent)

@@ -69,7 +69,7 @@ struct ShardCopies {
 }
 
 struct ShardCopy {
-    let applier: RecordApplier
+    private let applier: RecordApplier
     let customers: CustomerReader
     private let input: Int
     private let now = TrustedClock().now()
@@ -84,6 +84,22 @@ struct ShardCopy {
     }
 
     var engine: Engine { applier.engine }
+    /// It holds the record that was applied last.
+    var decoder: RecordDecoder { applier.decoders[input] }
+
+    var hasOrders: Bool {
+        (0..<customers.customerCount).contains {
+            !engine.orderKeys(of: $0).isEmpty || customers.rolledUp(of: $0) != nil
+        }
+    }
+
+    func ordinal(of customer: String) -> Int? { Array(customer.utf8).withUnsafeBytes(customers.ordinal(of:)) }
+
+    func key(ofOrder id: String) -> UInt64 { Array(id.utf8).withUnsafeBytes(engine.key(ofOrder:)) }
+
+    func order(_ id: String, of customer: String) -> StoredOrder? {
+        ordinal(of: customer).flatMap { engine.storedOrder(key(ofOrder: id), of: $0) }
+    }
 
     /// Applies a record of the imports' topic, and discards the events that it causes.
     @discardableResult

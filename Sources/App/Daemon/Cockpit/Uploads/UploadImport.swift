@@ -42,8 +42,8 @@ final class UploadImport: Sendable {
     /// In the state `sending`, this sends the orders. Otherwise it only compares them with the shop's.
     init(_ upload: Upload, in folder: UploadFolder, configPath: String) throws(TextFailure) {
         let options =
-            ["--config=\(configPath)", "--json", "--compare", "--max-unpacked=\(folder.unpackLimit)"]
-            + (upload.state == .sending ? ["--send", "--announce", "--fit"] : [])
+            ["--config=\(configPath)", "--json", "--compare", "--announce", "--max-unpacked=\(folder.unpackLimit)"]
+            + (upload.state == .sending ? ["--send", "--fit"] : [])
             + upload.answers.map { "--answer=\($0)" }
         let limits = ChildProcess.Limits(memoryBytes: MemoryLimit.bytes() / 2, seconds: Limits.uploadImportSeconds)
         child = try ChildProcess(
