@@ -40,6 +40,13 @@ import Testing
         #expect(try String(contentsOfFile: path, encoding: .utf8).contains("本月净收入 100.00 USD"))
     }
 
+    @Test func theStandardFieldsOfAnExportAreRead() throws {
+        let table =
+            "Order ID,Customer ID,Order date,Total,Region\n1,7,2025-09-14,30.00,North\n2,8,2025-11-15,9.00,South\n"
+        let run = try report([try folder.write(table, to: "regions.csv"), "--currency", "USD", "--zone", "UTC"])
+        #expect(run.errorText.contains("  region  'Region'\n"), "\(run.errorText)")
+    }
+
     @Test func idsWithoutAnOrderAreReportedApart() throws {
         func event(_ type: String, _ id: String, _ number: Int) -> String {
             let time = "2025-0\(1 + number % 9)-\(10 + number % 17)T10:00:00Z"

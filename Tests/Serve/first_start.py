@@ -87,6 +87,10 @@ def answer_the_questions_and_sign_in(shop: Shop) -> None:
         expect_words(shop.config.read_text(), 'currency: "GBP"', 'zone: "Europe/London"')
         links = LINK.findall(terminal.text)
         expect(len(links), 1)
+        # A shop that started empty keeps what `rfmd serve FILE` would.
+        (shop.folder / "items.csv").write_text("Date,Customer ID,Amount,Product,Country\n2024-03-01,7,9.50,Cup,Spain\n")
+        report = shop.rfmd(f"import {shop.folder}/items.csv --dry-run")
+        expect_words(report, "country 'Country'", "product 'Product'", "No column found for region, city, born")
         link = urllib.parse.urlparse(links[0])
         expect(get(link, "/v1/operations")[0].status, 401)
         cookie = get(link, f"{link.path}?{link.query}")[0].getheader("Set-Cookie").split(";")[0]

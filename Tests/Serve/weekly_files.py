@@ -2,6 +2,8 @@
 
 import json
 
+from imports import await_intake, expire
+from processes import request
 from served_shop import Shop, expect, expect_words
 
 ITEMS = "Invoice,Customer ID,Date,Product,Quantity,Unit price\n"
@@ -68,6 +70,32 @@ def test_credit_notes_reach_the_orders_of_earlier_files(shop: Shop) -> None:
     await_totals(shop, {"7": (1, 5000), "8": (1, 500), "9": (1, 1000)})
 
 
+def test_earlier_files_count_after_the_topics_have_expired(shop: Shop) -> None:
+    shop.start(dimensions=["product"], erasure={"within": "30d"})
+    rows = [
+        "501,7,2025-03-13 10:00,Teapot,1,30.00\n", "502,7,2025-03-14 10:00,Cup,4,5.00\n",
+        "C503,7,2025-03-15 10:00,Cup,-1,5.00\n", "C504,7,2025-03-20 10:00,Teapot,-1,30.00\n",
+        "505,8,2025-03-21 10:00,Tray,1,25.00\n"]
+    run(shop, ITEMS + "".join(rows[:3]))
+    await_totals(shop, {"7": (2, 4500)})
+    await_intake(shop)
+    shop.stop()
+    expire(shop, "rfm.events", "rfm.requests")
+    shop.start()
+    expect(counts(run(shop, ITEMS + "".join(rows[1:]))), [(1, "25.00"), (1, "-30.00"), (1, "15.00")])
+    await_totals(shop, {"7": (1, 1500), "8": (1, 2500)})
+
+
+def test_an_order_that_was_rolled_up_is_known(shop: Shop) -> None:
+    shop.start(time={"zone": "UTC", "clock": "event"})
+    old, recent = "1001,7,2023-03-13 10:00,30.00,4.00,paid\n", "1002,7,2025-03-14 10:00,20.00,0,paid\n"
+    run(shop, ORDERS + old + recent)
+    # rfmd has only the customer's totals for 2023, so it cannot apply the larger amount.
+    result = run(shop, ORDERS + old.replace("30.00", "34.00") + recent + "1000,7,2022-03-13 10:00,5.00,0,paid\n")
+    expect(counts(result), [(1, "5.00"), (0, "0.00"), (2, "50.00")])
+    await_totals(shop, {"7": (3, 5100)})
+
+
 def test_a_files_edge_may_cut_an_invoice_or_a_credit_note(shop: Shop) -> None:
     shop.start(dimensions=["product"])
     rows = [
@@ -120,3 +148,27 @@ def test_remembered_answers_settle_only_what_the_next_file_leaves_open(shop: Sho
     american = header + "1,1,03/04/2025,10.00,paid\n2,2,03/14/2025,10.00,paid\n"
     expect(run(shop, american, remembered)["first_order"], "2025-03-04")
     expect_words(shop.rfmd(f"import {shop.folder}/week.csv --answer output=x", 64), "is not NAME=VALUE")
+
+
+def test_a_file_given_to_serve_is_listed_as_an_upload_with_its_doubt(shop: Shop) -> None:
+    rows = [f"{100 + n},{n % 5 + 1},2025-03-{13 + n},{10 + n}.00,{n % 3 * 2}.00\n" for n in range(12)]
+    net = [f"{200 + n},{n % 5 + 1},2025-03-{13 + n},0.00,{20 + n}.00\n" for n in range(6)]
+    (shop.folder / "first.csv").write_text("Order ID,Customer ID,Date,Amount paid,Refunded\n" + "".join(rows + net))
+    shop.configure(cockpit=shop.settings["cockpit"] | {"uploads": True})
+    shop.launch("first.csv --refunded Refunded")
+    shop.await_ready()
+    expect_words(shop.log, "Warning: 'Refunded' seems to be already deducted")
+    (entry,) = json.loads(request(shop.data / "cockpit.socket", "/v1/uploads")[1])["latest"]
+    expect([entry[key] for key in ["files", "state", "new", "doubts_amount"]], [["first.csv"], "sent", 18, True])
+
+
+def test_comparison_says_whether_a_file_is_announced_and_leaves_a_gap(shop: Shop) -> None:
+    shop.start(cockpit=shop.settings["cockpit"] | {"uploads": True})
+
+    def outlook(day: int, options: str) -> list:
+        result = run(shop, f"{ORDERS}10{day},7,2025-03-{day} 10:00,30.00,0,paid\n", f"--compare {options}")
+        return [result["comparison"][key] for key in ["is_announced", "known_until", "has_gap"]]
+
+    expect(outlook(13, "--announce --send"), [False, None, False])
+    expect(outlook(15, "--announce"), [True, "2025-03-13", False])
+    expect(outlook(20, ""), [False, "2025-03-13", True])

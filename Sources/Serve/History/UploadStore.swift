@@ -31,7 +31,7 @@ package struct UploadStore: Sendable {
         """
     private let path: String
 
-    package init(_ path: String) { self.path = path }
+    package init(in folder: String) { path = "\(folder)/uploads.db" }
 
     /// Returns the newest first.
     package func all() throws(DatabaseFailure) -> [UploadRecord] {

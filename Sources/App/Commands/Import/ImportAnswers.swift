@@ -38,10 +38,18 @@ struct ImportAnswers {
     /// Returns options as values of `--answer`.
     static func encoded(_ options: [String: String]) -> [String] { options.map { "\($0)=\($1)" }.sorted() }
 
-    /// Returns the values of `--answer` for the options that answer a question.
-    static func encoded(_ options: [String: String], answering question: Question) -> [String] {
-        let statuses = question.choices.map(\.name).joined(separator: ",")
-        return encoded(options) + (question.takesList ? encoded([judged: statuses]) : [])
+    /// Returns what to add if the user answers a question with these options.
+    static func answer(_ options: [String: String], to question: Question) -> [String: String] {
+        guard question.takesList else { return options }
+        return options.merging([judged: question.choices.map(\.name).joined(separator: ",")]) { $1 }
+    }
+
+    /// Returns the values of `--answer` with which the next export of the same system is read like this one.
+    static func remembered(from imported: ImportedFiles) -> [String] {
+        var answers = imported.answers
+        for (name, value) in imported.options where names.contains(name) { answers.values[name] = value }
+        answers.add(imported.importer.formatOptions)
+        return encoded(answers.values)
     }
 
     /// Applies the answers that were held back for these questions. Returns false if there are none.

@@ -20,7 +20,7 @@ struct ImportInterview {
         for question in questions {
             asked.append(question)
             guard let options = ask(question) else { return false }
-            answers.add(options)
+            answers.add(ImportAnswers.answer(options, to: question))
         }
         return true
     }

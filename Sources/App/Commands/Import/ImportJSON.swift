@@ -25,11 +25,9 @@ enum ImportJSON {
     /// `more` adds what happened to the events.
     static func print(_ imported: ImportedFiles, report: String, more: (JSONWriter) -> Void) {
         let (importer, headline) = (imported.importer, imported.importer.headline)
-        var remembered = imported.answers
-        remembered.add(importer.formatOptions)
         print("reading") { json in
             json.string("layout", imported.layout?.description)
-            json.strings("remember", ImportAnswers.encoded(remembered.values))
+            json.strings("remember", ImportAnswers.remembered(from: imported))
             json.string("report", report)
             json.number("orders", Int64(headline.orders))
             json.number("customers", Int64(importer.customerCount))
@@ -56,15 +54,15 @@ enum ImportJSON {
         json.string("example", question.example)
         json.string("suggestion", question.suggestion)
         json.bool("takes_list", question.takesList)
-        if question.takesList {
-            json.strings(
-                "answers_if_none", ImportAnswers.encoded([question.option: Question.emptyList], answering: question))
+        func answers(_ options: [String: String]) -> [String] {
+            ImportAnswers.encoded(ImportAnswers.answer(options, to: question))
         }
+        if question.takesList { json.strings("answers_if_none", answers([question.option: Question.emptyList])) }
         json.objects("choices", question.choices) { choice in
             json.string("name", choice.name)
             json.string("detail", choice.detail)
             json.string("example", choice.example)
-            json.strings("answers", ImportAnswers.encoded(choice.options, answering: question))
+            json.strings("answers", answers(choice.options))
         }
     }
 }

@@ -5,6 +5,7 @@ import Daemon
 import Disk
 import Glibc
 import HTTPServer
+import History
 import Import
 import LocalLog
 import Model
@@ -18,7 +19,7 @@ import Worker
 enum ServeCommand {
     /// Exports that have been read, and wait for the daemon. Only the thread that takes them uses them.
     private struct PendingImport: @unchecked Sendable {
-        let importer: Importer
+        let files: ImportedFiles
     }
 
     static func run(_ given: Invocation) throws -> Int32 {
@@ -42,7 +43,7 @@ enum ServeCommand {
                 ?? ImportedFiles.read(
                     exports.files, unread: exports.unread, invocation, configuration, asking: Prompt())
             try check(files.importer, configuration)
-            pending.put(PendingImport(importer: files.importer))
+            pending.put(PendingImport(files: files))
         } else {
             try requireOptionsToMatch(configuration, given)
         }
@@ -51,10 +52,10 @@ enum ServeCommand {
             findRepair: { [invocation] in RepairChoice.finder($0, invocation) },
             pageCommands: { [invocation] in invocation.serverCommands($0) },
             afterStart: { [invocation] failures in
-                if let importer = pending.take()?.importer, send(importer, invocation, configuration, failures) {
+                if let files = pending.take()?.files, send(files, invocation, configuration, failures) {
                     _ = unfinished.take()
                     awaitImportedOrders(configuration)
-                    explainOldOrders(importer)
+                    explainOldOrders(files.importer)
                 }
                 welcome(invocation, configuration, failures)
             })
@@ -103,18 +104,35 @@ enum ServeCommand {
 
     /// Returns false after printing a failure. The services go on.
     private static func send(
-        _ importer: Importer, _ invocation: Invocation, _ configuration: Configuration, _ failures: [String: String]
+        _ files: ImportedFiles, _ invocation: Invocation, _ configuration: Configuration, _ failures: [String: String]
     ) -> Bool {
         do throws(TextFailure) {
             if failures["daemon"] != nil { throw TextFailure(text: "the daemon is not running") }
             let sender = try ImportSender(configuration.withEdits(), invocation)
-            let destination = try sender.prepare(importer, report: printOut)
+            let destination = try sender.prepare(files.importer, report: printOut)
             defer { destination.live.close() }
-            _ = try sender.send(importer, to: destination, report: printOut)
+            let comparison =
+                configuration.settings.cockpit.uploads
+                ? try? ImportComparison(files.importer, configuration, destination.live, invocation) : nil
+            _ = try sender.send(files.importer, to: destination, report: printOut)
+            if let comparison { logAsUpload(files, comparison, configuration.settings) }
             return true
         } catch {
             printError("rfmd serve: the files were not imported: \(error.text)\n")
             return false
+        }
+    }
+
+    /// Overview then shows a doubt about the amount, and the first upload of such a file is read in the same way.
+    private static func logAsUpload(_ files: ImportedFiles, _ comparison: ImportComparison, _ settings: Settings) {
+        let names = files.invocation.operands.map { String($0.split(separator: "/").last ?? "") }
+        var record = UploadRecord(
+            id: "\(Digest.random())", time: TrustedClock().now(), author: "rfmd serve", files: names)
+        (record.isSent, record.doubtsAmount) = (true, files.importer.doubtsAmount)
+        (record.new, record.changed, record.known) = comparison.counts
+        (record.layout, record.answers) = (files.layout?.description ?? "", ImportAnswers.remembered(from: files))
+        do { try UploadStore(in: settings.cockpit.folder.value).save(record) } catch {
+            printError("rfmd serve: the import is missing from the list of uploads: \(error.text)\n")
         }
     }
 

@@ -178,7 +178,10 @@ extension Importer {
         let names = schema.names
         let width = names.map(\.count).max() ?? 0
         var text = ""
-        for (field, name) in names.enumerated() {
+        var missing = names.filter { !namesWithColumns.contains($0) && choices.portraitColumns[$0] == nil }
+        // A shop that started empty declares every usual field, and its files have only a few.
+        if missing.count < 5 || !optOuts.isEmpty { missing = [] }
+        for (field, name) in names.enumerated() where !missing.contains(name) {
             let columns = portraits.columns.filter { $0.field == field }
             // A list of opt-outs supplies its consents, and is not expected to supply anything else.
             if columns.isEmpty && !optOuts.isEmpty && (tables.isEmpty || optOutFields.contains(field)) { continue }
@@ -202,6 +205,9 @@ extension Importer {
             {
                 text += "    The orders have no such column, so only the customers in --customers get an address\n"
             }
+        }
+        if !missing.isEmpty {
+            text += "  No column found for \(missing.joined(separator: ", ")): choose one with --column NAME=COLUMN\n"
         }
         text += optOutLines
         if case let people = profiledPeople, !people.isEmpty {

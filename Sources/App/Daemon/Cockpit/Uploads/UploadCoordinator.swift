@@ -40,7 +40,7 @@ final class UploadCoordinator: UploadService {
     private static let repeatAdvice = "Upload the same files again: no order is counted twice"
 
     init(_ settings: Settings, configPath: String, _ logger: Logger) {
-        (folder, store) = (UploadFolder(settings.cockpit), UploadStore("\(settings.cockpit.folder.value)/uploads.db"))
+        (folder, store) = (UploadFolder(settings.cockpit), UploadStore(in: settings.cockpit.folder.value))
         (self.configPath, dataPath, self.logger) = (configPath, settings.data?.value, logger)
     }
 
