@@ -66,9 +66,10 @@ extension Importer {
         for (index, column) in columns.customers.enumerated() {
             let name = table.columns[column]
             let isName = table.profiles[column].isTextWithoutDigits && !name.hasAny([.login, .number, .email])
+            let likeness = table.profiles[column].isMasked ? "masked id" : isName ? "name" : nil
             addWithReason(
                 index == 0 ? "customer" : "  fallback", column,
-                isName ? "two people with the same name count as one customer" : "")
+                likeness.map { "two people with the same \($0) count as one customer" } ?? "")
         }
         add("  with", columns.fullName.map { $0.given == columns.customers[0] ? $0.family : $0.given })
         add("  fallback", columns.guestName.first, "for guests", "two guests with the same name count as one customer")
@@ -109,6 +110,7 @@ extension Importer {
             addWithReason(
                 "status", column, columns.deliveryStatuses.contains(column) ? "only for cancellations and returns" : "")
         }
+        add("status", (table.rows as? AccountRows)?.spendingColumn, "it tells sales from spending")
         addWithReason("paid", columns.paidAt, "unpaid if empty")
         addWithReason("paid", columns.isPaid, "yes or no")
         addWithReason("paid", columns.paid, "unpaid if 0")

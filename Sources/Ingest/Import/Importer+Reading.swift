@@ -41,8 +41,19 @@ extension Importer {
         let lent = skippedTables.filter { $0.kind == .customers }.compactMap(\.table.lentColumn).first
         let advice = lent.map { "use --buyer \($0.commandLineWord)" } ?? "add the table of customers"
         let warning = "No customer has a second order. If their id changes with every order, \(advice)."
-        return tables.flatMap(\.columns.doubts) + refundDoubts + [overlapWarning].compactMap(\.self)
+        return tables.flatMap(\.columns.doubts) + refundDoubts
+            + [overlapWarning, singleCustomerWarning].compactMap(\.self)
             + (isSuspect && (lent == nil || lent != choices.columns[.buyer]) ? [warning] : [])
+    }
+
+    /// A small file may well have one buyer. In a longer one, the column is more likely to name the shop itself.
+    private var singleCustomerWarning: String? {
+        guard finalOrders.orders.count >= 5, buyers.count == 1, choices.columns[.buyer] == nil,
+            let parsed = tables.first
+        else { return nil }
+        let name = parsed.table.columns[parsed.columns.customers[0]].text
+        return
+            "All orders have the same customer in '\(name)'. If that is not the buyer, name another column with --buyer."
     }
 
     private func money(_ units: Int64, in currency: Int16) -> String {

@@ -53,7 +53,7 @@ extension ColumnFinder {
     private static let lowestIDScore = 30
 
     /// How well each column identifies the customer. A score of 0 rules the column out.
-    private var customerScores: [Int] {
+    var customerScores: [Int] {
         let rowsWithName = names.indices.filter { names[$0].has(.customer) && profiles[$0].isTextWithoutDigits }.map {
             profiles[$0].filledRows
         }.max()
@@ -115,7 +115,35 @@ extension ColumnFinder {
             if profile.isMoney && name.normalised.contains(" ") { return 0 }
             return isCustomerAttribute(column) ? 3 : profile.isMultiWordName || profile.isTextWithoutDigits ? 25 : 50
         }
-        return names.indices.map(score)
+        let scores = names.indices.map(score)
+        return scores.indices.map { column in
+            let rivals = scores.indices.filter { $0 != column && scores[$0] > 0 && scores[$0] <= scores[column] }
+            return rivals.contains { isOutdone(column, by: $0, scoring: scores[$0]) } ? 0 : scores[column]
+        }
+    }
+
+    /// Returns true if the values show that `rival` identifies the buyer, although `column` has the better name.
+    private func isOutdone(_ column: Int, by rival: Int, scoring score: Int) -> Bool {
+        if profiles[rival].valueCounts.count < 2 { return false }
+        // An account that is the same in every row is the shop's own.
+        if isConstant(column) {
+            return score >= 25 && !profiles[column].isAmount && profiles[rival].isMostlyFilled
+                && (names[column].has(.customer) ? isVague(column) : names[column].has(.login))
+        }
+        // A column such as `Customer care code` changes between the orders of one customer.
+        guard names[column].has(.customer), !names[column].hasAny([.email, .phone]),
+            names[rival].hasAny([.customer, .email]), !isVague(rival), names[column].hasUnknownWord,
+            isPlain(rival, beside: column)
+        else { return false }
+        let rows = table.sample.filter { row in [column, rival].allSatisfy { CustomerText.identifier(row[$0]) != nil } }
+        return Set(rows.map { [$0[column], $0[rival]] }).count * 2 > Set(rows.map { $0[rival] }).count * 3
+    }
+
+    /// Returns true if the column would make all rows the orders of one customer.
+    func isConstant(_ column: Int) -> Bool {
+        let profile = profiles[column]
+        return profile.valueCounts.count == 1 && profile.filledRows > 1 && profile.isMostlyFilled
+            && CustomerText.identifier(profile.example) != nil
     }
 
     /// Returns true if the header may refer to something other than the buyer. An account may be a bank account, a user

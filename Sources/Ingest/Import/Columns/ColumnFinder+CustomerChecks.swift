@@ -80,6 +80,21 @@ extension ColumnFinder {
             (rival, "'\(selectedName)' and '\(names[rival].text)' disagree on which rows belong to the same customer")
         }
         if let rival = equallyLikelyColumn(to: selected) { return disagreement(with: rival) }
+        // One buyer may have two addresses, so a rival must have more values than that or be named as the customer.
+        if isConstant(selected) {
+            let scores = customerScores
+            let unknown = unknownColumns(given: columns).filter {
+                profiles[$0].filledRows >= 5 && !profiles[$0].isAmount && !profiles[$0].isTime
+            }
+            let people = personColumns.filter { !isVague($0) } + unknown
+            let rival = names.indices.first { column in
+                (scores[column] > 0 && !isVague(column) || people.contains(column))
+                    && profiles[column].valueCounts.count > (names[column].concepts == .customer ? 1 : 2)
+            }
+            if let rival {
+                return (rival, "'\(selectedName)' is the same in every row, but '\(names[rival].text)' is not")
+            }
+        }
         for rival in rivals where !names[rival].has(.otherParty) && names[rival].hasAny([.customer, .company]) {
             let isCustomer = names[rival].has(.customer)
             // The selected column is a weak choice if its header does not refer to the customer, or if it is a vaguely
@@ -123,7 +138,9 @@ extension ColumnFinder {
 
     /// Returns a reason to suspect that the column does not identify customers at all, or nil if there is none.
     private func reasonToDoubt(_ selected: Int, _ columns: Columns) -> String? {
-        if isVague(selected), profiles[selected].valueCounts.count == 1, profiles[selected].filledRows >= 5 {
+        let name = names[selected]
+        let mayBeShop = isVague(selected) || name.isQualified || name.has(.company)
+        if mayBeShop, profiles[selected].valueCounts.count == 1, profiles[selected].filledRows >= 5 {
             return "is the same in every row"
         }
         guard ColumnFinder.personNameHeaders.contains(names[selected].normalised), !profiles[selected].isMultiWordName,

@@ -34,7 +34,8 @@ extension ColumnFinder {
             }
             let hasExplicitAmountWord = ColumnFinder.explicitAmountWords.contains(where: name.normalised.contains)
             // A name such as `Sales document` or `Sales order no` is an id, although "sales" can mean an amount.
-            let isID = isDocument(column) || name.hasAll([.number, .transaction]) && !profile.isMoney
+            let isID =
+                isDocument(column) || name.hasAll([.number, .transaction]) && !profile.isMoney || table.holdsIDs(column)
             if isID && !name.has(.total) && !hasExplicitAmountWord { return 0 }
             if name.has(.number) && !name.hasAny([.total, .amount]) { return 0 }
             var score = name.has(.total) ? 50 : hasExplicitAmountWord ? 40 : 30
@@ -51,7 +52,7 @@ extension ColumnFinder {
             return name.hasAny([.net, .remaining]) ? max(1, score - 30) : score
         }
         if let first = bestColumn(score) {
-            let candidates = names.indices.filter { score($0) == score(first) }
+            let candidates = contenders(with: first, score, plainFrom: 40)
             if candidates.count == 2,
                 let derived = derivedTotal(from: [candidates[0]], among: [candidates[1]])
                     ?? derivedTotal(from: [candidates[1]], among: [candidates[0]])
@@ -64,6 +65,16 @@ extension ColumnFinder {
         }
         if itemTotals.isEmpty { try refuseIfTheyDiffer(priceCandidates) }
         return sumOfParts(price: priceCandidates.first) ?? fallbackTotal.map(Columns.Amount.column)
+    }
+
+    /// Returns `first` and the other columns with its score. If its name merely contains a known one, as `Budget total`
+    /// does, the best plain column that scores at least `minimum` is as likely.
+    private func contenders(with first: Int, _ score: (Int) -> Int, plainFrom minimum: Int) -> [Int] {
+        let tied = [first] + names.indices.filter { $0 != first && score($0) == score(first) }
+        // What was paid is compared with the order's total by its values.
+        guard names[first].isQualified, !names[first].has(.paid) else { return tied }
+        let plain = bestColumn { score($0) >= minimum && isPlain($0, beside: first) ? score($0) : 0 }
+        return tied + [plain].compactMap(\.self).filter { !tied.contains($0) }
     }
 
     /// Returns true for a flag such as `is_gross`, which holds 0 or 1.
@@ -179,7 +190,7 @@ extension ColumnFinder {
 
     var quantity: Int? {
         if isSpecified(.quantity) { return userColumn(for: .quantity) }
-        return numericColumns(.quantity, except: [.amount, .price, .returned]).first
+        return plainestColumn(where: numericColumns(.quantity, except: [.amount, .price, .returned]).contains)
     }
 
     var itemTotals: [Int] {
@@ -200,7 +211,10 @@ extension ColumnFinder {
             return names[column].has(.unit) ? 4 : names[column].has(.item) ? 3 : 2
         }
         guard let first = bestColumn(score) else { return [] }
-        return names.indices.filter { $0 == first || score($0) == score(first) && profiles[$0].nonzeroRows > 0 }
+        let all =
+            isDiscountedPrice(first)
+            ? names.indices.filter { score($0) == score(first) } : contenders(with: first, score, plainFrom: 2)
+        return all.filter { $0 == first || profiles[$0].nonzeroRows > 0 }
     }
 
     /// Returns true if the item total already includes tax and discounts, because there is also an item subtotal.

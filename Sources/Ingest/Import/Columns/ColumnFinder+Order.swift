@@ -18,6 +18,11 @@ extension ColumnFinder {
         }
         // A payment is identified by its own id, as in the webhooks. A subscription has no order in its metadata.
         if scored.contains(where: { names[$0.0].normalised == "id" }) { scored.removeAll { isMetadata($0.0) } }
+        // `Work order number` merely contains the name of a plain `Order` column.
+        scored = scored.filter { key in
+            !names[key.0].isQualified
+                || !scored.contains { names[$0.0].has(.order) && $0.1 >= 50 && isPlain($0.0, beside: key.0) }
+        }
         guard let maxFilled = scored.map({ profiles[$0.0].filledRows }).max() else { return (nil, nil) }
         var keys = scored.filter { profiles[$0.0].filledRows * 10 >= maxFilled * 9 }
         // If one candidate repeats over several rows, then any candidate that changes on every row is a line number

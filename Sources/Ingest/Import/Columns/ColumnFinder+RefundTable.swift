@@ -71,7 +71,7 @@ extension ColumnFinder {
     private var refundFlags: [Int] {
         names.indices.filter {
             names[$0].mentionsReturn && names[$0].concepts.isSubset(of: [.returned, .laterEvent, .order, .item])
-                && !names[$0].isQualified && (profiles[$0].isYesOrNo || profiles[$0].isCheckMark)
+                && !names[$0].mentionsQualifier && (profiles[$0].isYesOrNo || profiles[$0].isCheckMark)
         }
     }
 
@@ -213,7 +213,7 @@ extension ColumnName {
     fileprivate var isIncidental: Bool { has(.incidental) && !normalised.contains("credit") }
     fileprivate var isReason: Bool { mentions(ColumnName.reasonWords) }
     fileprivate var isApproval: Bool { mentions(ColumnName.approvalWords) }
-    fileprivate var isQualified: Bool { mentions(ColumnName.qualifiers) }
+    fileprivate var mentionsQualifier: Bool { mentions(ColumnName.qualifiers) }
 
     private static let returnWords = Vocabulary.stems(
         """

@@ -17,8 +17,9 @@ extension ColumnFinder {
         columns.refunded =
             isSpecified(.refunded) && !isAmount
             ? userColumn(for: .refunded)
-            : returned.first {
-                profiles[$0].isAmount && !profiles[$0].isYesOrNo && !isRate($0) && !isTravelTable
+            : plainestColumn {
+                returned.contains($0) && profiles[$0].isAmount && !profiles[$0].isYesOrNo && !isRate($0)
+                    && !isTravelTable
             }
         avoidDeductingTwice(&columns)
         if columns.refunded == nil { findRemainingAmount(&columns) }

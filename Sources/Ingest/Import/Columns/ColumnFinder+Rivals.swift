@@ -7,7 +7,8 @@ extension ColumnFinder {
         let others = table.possibleAmounts.filter { $0 != amount && $0 != columns.remaining && !isOwed($0) }
         var rivals: [Columns.Amount] = others.filter {
             (names[$0].has(.total) || names[$0].hasAny([.amount, .paid]) && !names[$0].hasAny([.price, .unit]))
-                && !names[$0].hasAny([.otherAmount, .converted]) && table.parsed.pairs($0, amount).contains { $0 != $1 }
+                && !table.holdsIDs($0) && !names[$0].hasAny([.otherAmount, .converted])
+                && table.parsed.pairs($0, amount).contains { $0 != $1 }
         }.map { .column($0) }
         defer { columns.rivalAmounts = rivals }
         var (reasons, readings, isStrong) = ([String](), [Columns.Amount](), false)
@@ -183,6 +184,14 @@ extension ColumnFinder {
     private func unitPriceEvidence(_ amount: Int, _ quantity: Int, in rows: [Int]) -> Evidence? {
         let (amounts, counts) = (table.parsed.values(amount), table.parsed.values(quantity))
         let (rows, multiples) = (rows.filter { counts[$0] > 0 }, rows.filter { counts[$0] > 1 })
+        // If the further items of an order have neither a date nor an amount, the amount is that of the whole order.
+        if let time = try? orderTimes().first,
+            counts.indices.contains(where: {
+                counts[$0] > 0 && table.sample[$0][amount].isEmpty && table.sample[$0][time].isEmpty
+            })
+        {
+            return nil
+        }
         let others = table.possibleAmounts.filter { $0 != amount }
         for products in others.map({ table.parsed.values($0, times: quantity) })
         where multiples.mostly({ ParsedSample.areEqual(products[$0], amounts[$0]) }) {
@@ -253,6 +262,17 @@ extension Table {
         // If nothing else can be the amount, a cost may be what the customer paid.
         if numbers.isEmpty { return all.filter { columns[$0].isCost || columns[$0].normalised.contains("cost") } }
         return numbers.filter(holdsMoney) + numbers.filter { !holdsMoney($0) }
+    }
+
+    /// Returns true for whole numbers that identify something, although their name has a word for money. They are either
+    /// too long for an amount, or that word only describes another one, as in `Sales agent`.
+    func holdsIDs(_ column: Int) -> Bool {
+        let (name, values) = (columns[column], profiles[column].valueCounts.keys)
+        guard values.allSatisfy({ $0.utf8.allSatisfy { $0 &- 0x30 < 10 } }) else { return false }
+        if values.allSatisfy({ $0.utf8.count > 12 }) { return true }
+        let words = name.normalised.split(separator: " ").map { ColumnName(String($0)) }
+        return words.count > 1 && words[0].has(.transaction) && !words.dropFirst().contains { $0.hasAny(.money) }
+            && (name.isQualified || name.has(.otherParty))
     }
 
     func holdsMoney(_ column: Int) -> Bool {

@@ -71,7 +71,31 @@ extension ColumnFinder {
     /// The score for a column name that indicates a time without saying what happened at that time.
     private static let genericTimeScore = 40
 
+    /// The score of each column. A name that merely contains a better one, such as `Estimate order date`, ranks below a
+    /// plain `Date`.
     private var timeScores: [Int] {
+        let (scores, generic) = (scoresOfNames, ColumnFinder.genericTimeScore)
+        return scores.indices.map { column in
+            guard (generic..<ColumnFinder.closingScore).contains(scores[column]), !isAboutSale(column) else {
+                return scores[column]
+            }
+            let hasRival = scores.indices.contains {
+                scores[$0] >= generic && isPlain($0, beside: column) && isAboutSale($0)
+            }
+            return hasRival ? generic - 1 : scores[column]
+        }
+    }
+
+    /// Returns false for a name such as `Account created`, `First order date` or `Workorder date`.
+    private func isAboutSale(_ column: Int) -> Bool {
+        let name = names[column]
+        return !name.isQualified && !name.hasAny([.lifetime, .original])
+            && (!name.hasAny([.customer, .item]) || name.hasAny([.order, .invoice, .transaction]))
+    }
+
+    private static let closingScore = 65
+
+    private var scoresOfNames: [Int] {
         let isDealTable = names.contains { name in
             ["stage", "deal", "opportunity", "phase"].contains { name.normalised.contains($0) }
         }
@@ -84,7 +108,7 @@ extension ColumnFinder {
             if name.has(.laterEvent) { return name.has(.created) ? 30 : 5 }
             // In a CRM export, a deal becomes a sale when it is closed.
             if isDealTable && ["close", "closing", "won", "gewonnen"].contains(where: name.normalised.contains) {
-                return 65
+                return ColumnFinder.closingScore
             }
             if name.has(.created) { return name.has(.order) ? 62 : 60 }
             // The date of the sale ranks above the creation date, because a record may be created long after the sale.

@@ -34,13 +34,17 @@ struct ColumnFinder {
         if table.isQuotationOrCartTable && choices.role(of: table) != .orders {
             return .none(.noPurchases, "its name suggests quotes or abandoned baskets, which are not sales")
         }
-        if table.sample.isEmpty { return .none(.noPurchases, "it has a header but no rows") }
+        if table.sample.isEmpty {
+            let hasSpending = (table.rows as? AccountRows)?.spendingColumn != nil
+            return .none(.noPurchases, hasSpending ? "all its rows are spending" : "it has a header but no rows")
+        }
         let times = try orderTimes()
         let key = orderNumbers(time: times.first).key
         if userColumn(for: .order) == nil, let reason = customerListReason(key, times) {
             return .none(.customers, reason)
         }
         let customers = self.customers()
+        if !times.isEmpty, !customers.isEmpty, let doubt = CashFlow(table, choices).doubt { throw doubt }
         let hasMoney = !numericColumns(.money).isEmpty
         // If the table cannot have orders anyway, as with a pivot table, do not ask the user to choose an amount
         // column.
@@ -99,7 +103,7 @@ struct ColumnFinder {
         let times = columns.times
         columns.fullName =
             choices.columns[.buyer] == nil ? fullName(columns.customers[0]) : choices.fullNameColumns(in: table)
-        columns.timeOfDay = names.indices.first {
+        columns.timeOfDay = plainestColumn {
             profiles[$0].isTimeOfDay && names[$0].has(.time) && !times.contains($0)
         }
         columns.zone = names.indices.first {
@@ -117,7 +121,7 @@ struct ColumnFinder {
         refusals.attempt { () throws(Refusal) in try findDiscounts(&columns) }
         columns.test = testMarker()
         refusals.attempt { () throws(Refusal) in try findStatus(&columns) }
-        columns.product = names.indices.first { column in
+        columns.product = plainestColumn { column in
             names[column].has(.item) && profiles[column].filledRows > 0 && !profiles[column].isAmount
                 && !names[column].hasAny([.quantity, .price, .amount, .status, .time])
         }
@@ -130,8 +134,11 @@ struct ColumnFinder {
         }
     }
 
-    /// Returns the column that the user named for a role, if this table has it.
-    func userColumn(for role: ImportChoices.Role) -> Int? { choices.column(role, in: table) }
+    /// Returns the column that the user named for a role if this table has it, or else the one that its layout fixes.
+    func userColumn(for role: ImportChoices.Role) -> Int? {
+        if choices.isDeclaredAbsent(role) { return nil }
+        return choices.column(role, in: table) ?? (table.rows as? AccountRows)?.roles[role]
+    }
 
     /// Returns true if the user named a column for the role, or declared that there is none.
     func isSpecified(_ role: ImportChoices.Role) -> Bool {
@@ -175,10 +182,25 @@ struct ColumnFinder {
         return column.map { " (\(lackOfDates(in: $0)))" } ?? ""
     }
 
-    /// Returns the column with the highest score, or nil if no score is positive.
+    /// Returns the plainest of the columns with the highest score, or nil if no score is positive.
     func bestColumn(_ score: (Int) -> Int) -> Int? {
-        let scored = names.indices.map { ($0, score($0)) }.filter { $0.1 > 0 }
-        return scored.max { ($0.1, $1.0) < ($1.1, $0.0) }?.0
+        let scores = names.indices.map(score)
+        guard let best = scores.max(), best > 0 else { return nil }
+        return plainestColumn { scores[$0] == best }
+    }
+
+    /// Returns the first matching column, unless its name is qualified or refers to a later event, as `Stock quantity`
+    /// and `Delivery time` do, and another matching column has a plain name.
+    func plainestColumn(where matches: (Int) -> Bool) -> Int? {
+        let found = names.indices.filter(matches)
+        guard let first = found.first, found.count > 1 else { return found.first }
+        let plain = found.filter { isPlain($0, beside: first) }
+        return plain.first { !names[$0].has(.laterEvent) } ?? plain.first ?? first
+    }
+
+    /// Returns true if a column has a plain name, and has enough values to take the role of `other`.
+    func isPlain(_ column: Int, beside other: Int) -> Bool {
+        profiles[column].filledRows * 10 >= profiles[other].filledRows * 9 && !names[column].isQualified
     }
 
     /// Returns the reason for treating the table as a list of customers, or nil if it is not one. Such a list cannot be

@@ -1,4 +1,5 @@
 // Recognises the concepts in a column name, such as "order" or "time", in the languages that shop exports use.
+import Model
 
 /// A column name and its concepts. For example, `OrderDate`, `order_date`, `Bestelldatum` and `下单时间` all refer to an
 /// order and a time.
@@ -67,7 +68,9 @@ struct ColumnName {
     let text: String
     /// The name in lower case, without accents, and with spaces between words.
     let normalised: String
-    let concepts: Concepts
+    fileprivate(set) var concepts: Concepts
+    /// True if the name of a table's column merely contains a known name, as `Budget amount` and `Workorder date` do.
+    fileprivate(set) var isQualified = false
 
     init(_ text: String) {
         self.text = text
@@ -114,17 +117,32 @@ struct ColumnName {
     var refersToDelivery: Bool { has(.shipping) || normalised.contains("fulfil") }
 
     /// True if the name has a word that is not in the vocabulary, as in `Purchase month` or `Customer age`.
-    var hasUnknownWord: Bool {
+    var hasUnknownWord: Bool { hasWord { word, known in !known.contains { $0.overlaps(word) } } }
+
+    /// True if a word does not begin with a known stem. A remark in brackets, a currency and a time zone do not count.
+    fileprivate var hasQualifier: Bool {
+        let words = ColumnName.normalised(String(text.prefix { !"(（[".contains($0) })).split(separator: " ").filter {
+            Currencies.exponent($0.uppercased()) == nil && !ColumnName.neutralWords.contains($0)
+        }
+        let core = ColumnName(ColumnName.withoutTaxes(words.joined(separator: " ")).normalised)
+        return core.hasWord { word, known in !known.contains { $0.contains(word.lowerBound) } }
+    }
+
+    private static let neutralWords: Set<Substring> = ["and", "und", "local", "est", "pst", "cet", "cst", "jst"]
+
+    /// Returns whether a word of the name passes the test, which gets its range and those of all known stems.
+    private func hasWord(where test: (Range<Int>, [Range<Int>]) -> Bool) -> Bool {
         let bytes = Array(normalised.utf8)
         let known = Vocabulary.allStems.compactMap { $0.range(in: bytes) }
         return bytes.split(separator: 0x20).contains { word in
             word.count > 2 && !Vocabulary.fillers.contains(String(decoding: word, as: UTF8.self))
-                && !known.contains { $0.overlaps(word.indices) }
+                && test(word.indices, known)
         }
     }
 
     func mentions(_ stems: [Vocabulary.Stem]) -> Bool {
-        stems.contains { $0.occurs(in: Array(normalised.utf8)) }
+        let bytes = Array(normalised.utf8)
+        return stems.contains { $0.occurs(in: bytes) }
     }
     func has(_ concept: Concepts) -> Bool { concepts.contains(concept) }
     func hasAll(_ wanted: Concepts) -> Bool { concepts.isSuperset(of: wanted) }
@@ -210,4 +228,30 @@ struct ColumnName {
         return Dictionary(
             uniqueKeysWithValues: groups.flatMap { normalised, letters in letters.map { ($0, normalised) } })
     }()
+}
+
+extension [ColumnName] {
+    /// Reads a header. A name such as `Backorder date` or `Preorder amount` has no role if another column gives the same
+    /// fact for the order itself. A table that has only such names lists preorders, and they keep their meaning.
+    init(header: [String]) {
+        let all = header.map(ColumnName.init)
+        let (sale, own): (ColumnName.Concepts, _) = (
+            [.order, .invoice, .transaction], all.filter { !$0.mentions(Vocabulary.otherOrders) }
+        )
+        self = all.map { name in
+            var name = name
+            name.isQualified = name.hasQualifier
+            // A customer's `Last order date` still shows that the table lists customers.
+            guard name.mentions(Vocabulary.otherOrders), !name.has(.lifetime) else { return name }
+            let allowed = name.concepts.union(sale).union([.total, .amount, .created, .number])
+            let facts = name.concepts.subtracting(sale)
+            let hasRival = own.contains {
+                $0.concepts.isSubset(of: allowed)
+                    && ($0.hasAny(facts)
+                        || facts.isSubset(of: .number) && $0.hasAny(sale) && $0.concepts.isSubset(of: sale))
+            }
+            if hasRival { name.concepts = .incidental }
+            return name
+        }
+    }
 }

@@ -56,7 +56,8 @@ struct TableEvidence {
             "\(table.name): a spreadsheet truncated the numbers in '\(table.columns[column].text)', such as '\(example.text)' in row "
                 + "\(example.row): different numbers now look the same, and the lost digits cannot be recovered. In the original file, save the column "
                 + "as text, or export again and import that file without opening it in a spreadsheet. If another column has intact numbers, pass "
-                + (columns.customers.contains(column) ? "--buyer COLUMN" : "--order COLUMN"),
+                + (columns.customers.contains(column)
+                    ? "--buyer COLUMN" : "--order COLUMN. If each row is a separate order, pass --order none"),
             asking: [
                 .column(
                     columns.customers.contains(column) ? .buyer : .order, in: table,

@@ -80,6 +80,15 @@ enum Vocabulary {
         "unique", "hang", "metadata",
     ]
 
+    /// Words for an order other than the row's own, such as one that is awaited or an earlier one.
+    static let otherOrders = stems(
+        """
+        backorder, back order, reorder, =re order, preorder, =pre order, presale, =pre sale, \
+        previous order, prior order, next order, =sort order, nachbestell, vorbestell, wiederbestell, erstbestell, precommande, \
+        =pre commande, prepedido, preventa, preordine, riordino, nabestel, предзаказ, 预订单, 预售, 补货, 上次, 首单, 首次, \
+        再注文, 予約注文, 재주문
+        """)
+
     /// Words for numeric columns that are known to be neither an order number nor an amount.
     static let irrelevantNumbers = stems(
         """
@@ -89,7 +98,9 @@ enum Vocabulary {
 
     static let allStems = concepts.flatMap { $0.1 }
 
-    private static let totals = concepts.first { $0.0 == .total }?.1 ?? []
+    private static let totals = stems(of: .total)
+
+    static func stems(of concept: ColumnName.Concepts) -> [Stem] { concepts.first { $0.0 == concept }?.1 ?? [] }
 
     static let concepts = words.map { ($0.key, stems($0.value)) }
 
@@ -108,7 +119,7 @@ enum Vocabulary {
         """,
         .number: """
         αριθμος, رقم, מספר, เลขที่, หมายเลข, =ma, nomor, =so, =id, =ids, =no, =nr, numar, =num, =number, =code, =ref, =reference, =key, =#, \
-        =uuid, =guid, nummer, numer, kennung, identifi, 编号, 编码, 單號, 单号, 订单号, 番号, 번호, номер, =cislo, cod cli
+        =uuid, =guid, nummer, numer, kennung, identifi, 编号, 编码, 單號, 单号, 交易号, 流水号, 批次号, 商户号, 标识, 番号, 번호, номер, =cislo, cod cli
         """,
         .item: """
         προιον, المنتج, מוצר, สินค้า, san pham, produk, item, =line, =lines, position, product, =sku, =asin, artikel, article, articulo, \
@@ -120,7 +131,7 @@ enum Vocabulary {
         debitor, debiteur, kunde, kaufer, acheteur, comprador, acquirente, klient, klant, zakaznik, =kund, kundnummer, asiakas, musteri, \
         vasarlo, kundnr, =kd, nabywc, kontrahent, =partner, besteller, покупател, клиент, 买家, 買家, 客户, 客戶, 会员, 会員, 會員, 顧客, \
         購入者, お客様, 고객, 구매자, 주문자, 注文者, member, mitglied, account, =konto, =user, userid, =contact, shopper, subscriber, \
-        =from, guest name, guest id, booker, заказчик, payer, bill to, =party, benutzer, =cust, =custid, =custno, cod cli
+        =from, guest name, guest id, booker, заказчик, payer, bill to, =party, counterparty, 交易对方, 对方账户, benutzer, =cust, =custid, =custno, cod cli
         """,
         .login:
             "username, user name, =login, 会员名, 會員名, =handle, benutzername, nutzername, nome de usuario, nombre de usuario, nome utente, 用户名, 账号, 帐号, 帳號, 아이디",
@@ -164,7 +175,9 @@ enum Vocabulary {
         ποσο, مبلغ, סכום, ยอด, จำนวนเงิน, so tien, thanh tien, amount, betrag, montant, wartosc, ukupno, osszeg, celkem, importe, importo, \
         valor, =monto, =value, wert, kwota, belop, belob, bedrag, castka, revenue, umsatz, charge, spend, ingresos, =spent, gross, brutto, dollars, \
         =price, preis, prijs, =prix, precio, prezzo, =preco, =cena, 金额, 金額, 货款, 价, 금액, сумма, turnover, =sales, =sum, =summe, \
-        total, gesamt, =eur, =usd, =gbp, =worth, chiffre, tutar
+        total, gesamt, =eur, =usd, =gbp, =worth, chiffre, tutar, omzet, faturamento, fatturato, =ventas, =vendas, =ventes, выручк, \
+        销售额, 銷售額, 营业额, 營業額, 成交额, 成交額, 交易额, 交易額, 消费额, 消費額, 订单额, 付款额, 收款额, 销售收入, 营业收入, 营收, 營收, \
+        =売上, 売上高, 売上額, 販売額, =매출, 매출액, 판매액
         """,
         .price: """
         =τιμη, سعر, מחיר, ราคา, =gia, harga, price, preis, prijs, =prix, precio, prezzo, =preco, =cena, 单价, 單價, 単価, 价格, 단가, цена, \
@@ -193,7 +206,7 @@ enum Vocabulary {
         provision, 手续费, 佣金, points, punkte, 积分, 積分, =tip, =tips, trinkgeld, balance, outstanding, saldo, =cash, gift, =cost, \
         =costs, einkauf, margin, =marge, profit, gewinn, weight, gewicht, 重量, insurance, =credit, =credits, adjust, surcharge, subsid, \
         补贴, probability, percent, =rate, =card, deposit, budget, unused, prepayment, =ht, compare, =due, \
-        peso total, peso do, peso del, poids, =waga, =berat, =kg, =вес, 무게, taxa de, cumul, kumul, running, =ytd
+        peso total, peso do, peso del, poids, =waga, =berat, =kg, =вес, 무게, taxa de, cumul, kumul, running, =ytd, 余额, 结余, 残高
         """,
         .returned: """
         refund, erstatt, ruckzahl, ruckerstatt, gutgeschrieben, gutschrift, rembours, reembols, rimbors, zwrot, returned, =returns, \
@@ -207,7 +220,7 @@ enum Vocabulary {
         """,
         .status: """
         καταστασ, حالة, סטטוס, สถานะ, trang thai, status, situac, =tila, allapot, =state, =stage, =phase, zustand, =statut, =estado, \
-        =stato, =stav, =durum, etat, belegart, belegtyp, auftragsart, =tipo, =soort, =vorgang, 单据类型, 状態, dokumentart, dokumenttyp, vorgangsart, vorgangstyp, transaktionsart, \
+        =stato, =stav, =durum, etat, belegart, belegtyp, auftragsart, =tipo, =soort, =vorgang, 单据类型, 业务类型, 状態, dokumentart, dokumenttyp, vorgangsart, vorgangstyp, transaktionsart, \
         transaktionstyp, reporting category, 状态, 狀態, 状況, ステータス, 상태, статус, event type, =type, =typ, =outcome, =result, \
         =captured, =success, transaction kind
         """,
@@ -224,7 +237,9 @@ enum Vocabulary {
         .otherParty: """
         courier, kurier, spediteur, transporteur, transportista, corriere, 快递, 物流, 택배, seller, vendor, staff, employee, =owner, \
         cashier, merchant, recipient, receiver, ship to, shipping, empfanger, lieferant, verkaufer, salesperson, sales person, sales rep, =to, vendeur, \
-        vendedor, 收货人, 收件人, 卖家, 客服, 店员, manager, affiliate, entregador, repartidor, =driver, carrier, supplier, bearbeiter, 配送先, お届け先
+        vendedor, 收货人, 收件人, 卖家, 客服, 店员, manager, affiliate, entregador, repartidor, =driver, carrier, supplier, bearbeiter, 配送先, お届け先, \
+        =agent, =rep, representative, advisor, customer service, customer support, referrer, referring, referred, berater, \
+        betreuer, kundendienst, conseiller, asesor, 客户经理, 业务员, 推荐人
         """,
         .incidental: """
         city, =ort, country, land, address, adresse, 地址, zip, postal, plz, street, strasse, region, province, note, remark, group, \

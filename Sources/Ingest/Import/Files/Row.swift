@@ -25,8 +25,17 @@ final class Row {
         var bytes: [UInt8]
     }
 
-    /// Set if the row is left out whatever it holds, because a join found no partner for it.
+    /// What a bill or a cash book says about a row that is a refund.
+    struct Refund {
+        /// The refund's own number, or an empty string.
+        var number: String
+        /// Whether the row's order number is certain to be that of the refunded sale.
+        var namesSale: Bool
+    }
+
+    /// Set if the row is left out whatever it holds, because it is spending or a join found no partner for it.
     var exclusion: ExclusionReason?
+    var refund: Refund?
     /// The line number in the file or the row number in the sheet, starting at 1.
     var number = 0
     /// The number of days to add to this row's serial dates to make them relative to 1899-12-30.
@@ -45,7 +54,7 @@ final class Row {
         self.number = number
         cells.removeAll(keepingCapacity: true)
         bytes.removeAll()
-        (start, exclusion) = (0, nil)
+        (start, exclusion, refund) = (0, nil, nil)
     }
 
     var copy: Copy { Copy(number: number, serialDateOffset: serialDateOffset, cells: cells, bytes: Array(bytes.bytes)) }
@@ -69,6 +78,10 @@ final class Row {
 
     func append(_ more: [UInt8]) { bytes.append(contentsOf: more) }
 
+    func swapCells(_ one: Int, _ other: Int) {
+        if max(one, other) < cells.count { cells.swapAt(one, other) }
+    }
+
     func endCell(isNumber: Bool = false, isMergedCopy: Bool = false, isPercent: Bool = false) {
         let all = bytes.bytes
         var (first, end) = (start, bytes.count)
@@ -83,6 +96,8 @@ final class Row {
             if all[first] == 0x3D, end - first >= 3, all[first + 1] == 0x22, all[end - 1] == 0x22 {
                 (first, end) = (first + 2, end - 1)
                 trim()
+            } else if all[first] == 0x60, end - first == 1 {
+                first = end
             } else if all[first] == 0x27 || all[first] == 0x60, end - first > 1, all[end - 1] != all[first] {
                 first += 1
                 trim()

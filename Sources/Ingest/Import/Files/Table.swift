@@ -71,7 +71,7 @@ final class Table {
         (self.file, self.sheet, self.rows, self.format, self.isContinuation) = (
             file, sheet, rows, format, isContinuation
         )
-        (headerRow, columns, titles) = (header.number, header.names.map(ColumnName.init), header.titles)
+        (headerRow, columns, titles) = (header.number, [ColumnName](header: header.names), header.titles)
         headerCells = columns.map { Array($0.text.utf8) }
         headerHashes = Set(headerCells.map { $0.withUnsafeBytes(StableHash.of) })
         try adopt(RowSampler(self, limit: Table.previewRows))

@@ -20,7 +20,8 @@ struct TableSelection {
             unread.append("\(table.name): \(try table.countRows().counted("row")), named in --table")
             replace(table, with: nil)
         }
-        for table in self.files.joined() {
+        for table in self.files.joined() { replace(table, with: try AccountRows.marking(table, choices)) }
+        for table in self.files.joined() where !(table.rows is AccountRows) {
             let others = self.files.joined().filter { !$0.hasSameColumns(table) }
             table.listsRefunds = try finder(table).listsRefunds(beside: others)
         }

@@ -35,8 +35,10 @@ extension OrderReader {
         var currency = moneyParser.currency(row)
         let amount = minorUnits(row, &currency)
         // A footer may have arbitrary text in the status column. Do not refuse that text as an unknown status.
+        let isFooter = time == nil && amount == nil || row.exclusion != nil
         var status =
-            columns.refundTable.map { refundStatus(row, $0) } ?? status(row, isFooter: time == nil && amount == nil)
+            row.refund != nil
+            ? .refund : columns.refundTable.map { refundStatus(row, $0) } ?? status(row, isFooter: isFooter)
         // A return that was only requested or was rejected leaves the order's own row a sale. But a row may instead
         // describe the return itself, and then it does not count at all.
         var isReturn = columns.refundTable != nil || self.isReturn(row, status, amount)

@@ -16,7 +16,7 @@ extension OrderReader {
             values.customer = values.customer ?? values.guest
         }
         let customer = values.customer
-        if let lastOrder, continues(lastOrder, row, customer, time) { return .success(lastOrder) }
+        if let lastOrder, row.refund == nil, continues(lastOrder, row, values) { return .success(lastOrder) }
         guard let key = columns.orderKey, !lacksOptionalNumber(row, key, customer, time) else {
             // In a group of rows, often only the first has the date and the customer.
             if customer == nil || inheritsCustomerFromAbove, time == nil, amount != nil, let lastOrder,
@@ -40,18 +40,17 @@ extension OrderReader {
         }
         let text = row.text(key)
         if row[key].isSpreadsheetError { return .failure(.noNumber) }
-        // The cells of the order's rows were merged in a spreadsheet, so only the first row has the values.
-        if text.isEmpty, customer == nil, time == nil, let lastOrder, let product = columns.product,
-            !row[product].isEmpty,
-            !row.isTotalRow
-        {
-            return .success(lastOrder)
-        }
         if text.isEmpty || text.utf8.count > OrderReader.maxNumberBytes || isTotal(row, text, time) {
             // An order that was started but never paid may not have a number.
             if status == .open || status == .gone { return .failure(status == .open ? .open : .gone) }
             if time == nil || customer == nil && amount == nil { return .failure(.total) }
             return .failure(customer == nil ? .noCustomer : .noNumber)
+        }
+        if let refund = row.refund {
+            // The sale may be in another day's bill, and an order may have several refunds.
+            let number = refund.number.contains { $0 != "0" } ? refund.number : "\(time ?? 0)"
+            let id = "\(IDSpelling.number(text))/\(number)"
+            return .success(ledger.order(id, table: tableIndex, row: row.number))
         }
         let isSale = amount != nil && !values.isReturn
         let index = order(IDSpelling.number(text), customer, isSale ? time : nil, row)
@@ -69,13 +68,15 @@ extension OrderReader {
         return hasAmount && isNamed && !row.isTotalRow ? .noTime : .total
     }
 
-    /// Returns whether the row continues the order at `index`. In some tables, only the first item has the order
-    /// number, but every item has the customer and the time.
-    private func continues(_ index: Int, _ row: Row, _ customer: String?, _ time: Int64?) -> Bool {
-        guard let key = columns.orderKey, row[key].isEmpty, let product = columns.product, !row[product].isEmpty else {
-            return false
-        }
-        return customer != nil && matches(customer, index) && time != nil && time == ledger.orders[index].time
+    /// Returns whether the row is a further item of the order at `index`. In some tables, only the first item has the
+    /// order number. The others repeat the customer and the time, or leave them empty as merged cells do.
+    private func continues(_ index: Int, _ row: Row, _ values: RowValues) -> Bool {
+        // Without order numbers, a row that has an amount may be an order whose date was forgotten.
+        guard columns.orderKey.map({ row[$0].isEmpty }) ?? (values.amount == nil && values.time == nil),
+            let product = columns.product, !row[product].isEmpty, matches(values.customer, index)
+        else { return false }
+        guard let time = values.time else { return !row.isTotalRow }
+        return time.timestamp == ledger.orders[index].time
     }
 
     private func lacksOptionalNumber(_ row: Row, _ key: Int, _ customer: String?, _ time: Int64?) -> Bool {

@@ -129,7 +129,7 @@ final class OrderReader {
             reconciliation.leaveOut(
                 Tally(rows: 1, amount, in: values.currency), as: reason, table: tableIndex, row: row.number)
         }
-        if reason == .total || values.status == .gone || values.status == .open { return }
+        if reason == .total || reason == .spending || values.status == .gone || values.status == .open { return }
         let column = unreadableColumn(row, values)
         if column != nil || values.amount != nil { unreadable.checkedRows += 1 }
         guard let column else { return }
@@ -378,11 +378,11 @@ final class OrderReader {
         ledger.returns.append(
             Return(
                 order: Int32(index),
-                original: columns.originalOrderNumber.map {
+                original: (columns.originalOrderNumber ?? (row.refund == nil ? nil : columns.orderKey)).map {
                     IDSpelling.number(row.text($0))
                 } ?? "",
-                isOriginalCertain: columns.originalOrderNumber != nil,
-                statusDescribesOrder: hasRefundStatus && statusesAreStates && amount > 0,
+                isOriginalCertain: columns.originalOrderNumber != nil || row.refund?.namesSale == true,
+                statusDescribesOrder: hasRefundStatus && statusesAreStates && row.refund == nil && amount > 0,
                 time: time,
                 minorUnits: abs(amount), product: productName?(row).map(ledger.product) ?? -1,
                 row: Int32(row.number)))

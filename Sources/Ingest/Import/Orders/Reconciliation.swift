@@ -4,6 +4,7 @@
 package enum ExclusionReason: String, CaseIterable, Error {
     case open = "not paid yet"
     case gone = "cancelled, failed or lost"
+    case spending = "spending or a transfer, not a sale"
     case returnedItem = "an item that was returned"
     case refundedWithoutSale = "refunded, with no matching sale in another row"
     case noCustomer = "no customer"

@@ -28,7 +28,7 @@ struct CellTime: Equatable {
 
     /// Returns nil if the text is not a date or a date with a time.
     init?(_ text: UnsafeRawBufferPointer) {
-        guard text.count >= 6, text.count <= 48 else { return nil }
+        guard text.count >= 6, text.count <= 72 else { return nil }
         // A run of 15 or 16 digits, such as 2000011111111111, is an order number and not a compact date.
         if text.count == 15 || text.count == 16, text.allSatisfy({ $0 &- 0x30 < 10 }) { return nil }
         if let parsed = TimeText(text) {
@@ -57,7 +57,7 @@ struct CellTime: Equatable {
     /// Returns whether the date uses dots, as in 14.09.2025. Nearly every country that writes dates this way puts the
     /// day first.
     static func isDotted(_ text: String) -> Bool {
-        let parts = text.split(separator: ".", maxSplits: 2, omittingEmptySubsequences: false)
+        let parts = text.drop { !$0.isNumber }.split(separator: ".", maxSplits: 2, omittingEmptySubsequences: false)
         return parts.count == 3 && parts[..<2].allSatisfy { (1...2).contains($0.count) && $0.allSatisfy(\.isNumber) }
     }
 
@@ -118,6 +118,8 @@ private struct TimeScanner {
     /// How many entries of `numbers` have been read.
     private var count = 0
     private var month: Int64?
+    /// Whether the word for `month` may instead be a weekday, as `mar` is in Spanish, French and Italian.
+    private var mayBeWeekday = false
     private var isAfternoon: Bool?
     private(set) var timeOfDay: Int64?
     private(set) var offset: Int64?
@@ -134,12 +136,14 @@ private struct TimeScanner {
             case 0x30...0x39: isRead = readNumber()
             case 0x2B where timeOfDay != nil, 0x2D where timeOfDay != nil && (count == 3 || month != nil):
                 isRead = readOffset()
-            case 0x20, 0x2C, 0x2D, 0x2E, 0x2F, 0x09, 0x28, 0x29, 0x3B, 0x27: (isRead, cursor) = (true, cursor + 1)
+            case 0x20, 0x2C, 0x2D, 0x2E, 0x2F, 0x09, 0x28, 0x29, 0x3B, 0x27, 0x5B, 0x5D:
+                (isRead, cursor) = (true, cursor + 1)
             case 0x41...0x5A, 0x61...0x7A, 0x80...: isRead = readWord()
             default: isRead = false
             }
             if !isRead { return false }
         }
+        if mayBeWeekday && count == 3 { month = nil }
         if let isAfternoon, let twelveHourTime = timeOfDay {
             let hour = twelveHourTime / 3_600_000
             guard hour <= 12 else { return isAfternoon }
@@ -223,11 +227,14 @@ private struct TimeScanner {
         while cursor < text.count,
             text[cursor] >= 0x80 || (text[cursor] | 0x20) >= 0x61 && (text[cursor] | 0x20) <= 0x7A
         { cursor += 1 }
-        let word = ColumnName.normalised(String(decoding: text[start..<cursor], as: UTF8.self))
-        if month == nil, let found = TimeWords.month(word) {
-            month = found
+        let written = String(decoding: text[start..<cursor], as: UTF8.self)
+        let spelled = ColumnName.normalised(written)
+        let word = Weekdays.removingIdeographs(from: spelled)
+        if word.isEmpty && !spelled.isEmpty || Weekdays.isName(word) { return true }
+        if month == nil || mayBeWeekday, let found = TimeWords.month(word) {
+            (month, mayBeWeekday) = (found, Weekdays.isAbbreviation(word))
         } else if let meridiem = TimeWords.meridiems[word]
-            ?? (timeOfDay == nil ? nil : TimeWords.trailingMeridiems[word])
+            ?? (timeOfDay == nil || written == "Sa" ? nil : TimeWords.trailingMeridiems[word])
         {
             isAfternoon = meridiem
         } else if word == "a" || word == "p", let end = endOfMeridiem() {
@@ -235,7 +242,10 @@ private struct TimeScanner {
         } else if let hours = TimeWords.zones[word] {
             offset = Int64(hours * 3_600_000)
         } else {
-            return TimeWords.fillerWords.contains(word)
+            // An order number such as `PO-2025-03-14` is not a date with a weekday.
+            let beginsCode =
+                cursor - start == 2 && start == 0 && cursor < text.count && text[cursor] > 0x2C && text[cursor] != 0x2E
+            return TimeWords.fillerWords.contains(word) || Weekdays.isAbbreviation(word) && !beginsCode
         }
         return true
     }
@@ -316,7 +326,7 @@ enum TimeWords {
         "am": false, "pm": true, "上午": false, "下午": true, "午前": false, "午後": true, "오전": false, "오후": true, "晚上": true,
     ]
 
-    /// Words that mean AM or PM only when they follow a time. Before the time, `Sa` means Saturday.
+    /// Words that mean AM or PM only when they follow a time. `Sa`, spelled so, means Saturday.
     fileprivate static let trailingMeridiems: [String: Bool] = ["sa": false, "ch": true, "ص": false, "م": true]
 
     /// UTC offsets in hours. CST and IST can each mean three zones, so a time with either abbreviation is treated as
@@ -331,12 +341,6 @@ enum TimeWords {
 
     fileprivate static let fillerWords: Set<String> = [
         "t", "at", "hs", "h", "hrs", "ore", "uur", "klo", "kl", "las", "as", "alle", "um", "uhr", "de", "del", "den",
-        "le", "of", "th", "st", "nd", "rd", "年", "月", "日", "년", "월", "일",
-        "cst", "ist",
-        "г", "mon", "tue", "wed", "thu", "fri", "sat", "sun", "monday", "tuesday", "wednesday", "thursday", "friday",
-        "saturday",
-        "sunday", "mo", "di", "mi", "do", "fr", "sa", "so", "montag", "dienstag", "mittwoch", "donnerstag", "freitag",
-        "samstag",
-        "sonntag", "lun", "mer", "jeu", "ven", "sam", "dim",
+        "le", "of", "th", "st", "nd", "rd", "年", "년", "cst", "ist", "г", "di", "do",
     ]
 }

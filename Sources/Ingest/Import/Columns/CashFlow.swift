@@ -1,0 +1,175 @@
+// Tells income from spending in a wallet's bill or a cash book. Such a table either has a column that gives each row's
+// direction, such as `收/支`, or has one amount column for each direction.
+
+struct CashFlow {
+    /// The column that gives the direction, and those of its values that are not income.
+    private(set) var direction: (column: Int, spending: Set<String>)?
+    /// The two amount columns.
+    private(set) var amounts: (income: Int, spending: Int)?
+    /// Set if only the user can tell which rows are sales. A debit is a sale in a customer's account and spending on a
+    /// bank statement, and in a stock ledger the sales are what goes out.
+    private(set) var doubt: Refusal?
+
+    init(_ table: Table, _ choices: ImportChoices) {
+        findDirection(in: table, choices)
+        findAmounts(in: table, choices)
+    }
+
+    /// The column that marks the spending, or nil if the table has none.
+    var column: Int? { direction?.column ?? amounts?.spending }
+
+    func isSpending(_ row: Row) -> Bool {
+        if let direction, direction.spending.contains(row.text(direction.column)) {
+            // A total or a comment has no direction either.
+            return !row[direction.column].isEmpty || row.filledCount > 2 && !row.isTotalRow
+        }
+        guard let amounts, CellAmount.shape(row[amounts.spending])?.isNonzero == true else { return false }
+        return CellAmount.shape(row[amounts.income])?.isNonzero != true
+    }
+
+    private mutating func findDirection(in table: Table, _ choices: ImportChoices) {
+        let candidates = table.columns.indices.compactMap { column -> (column: Int, words: [String: Word])? in
+            let (name, values) = (table.columns[column], table.profiles[column].valueCounts.keys)
+            guard values.count <= 50, table.profiles[column].nonzeroRows == 0 else { return nil }
+            let words = Dictionary(uniqueKeysWithValues: values.compactMap { value in Word(value).map { (value, $0) } })
+            let (found, isNamed) = (Set(words.values), CashFlow.mayGiveDirection(name))
+            let isExplicit = found.contains(.expense) && (isNamed || found.contains(.income))
+            let isPair =
+                isNamed && words.count == values.count
+                && (found.isSuperset(of: [.inward, .outward]) || found.isSuperset(of: [.debit, .credit]))
+            let hasNeutral = isNamed && found == [.income, .neutral]
+            return isExplicit || isPair || hasNeutral ? (column, words) : nil
+        }
+        func rows(_ candidate: (column: Int, words: [String: Word])) -> Int {
+            candidate.words.keys.reduce(0) { $0 + table.profiles[candidate.column].valueCounts[$1, default: 0] }
+        }
+        guard let (column, words) = candidates.max(by: { rows($0) < rows($1) }) else { return }
+        func values(among listed: [String]) -> Set<String> {
+            Set(words.keys.filter { listed.map(ColumnName.normalised).contains(ColumnName.normalised($0)) })
+        }
+        let (sales, nonSales) = (values(among: choices.saleStatuses), values(among: choices.nonSaleStatuses))
+        let listsGoods = table.columns.contains { $0.hasAny([.quantity, .order, .invoice]) }
+        let isUnclear = words.values.contains(.debit) || words.values.contains(.outward) && listsGoods
+        var spending = nonSales.union(words.filter { $1 == .neutral || !isUnclear && $1.isOutgoing }.keys)
+        if !sales.isEmpty { spending = Set(words.keys).subtracting(sales) }
+        if isUnclear && sales.isEmpty && nonSales.isEmpty {
+            let sides = words.filter { $1 != .neutral }.keys.sorted()
+            let question = Question.values(
+                "sales", "Which rows of \(table.name) are sales, according to '\(table.columns[column].text)'?",
+                sides.map { ($0, "") } + [(sides.joined(separator: ","), "all of them")])
+            doubt = Refusal(
+                "\(table.name): '\(table.columns[column].text)' may tell sales from the shop's own spending: choose the sales with \(question.advice)",
+                asking: [question])
+        }
+        // If every other row has a direction, a row without one moves money between the shop's own accounts.
+        if words.count == table.profiles[column].valueCounts.count, words.values.contains(.income) {
+            spending.insert("")
+        }
+        if !spending.isEmpty { direction = (column, spending) }
+    }
+
+    private mutating func findAmounts(in table: Table, _ choices: ImportChoices) {
+        let (names, profiles) = (table.columns, table.profiles)
+        let numeric = names.indices.filter { profiles[$0].isAmount && profiles[$0].nonzeroRows > 0 }
+        func first(_ words: Word...) -> Int? { numeric.first { Word(names[$0].text).map(words.contains) == true } }
+        let (debit, credit) = (first(.debit), first(.credit))
+        let others = numeric.filter {
+            Word(names[$0].text) == nil && names[$0].hasAny(.money) && !names[$0].hasAny([.otherAmount, .tax, .number])
+        }
+        // A till's report has such columns beside its total, one for each kind of card.
+        let sides = others.isEmpty ? [credit, debit] : []
+        guard let spending = first(.expense, .outward) ?? sides.last ?? nil,
+            let income = first(.income, .inward) ?? sides.first ?? others.first,
+            (profiles[income].nonzeroRows + profiles[spending].nonzeroRows) * 10 <= profiles[income].rows * 11
+        else { return }
+        let chosen = choices.column(.amount, in: table)
+        amounts = chosen == spending ? (spending, income) : (income, spending)
+        guard spending == debit, chosen == nil else { return }
+        let question = Question.amount(in: table, among: [.column(income), .column(spending)])
+        amounts = nil
+        doubt = Refusal(
+            "\(table.name): either '\(names[income].text)' or '\(names[spending].text)' may hold the sales: choose with \(question.advice)",
+            asking: [question])
+    }
+
+    /// Returns true for `Direction`, `Type` and `In/Out`, but not for `Card type`, which may be debit or credit too.
+    private static func mayGiveDirection(_ name: ColumnName) -> Bool {
+        if ["card", "karte", "funding", "tender", "method", "payment type"].contains(where: name.normalised.contains) {
+            return false
+        }
+        return name.has(.status) || name.mentions(directionHeaders)
+            || name.normalised.split(separator: " ").count { Word(String($0)) != nil } >= 2
+    }
+
+    private static let directionHeaders = Vocabulary.stems(
+        """
+        direction, richtung, =sens, sentido, direccion, direzione, =flow, categor, kategor, =kind, =art, buchungsart, \
+        movimiento, movimento, =segno, indicator, =тип, =вид, =tur, jenis, =loai, 收支, 収支, 借贷, 方向, 类型, 类别, 分类, 区分, \
+        種別, 구분
+        """)
+
+    /// What a value or a header says about the direction of money.
+    private enum Word {
+        case income, expense
+        /// A word such as `In`, which may also refer to goods.
+        case inward, outward
+        case credit, debit
+        /// A movement between the shop's own accounts.
+        case neutral
+
+        var isOutgoing: Bool { self == .expense || self == .outward }
+
+        init?(_ text: String) {
+            let words = ColumnName.normalised(String(text.prefix { !"(（".contains($0) })).replacing("金额", with: "")
+                .split(separator: " ").filter { !Word.fillers.contains($0) }
+            let phrase = words.isEmpty ? text : words.joined(separator: " ")
+            // `Office expense` and `其他收入` end in their direction.
+            let found =
+                Word.meanings.first { $0.1.contains(phrase) }
+                ?? Word.meanings.prefix(2).first { $0.1.contains { $0.utf8.count > 5 && phrase.hasSuffix($0) } }
+            guard let found else { return nil }
+            self = found.0
+        }
+
+        private static let fillers: Set<Substring> = [
+            "money", "cash", "paid", "amount", "total", "betrag", "montant", "importe", "importo", "valor", "eur",
+            "usd", "gbp",
+        ]
+
+        private static let meanings: [(Word, Set<String>)] = [
+            (
+                .income,
+                """
+                income, revenue, receipts, einnahme, einnahmen, recette, recettes, ingreso, ingresos, receita, receitas, \
+                ricavo, ricavi, incasso, inkomsten, inkomst, indtaegt, inntekt, przychod, prijem, bevetel, gelir, доход, \
+                доходы, 收入, 已收入, 収入, 入金, 入金額, 수입, 입금, 입금액, pemasukan, รายรับ, εσοδα, הכנסה, إيراد
+                """
+            ),
+            (
+                .expense,
+                """
+                expense, expenses, expenditure, spending, ausgabe, ausgaben, depense, depenses, gasto, gastos, egreso, \
+                egresos, despesa, despesas, spesa, spese, uitgave, uitgaven, utgift, udgift, wydatek, rozchod, vydaj, \
+                kiadas, gider, расходы, 支出, 已支出, 出金, 出金額, 지출, 출금, 출금액, pengeluaran, รายจ่าย, εξοδα, הוצאה, مصروف
+                """
+            ),
+            (
+                .inward,
+                """
+                in, incoming, inflow, received, receipt, deposit, deposits, +, eingang, einzahlung, entree, entrada, \
+                entradas, entrata, entrate, bij, приход, 收, masuk, thu
+                """
+            ),
+            (
+                .outward,
+                """
+                out, outgoing, outflow, sent, spent, payments, withdrawal, withdrawals, ausgang, auszahlung, sortie, \
+                salida, salidas, saida, saidas, uscita, uscite, af, расход, 支, keluar, chi
+                """
+            ),
+            (.credit, "credit, credits, cr, c, crdt, haben, h, credito, haber, avere, кредит, 贷, 贷方, 貸方"),
+            (.debit, "debit, debits, dr, d, dbit, soll, s, debito, debe, dare, дебет, 借, 借方"),
+            (.neutral, "不计收支, 中性交易, 资金转移, /, transfer, neutral, umbuchung"),
+        ].map { ($0, Set($1.split(separator: ", ").map(String.init))) }
+    }
+}

@@ -1,0 +1,84 @@
+// Tests wallet bills and cash books, in which the shop's own spending stands between its sales.
+import Testing
+
+@testable import Import
+
+@Suite struct SpendingTests {
+    private let sales = ["ann 20.00", "bo 48.00"]
+
+    private func book(_ header: String, _ cells: [String]) -> String {
+        "Date,Name,\(header)\n"
+            + zip(["2025-03-14,ann", "2025-03-15,landlord", "2025-03-16,bo"], cells).map { "\($0),\($1)\n" }.joined()
+    }
+
+    @Test(arguments: [
+        ("收/支", "收入", "支出"), ("收/支", "收入", "不计收支"), ("收/支", "收入", "/"), ("收支类型", "收", "支"),
+        ("Direction", "In", "Out"), ("In/Out", "IN", "OUT"), ("Type", "Income", "Expense"), ("Type", "Sale", "Expense"),
+        ("Category", "Haircut", "Office expense"), ("Type", "", "Expense"), ("Art", "Einnahme", "Ausgabe"),
+        ("Xyzzy", "Ingreso", "Gasto"), ("区分", "入金", "出金"), ("Тип", "Приход", "Расход"),
+        ("Type", "Money in", "Money out"),
+    ])
+    func aColumnGivesTheDirection(header: String, income: String, spending: String) throws {
+        for amount in ["900.00", "-900.00"] {
+            let table = book("\(header),Amount", ["\(income),20.00", "\(spending),\(amount)", "\(income),48.00"])
+            #expect(try ImportResults.orders(table) == sales)
+        }
+    }
+
+    @Test(arguments: [
+        "Income,Expense", "Money in,Money out", "Paid in,Paid out", "收入金额(元),支出金额(元)", "Einnahmen,Ausgaben",
+        "Sales,Expenses", "Amount in (EUR),Amount out (EUR)",
+    ])
+    func eachDirectionHasAColumn(header: String) throws {
+        for none in ["", "0.00"] {
+            let table = book(header, ["20.00,\(none)", "\(none),900.00", "48.00,\(none)"])
+            #expect(try ImportResults.orders(table) == sales)
+        }
+    }
+
+    @Test func debitAndCreditNeedAnAnswer() throws {
+        let marked = book("Debit/Credit,Amount", ["Credit,20.00", "Debit,900.00", "Credit,48.00"])
+        #expect(ImportResults.refusal(marked).contains("--sales 'Credit' or --sales 'Debit' or --sales 'Credit,Debit'"))
+        #expect(ImportResults.orders(try ImportResults.events(marked) { $0.saleStatuses = ["Credit"] }) == sales)
+        let split = book("Debit amount,Credit amount", ["0.00,20.00", "900.00,0.00", "0.00,48.00"])
+        #expect(ImportResults.refusal(split).contains("--amount 'Credit amount' or --amount 'Debit amount'"))
+        for (column, expected) in [("Credit amount", sales), ("Debit amount", ["landlord 900.00"])] {
+            #expect(ImportResults.orders(try ImportResults.events(split) { $0.columns[.amount] = column }) == expected)
+        }
+    }
+
+    @Test func goodsThatGoOutMayBeTheSales() throws {
+        let table = book("In/Out,Quantity,Total", ["Out,1,20.00", "In,50,900.00", "Out,2,48.00"])
+        #expect(ImportResults.refusal(table).contains("--sales 'In' or --sales 'Out'"))
+        #expect(ImportResults.orders(try ImportResults.events(table) { $0.saleStatuses = ["Out"] }) == sales)
+    }
+
+    @Test(arguments: [
+        ("Card type,Total", ["credit,20.00", "debit,9.00", "credit,48.00"]),
+        ("Debit,Credit,Total", ["20.00,,20.00", ",9.00,9.00", "48.00,,48.00"]),
+        ("Revenue,Expenses", ["20.00,5.00", "9.00,2.00", "48.00,7.00"]),
+    ])
+    func similarColumnsMarkNoSpending(header: String, cells: [String]) throws {
+        #expect(try ImportResults.orders(book(header, cells)) == ["ann 20.00", "landlord 9.00", "bo 48.00"])
+    }
+
+    @Test func aWalletsSpendingRaisesNoQuestionAndItsRefundsAreDeducted() throws {
+        let table = """
+            交易时间,交易类型,交易对方,商品,收/支,金额(元),支付方式,当前状态,交易单号,商户单号,备注
+            2025-03-14 10:00:00,二维码收款,安,/,收入,¥20.00,/,已收钱,1001\t,/\t,/
+            2025-03-15 10:00:00,转账,房东,/,支出,¥900.00,零钱,朋友已收钱,1002\t,/\t,/
+            2025-03-16 10:00:00,转账,波,/,收入,¥48.00,/,已存入零钱,1003\t,/\t,/
+            2025-03-17 10:00:00,零钱提现,银行,/,/,¥50.00,零钱,提现已到账,1004\t,/\t,/
+            2025-03-18 10:00:00,转账,波,退款,支出,¥8.00,零钱,对方已收钱,1005\t,/\t,/
+            2025-03-19 10:00:00,商户消费,安,/,支出,¥5.00,零钱,已全额退款,1006\t,M1\t,/
+            """
+        let events = try ImportResults.events(table, currency: "CNY") { $0.zone = "Asia/Shanghai" }
+        #expect(ImportResults.orders(events) == ["安 20.00", "波 48.00 -8.00"])
+    }
+
+    @Test func spendingCountsOnlyIfTheUserListsIt() throws {
+        let table = book("收/支,Amount", ["支出,20.00", "支出,9.00", "支出,48.00"])
+        #expect(ImportResults.refusal(table).contains("all its rows are spending"))
+        #expect(ImportResults.orders(try ImportResults.events(table) { $0.saleStatuses = ["支出"] }).count == 3)
+    }
+}
