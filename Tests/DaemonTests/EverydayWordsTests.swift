@@ -63,13 +63,14 @@ import Testing
         #expect(try rfmd("validate").contains(" serve --config "))
         let process = try serve(export)
         try wait(for: "the customers", context: log) { try rfmd("status").contains(#/\ncustomers +400, /#) }
-        #expect(log.contains("The newest order in the files is from 2020-09-15."))
+        #expect(log.contains("The newest order in the files is from 2020-09-15. The cockpit shows the shop as of"))
+        #expect(try rfmd("status").contains(#/\norders +known until 2020-09-15T/#))
         #expect(try rfmd("status").contains(/\nlog +[\d.]+ [KM]iB, [\d.]+ [MGT]iB free on its disk\n/))
         #expect(try rfmd("import", export, "--send").contains(" cockpit link --config "))
         for command in ["validate", "backup", "reload", "edits", "resume"] { try rfmd(command) }
         try rfmd("dlq", "list")
         try rfmd("deliver", "status")
-        try rfmd("fit", "--list")
+        #expect(try rfmd("fit", "--list").contains("2020-09-15"))
         try rfmd("erase", "c7", "--yes")
         try rfmd("restore", "--dry-run")
         #expect(try rfmd("restore", "--yes", status: 1).contains("stop rfmd"))

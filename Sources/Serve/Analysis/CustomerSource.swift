@@ -7,7 +7,8 @@ package protocol CustomerSource {
     associatedtype Failure: Error
 
     /// Calls `body` once for every engine, possibly on several threads, and returns the results in any order. `time` is
-    /// the time in ms that the engine has reached, or nil if it has no customers. It throws if an engine is missing.
+    /// the time in ms up to which the engine knows the orders, or nil if it has no customers. It throws if an engine is
+    /// missing.
     func scan<Part: Sendable>(
         _ body: @escaping @Sendable (Engine, _ time: Int64?) -> Part
     ) throws(Failure) -> [Part]
@@ -15,8 +16,13 @@ package protocol CustomerSource {
 
 extension [Engine]: CustomerSource {
     package func scan<Part: Sendable>(_ body: @escaping @Sendable (Engine, _ time: Int64?) -> Part) -> [Part] {
-        map { body($0, $0.clock) }
+        map { body($0, $0.clock.map($0.endOfOrders)) }
     }
+}
+
+extension Engine {
+    /// Returns the time up to which the orders are known when the clock shows `now`.
+    package func endOfOrders(at now: Int64) -> Int64 { min(now, ordersKnownUntil ?? now) }
 }
 
 /// Selects customers by a hash of their id, so that the choice is independent of partitioning and event order.

@@ -29,7 +29,8 @@ package struct Moves: Sendable, Equatable {
     /// a grace period, unless it is already pending.
     package init<Source: CustomerSource>(_ source: Source, rules: Ruleset) throws(Source.Failure) {
         let query = Query(against: rules)
-        for part in try source.scan({ Moves(CustomerReader($0, query, at: $1 ?? 0)) }) {
+        // The present rungs are those of the clock, which may be later than the end of the orders.
+        for part in try source.scan({ Moves(CustomerReader($0, query, at: max($1 ?? 0, $0.clock ?? .min))) }) {
             customers += part.customers
             moved += part.moved
             counts.merge(part.counts, uniquingKeysWith: +)

@@ -135,7 +135,7 @@ package final class Cockpit: Sendable {
 
     /// Saves the daily aggregates when they are due, even if no user requests them. Call it once a second.
     package func saveDailyAggregatesIfDue() {
-        guard let history, history.isDue else { return }
+        guard let history, history.isDue(ordersKnownUntil: shards.ordersKnownUntil) else { return }
         aggregatesCache.refresh()
     }
 

@@ -101,6 +101,9 @@ final class CustomerQueryRunner {
                 "\(unavailable.counted("shard is unavailable: its", "shards are unavailable: their")) customers are missing from the results\n"
             )
         }
+        if let known = status.firstMatch(of: /"orders_known_until":"([^"]*)","orders_are_stale":true/) {
+            printError("the results lack the orders after \(known.1), because no later file has been imported\n")
+        }
         guard let seconds = status.firstMatch(of: /"behind_seconds":([0-9]+)/).flatMap({ Int64($0.1) }), seconds > 10
         else { return }
         printError(

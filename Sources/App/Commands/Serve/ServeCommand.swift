@@ -7,6 +7,7 @@ import Glibc
 import HTTPServer
 import History
 import Import
+import Intake
 import LocalLog
 import Model
 import Offline
@@ -55,7 +56,7 @@ enum ServeCommand {
                 if let files = pending.take()?.files, send(files, invocation, configuration, failures) {
                     _ = unfinished.take()
                     awaitImportedOrders(configuration)
-                    explainOldOrders(files.importer)
+                    explainOldOrders(files.importer, configuration)
                 }
                 welcome(invocation, configuration, failures)
             })
@@ -142,14 +143,16 @@ enum ServeCommand {
         _ = try? topics.reader.lag(in: topics.counts.partitions(of: configuration.outputs.requests), timeout: 60_000)
     }
 
-    /// The cockpit opens on the last 30 days, in which an old export has only zeros.
-    private static func explainOldOrders(_ importer: Importer) {
+    /// Says which day the cockpit shows of an old export. That depends on whether the shop lives on files.
+    private static func explainOldOrders(_ importer: Importer, _ configuration: Configuration) {
         guard let time = importer.latestOrderTime, TrustedClock().now() - time > 30 * CivilTime.millisecondsPerDay
         else { return }
-        printError(
-            "\nThe newest order in the files is from \(CivilTime.text(time).prefix(10)). The cockpit shows today, so the "
-                + "recent figures are 0, and customers count as lost, until newer orders arrive. "
-                + "'rfmd explore' shows the files as of their last day.\n")
+        let consequence =
+            configuration.watchOptions.mayLiveOnFiles
+            ? "The cockpit shows the shop as of that day, until newer orders arrive."
+            : "The cockpit shows today, so the recent figures are 0, and customers count as lost, until newer orders "
+                + "arrive. 'rfmd explore' shows the files as of their last day."
+        printError("\nThe newest order in the files is from \(CivilTime.text(time).prefix(10)). \(consequence)\n")
     }
 
     // MARK: The welcome

@@ -162,6 +162,10 @@ struct DaemonStatus {
         }
         if scraped["fit_missing"] != nil { rows += fitRows }
         if scraped["actions_paused"] == 1 { rows.append(["actions", "paused: \(ActionPause.remedy)"]) }
+        if let known = scraped.all("orders_known_until_timestamp_seconds").map(\.value).min() {
+            let (time, age) = (CivilTime.text(Int64(known * 1_000)), DaemonStatus.formatDuration(nowSeconds - known))
+            rows.append(["orders", "known until \(time), \(age) ago; tiers and warnings wait for the next file"])
+        }
         rows += sources.map(sourceRows) ?? []
         rows += receiverReadiness.matches(of: /\[!\]webhook: (.*)/).map { ["webhook", String($0.1)] }
         if let runsHere = scraped["intake_here"] {

@@ -187,6 +187,10 @@ struct DaemonMetrics {
         add("rfmd_clock_timestamp_seconds", "Time up to which a shard has evaluated its customers.", to: &metrics) {
             $0.clock.map { Double($0) / 1_000 }
         }
+        add(
+            "rfmd_orders_known_until_timestamp_seconds",
+            "Time of the files' latest order; absent unless the shop lives on files.", to: &metrics
+        ) { $0.ordersKnownUntil.map { Double($0) / 1_000 } }
     }
 
     func seconds(lag: Int64, since: Int64?) -> Double? {

@@ -34,6 +34,8 @@ package final class CustomerReader {
     private let readsUsualGap: Bool
     /// The consents that the contact policy respects.
     package let consentFields: [Int]
+    /// The time for which the reader was created, in ms. It is later than `timestamp` in a shop that lives on files.
+    package let clock: Int64
 
     /// Creates a reader for all customers at the shard's clock.
     package convenience init(_ engine: Engine) {
@@ -43,7 +45,7 @@ package final class CustomerReader {
     /// Creates a reader for `query`, which may use different rules from the engine's. While the time stands still for
     /// the rules, it does so for the reader too.
     package init(_ engine: Engine, _ query: Query, at timestamp: Int64) {
-        (self.engine, self.query) = (engine, query)
+        (self.engine, self.query, clock) = (engine, query, timestamp)
         constants = query.constants
         hasDifferentZone = query.rules !== engine.rules && query.rules.zone != engine.rules.zone
         windowCount = constants.windows.count
@@ -330,6 +332,12 @@ package final class CustomerReader {
     package func due(_ ordinal: Int) -> Int64? {
         let due = engine.table.row(ordinal).pointee.due
         return due == CustomerRow.never ? nil : due
+    }
+
+    /// Returns false if time alone cannot change the customer's rungs or warnings before `end`.
+    package func mayChange(_ ordinal: Int, before end: Int64) -> Bool {
+        // While the time stands still, ladders and warnings set no timers.
+        engine.imports.standsStill || due(ordinal) ?? .max < end
     }
 
     /// Returns the ordinals of all customers, sorted by the bytes of their ids.

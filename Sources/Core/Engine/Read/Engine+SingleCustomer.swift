@@ -15,6 +15,7 @@ extension Engine {
             try single.restoreCustomers(customer.bytes)
             try single.finishRestore()
         } catch { preconditionFailure("cannot restore a customer that this engine encoded: \(error.reason)") }
+        single.imports = imports
         return single
     }
 
@@ -22,9 +23,24 @@ extension Engine {
     /// engine must hold exactly one customer.
     package func advanceToNextChange(before end: Int64) -> Bool {
         precondition(table.count == 1, "the engine must hold exactly one customer")
+        if imports.standsStill { return importNothing(before: end) }
         let due = table.row(0).pointee.due
         guard due < end else { return false }
         finishSlice(advancingTo: due)
+        return true
+    }
+
+    /// Moves a time that stands still on to the next midnight or the end of a grace period, as a file would that has no
+    /// order of the customer.
+    private func importNothing(before end: Int64) -> Bool {
+        var next = day(at: imports.standsAt).endsAt
+        store.forEach(of: table.row(0)) { entry in
+            if entry.kind == .downgrade && entry.time > imports.standsAt { next = min(next, entry.time) }
+        }
+        guard next < end else { return false }
+        beginImport(isAnnounced: true)
+        endImport(until: next, at: next)
+        finishSlice(advancingTo: next)
         return true
     }
 }

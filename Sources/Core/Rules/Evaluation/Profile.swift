@@ -15,7 +15,7 @@ package struct Profile: Sendable {
     package let spend: Int64
     /// Meaningless if `orders` is 0.
     package let orderTimes: (first: Int64, last: Int64)
-    package let asOf: Int64
+    package var asOf: Int64
     package let isContactable: Bool
 
     package init(id: [UInt8], _ features: Features, tags: UInt32, isContactable: Bool) {

@@ -75,17 +75,19 @@ package struct FollowerStatus: Sendable, Equatable {
         /// Every batch that was committed before this wall-clock time has been applied. Unlike the durations above,
         /// this stays true if the follower stalls and the status grows old.
         package var confirmedAt: Int64?
+        /// The time of the files' latest order, or nil unless the shop lives on files.
+        package var ordersKnownUntil: Int64?
 
         package init(
             index: Int32, problem: String? = nil, customers: Int = 0, batch: UInt64 = 0, asOf: Int64? = nil,
             lagMilliseconds: Int64? = nil, appliedJournalOffset: Int64 = 0, millisecondsSinceCaughtUp: Int64? = nil,
-            confirmedAt: Int64? = nil
+            confirmedAt: Int64? = nil, ordersKnownUntil: Int64? = nil
         ) {
             (self.index, self.problem, self.customers, self.batch) = (index, problem, customers, batch)
             (self.asOf, self.lagMilliseconds) = (asOf, lagMilliseconds)
             self.appliedJournalOffset = appliedJournalOffset
             self.millisecondsSinceCaughtUp = millisecondsSinceCaughtUp
-            self.confirmedAt = confirmedAt
+            (self.confirmedAt, self.ordersKnownUntil) = (confirmedAt, ordersKnownUntil)
         }
 
         /// Returns how long ago the whole journal was last known to be applied, in ms, or nil if it never was.

@@ -142,7 +142,8 @@ final class FollowerSession {
                 batch: followed.shard?.sealed.batch ?? 0, asOf: followed.asOf(source),
                 lagMilliseconds: followed.lagMilliseconds(source),
                 appliedJournalOffset: followed.appliedJournalOffset(),
-                millisecondsSinceCaughtUp: followed.millisecondsSinceCaughtUp, confirmedAt: followed.confirmedAt)
+                millisecondsSinceCaughtUp: followed.millisecondsSinceCaughtUp, confirmedAt: followed.confirmedAt,
+                ordersKnownUntil: followed.shard?.engine.ordersKnownUntil)
         }
         let verified = shards.reduce(previouslyVerified) { $0 + $1.verifiedBatches }
         follower.update { ($0.shards, $0.verifiedBatches) = (status, verified) }

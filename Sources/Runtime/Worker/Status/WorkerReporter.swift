@@ -63,7 +63,8 @@ struct WorkerReporter {
                 inputs: inputs.partitions,
                 tiers: active.shard.engine.customers(on: WorkerStatus.tierLadder),
                 deadlines: active.shard.engine.pendingDeadlines, visitors: active.shard.engine.visitorCount,
-                droppedVisits: active.shard.engine.droppedVisits, isCatchingUp: active.shard.engine.isCatchingUp)
+                droppedVisits: active.shard.engine.droppedVisits, isCatchingUp: active.shard.engine.isCatchingUp,
+                ordersKnownUntil: active.shard.engine.ordersKnownUntil)
         }
         var recovery: Int64?
         if let since = recoveryStartedAt, case .running = session.stage, !shards.contains(where: \.isReplaying) {

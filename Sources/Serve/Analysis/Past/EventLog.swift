@@ -127,7 +127,12 @@ package struct EventLog: Sendable {
             let day = zone.day(of: event.occurredAt)
             latest[day] = max(latest[day] ?? 0, event.occurredAt - zone.start(of: day))
         }
-        let times = latest.sorted { $0.key > $1.key }.prefix(29).map(\.value)
+        return EventLog.endsMidDay(latestByDay: latest)
+    }
+
+    /// `latestByDay` has the time of day of the latest event on each of the last 60 days, in ms.
+    package static func endsMidDay(latestByDay: [Int64: Int64]) -> Bool {
+        let times = latestByDay.sorted { $0.key > $1.key }.prefix(29).map(\.value)
         // Allow an hour of margin, because date-only timestamps can shift by that much when the clocks change.
         return times.count == 29 && times.dropFirst().allSatisfy { $0 > times[0] + 3_600_000 }
     }

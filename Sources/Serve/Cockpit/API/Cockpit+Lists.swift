@@ -185,7 +185,8 @@ extension Cockpit {
     private func followUpEffect() -> FollowUpEffect? {
         guard let followUpStore, let history else { return nil }
         return followUpEffectCache.value("", requiresFresh: true) { () throws(Never) in
-            (try? FollowUpEffect(shards, followUpStore, history.store, now: TrustedClock.systemClocks().real)) ?? nil
+            let now = shards.ordersKnownUntil ?? TrustedClock.systemClocks().real
+            return (try? FollowUpEffect(shards, followUpStore, history.store, now: now)) ?? nil
         }
     }
 

@@ -72,6 +72,7 @@ extension Cockpit {
                 daily.aggregates.metadata.write(to: json)
                 past.write(to: json)
                 daily.aggregates.writeFilter(omitting: [.valueAtRisk] + daily.omittedOrders + [.alerts], to: json)
+                write(ordersKnownUntil: daily.aggregates.ordersKnownUntil, to: json)
                 try overview.write(to: json)
             }
         }

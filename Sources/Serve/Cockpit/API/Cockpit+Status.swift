@@ -101,6 +101,11 @@ extension Cockpit {
         HTTPResponse(200, .whole(Assets.file("openapi.json") ?? []), type: RowFormat.json.contentType)
     }
 
+    func write(ordersKnownUntil time: Int64?, to json: JSONWriter) {
+        json.timestamp("orders_known_until", time)
+        json.bool("orders_are_stale", time.map { options.now() - $0 > Engine.freshPeriod } ?? false)
+    }
+
     func status() -> HTTPResponse {
         let followers = shards.status
         let allShards = followers.flatMap(\.shards).sorted { $0.index < $1.index }
@@ -109,6 +114,7 @@ extension Cockpit {
             json.timestamp("started", options.startedAt)
             json.string("connection_problem", followers.compactMap(\.connectionProblem).first)
             json.decimal("behind_seconds", allShards.compactMap(\.lagMilliseconds).max().map { Int128($0) }, digits: 3)
+            write(ordersKnownUntil: shards.ordersKnownUntil, to: json)
             json.number("compared", Int64(followers.reduce(0) { $0 + $1.verifiedBatches }))
             json.number("defects", Int64(followers.reduce(0) { $0 + $1.mismatches }))
             json.objects("shards", allShards) { shard in

@@ -109,7 +109,7 @@ package final class JSONWriter {
 extension QueryMetadata {
     /// Writes the leading fields of every response that contains customer data.
     func write(to json: JSONWriter) {
-        json.timestamp("as_of", asOf)
+        json.timestamp("as_of", rulesTime)
         json.string("rules_version", version?.short)
         json.object("shards") {
             json.number("all", Int64(shardCount))

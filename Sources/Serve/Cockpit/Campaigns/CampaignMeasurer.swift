@@ -29,7 +29,8 @@ struct CampaignMeasurer: Sendable {
             guard shards.isCaughtUp(within: CampaignMeasurer.maxLag),
                 let clock = shards.status.flatMap(\.shards).compactMap(\.asOf).min()
             else { return false }
-            let due = try store.unmeasured(endedBy: clock - Campaign.measuringDelay, limit: batchSize)
+            let known = min(clock, shards.ordersKnownUntil ?? clock)
+            let due = try store.unmeasured(endedBy: known - Campaign.measuringDelay, limit: batchSize)
             if due.isEmpty { return true }
             guard let measured = measure(due) else { return false }
             try store.save(measured, at: now)

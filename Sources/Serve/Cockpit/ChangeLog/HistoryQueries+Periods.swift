@@ -73,6 +73,7 @@ extension HistoryQueries {
         let firstKnownDay = try firstDayWithMoves(on: crossing.ladder) ?? .max
         // A count that began before the basis changed must not be found in the cache afterwards.
         let basis = try store.basis(of: crossing.ladder) ?? .buyers
+        let calendar = try ChangeCalendar(zone, store)
         var counts: [DayRange: Int64] = [:]
         var missing: [String: (days: DayRange, period: HistoryStore.CrossingPeriod)] = [:]
         for days in Set(periods) {
@@ -82,7 +83,7 @@ extension HistoryQueries {
             // The period's count is final if the segment sizes for its last day are stored, because they are saved only
             // after all of that day's changes.
             let isFinal = try !store.rungCounts(on: crossing.ladder, [day]).isEmpty
-            let (after, until) = zone.bounds(of: days)
+            let (after, until) = calendar.bounds(of: days)
             missing["\(key) \(day) \(isFinal) \(basis)"] = (
                 days, .init(after: after, until: until, savedAs: isFinal ? (key, day) : nil)
             )

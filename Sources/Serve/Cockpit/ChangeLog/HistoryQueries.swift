@@ -24,6 +24,7 @@ package final class HistoryQueries: Sendable {
         var lastDueAt: Int64 = .min / 2
         /// Whether the last attempt saved everything.
         var isSaved = false
+        var ordersKnownUntil: Int64?
     }
     private let state = Mutex(State())
     private let cachedCounts = Mutex<[String: (value: Int64, until: Int64)]>([:])
@@ -36,12 +37,12 @@ package final class HistoryQueries: Sendable {
         (self.store, self.feed, self.reportProblem) = (store, feed, reportProblem)
     }
 
-    /// Whether it is time for another scan. Scans run frequently until today's starting counts are saved, and a few
-    /// times an hour after that. The interval restarts whenever this property returns true.
-    var isDue: Bool {
+    /// Returns true if it is time for another scan. Scans run frequently until today's starting counts and the latest
+    /// file are saved, and a few times an hour after that. The interval restarts whenever it returns true.
+    func isDue(ordersKnownUntil: Int64?) -> Bool {
         let now = TrustedClock.monotonic()
         return state.withLock { state in
-            let interval: Int64 = state.isSaved ? 600_000 : 3_000
+            let interval: Int64 = state.isSaved && state.ordersKnownUntil == ordersKnownUntil ? 600_000 : 3_000
             guard now - state.lastDueAt >= interval else { return false }
             state.lastDueAt = now
             return true
@@ -97,6 +98,7 @@ package final class HistoryQueries: Sendable {
             return state.hour != hour
         }
         do throws(DatabaseFailure) {
+            try ChangeCalendar.noteFile(aggregates, in: store)
             try saveOrderAggregates(aggregates, rewritesAllDays: rewritesAllDays)
             try RungEngagement.save(aggregates, to: store)
             try saveRungCountsIfDue(aggregates, shards)
@@ -104,6 +106,7 @@ package final class HistoryQueries: Sendable {
             try prune(aggregates)
             state.withLock { state in
                 (state.problem, state.isSaved) = (nil, state.day == aggregates.today)
+                state.ordersKnownUntil = aggregates.ordersKnownUntil
             }
         } catch {
             let hasChanged = state.withLock { state in
@@ -143,13 +146,17 @@ package final class HistoryQueries: Sendable {
     /// Saves the rung counts. `unapplied` are the stored changes that the scan does not reflect.
     func saveRungCounts(_ aggregates: CustomerAggregates, unapplied: [HistoryFeed.RecentChange]) throws(DatabaseFailure)
     {
-        let endOfDay = aggregates.rules.zone.end(of:)
+        let calendar = try ChangeCalendar(aggregates.rules.zone, store)
+        let endOfDay = calendar.end(of:)
+        func firstDay(changedAt time: Int64) -> Int64 {
+            calendar.zone.day(of: aggregates.ordersKnownUntil == nil ? time : calendar.endOfFiles(before: time))
+        }
         let oldestDay = max(try store.firstRetainedDay().map { $0 - 1 } ?? .min, aggregates.today - 400)
         let firstEmittedDay =
-            aggregates.emitFrom == .min ? Int64.min : aggregates.rules.zone.day(of: aggregates.emitFrom)
+            aggregates.emitFrom == .min ? Int64.min : firstDay(changedAt: aggregates.emitFrom)
         let firstKnownDay = try store.metadataValue(HistoryFeed.firstDayKey) ?? .min
         let lastReconstructedDay = try store.reconstruction()?.lastDay
-        let firstRecordedDay = try store.startOfRecording().change.map(aggregates.rules.zone.day)
+        let firstRecordedDay = try store.startOfRecording().change.map(firstDay)
         for (index, ladder) in aggregates.rules.ladders.enumerated() {
             let name = ladder.source.name
             let basis = aggregates.rules.basis(of: index)

@@ -10,6 +10,7 @@ final class SelectionHistory: Sendable {
     let shop: HistoryQueries
     let members: HistoryStore.Members
     private let aggregates: CustomerAggregates
+    private let calendar: ChangeCalendar
     /// For each ladder, the counts at the end of yesterday.
     private let yesterday: [HistoryStore.Counts]
     /// For each ladder, the counts at the end of each day, as far back as they were needed.
@@ -18,7 +19,8 @@ final class SelectionHistory: Sendable {
 
     init(_ aggregates: CustomerAggregates, ids: Set<Digest>, _ shop: HistoryQueries) throws(DatabaseFailure) {
         let members = try shop.store.members { ids.contains(Digest(of: $0)) }
-        let midnight = aggregates.rules.zone.end(of: aggregates.today - 1)
+        calendar = try ChangeCalendar(aggregates.rules.zone, shop.store)
+        let midnight = calendar.end(of: aggregates.today - 1)
         var yesterday = aggregates.ladders.indices.map(aggregates.counts)
         for (index, ladder) in aggregates.rules.ladders.enumerated() {
             yesterday[index].undo(try shop.store.moves(on: ladder.source.name, after: midnight, of: members))
@@ -42,7 +44,7 @@ final class SelectionHistory: Sendable {
             if counts[ladder][day] == nil {
                 let missing = try shop.store.missingRungCounts(
                     on: name, in: day..<aggregates.today, from: yesterday[ladder], known: counts[ladder], of: members,
-                    endOf: aggregates.rules.zone.end)
+                    endOf: calendar.end)
                 counts[ladder].merge(missing.counts) { known, _ in known }
             }
             return counts[ladder][day]?.mapValues { max(0, $0) }
@@ -51,7 +53,7 @@ final class SelectionHistory: Sendable {
 
     /// The count of a period that begins before `firstCountedDay` is incomplete.
     func count(_ crossing: HistoryStore.Crossing, in periods: [DayRange]) throws(DatabaseFailure) -> [DayRange: Int64] {
-        let spans = periods.map(aggregates.rules.zone.bounds).map { HistoryStore.CrossingPeriod(after: $0, until: $1) }
+        let spans = periods.map(calendar.bounds).map { HistoryStore.CrossingPeriod(after: $0, until: $1) }
         let found = try crossings.value("\(crossing) \(periods)", requiresFresh: false) { () throws(DatabaseFailure) in
             try shop.store.count(crossing, in: spans, of: members)
         }

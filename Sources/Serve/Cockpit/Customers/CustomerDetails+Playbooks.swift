@@ -59,7 +59,7 @@ extension CustomerDetails {
     /// Returns a status for the customer's due action, or for their latest entry if no action is due. It is followed by
     /// a `waiting` status if the customer has triggered the playbook and is waiting to enter it.
     private func statuses(in playbook: PlaybookSource) -> [PlaybookStatus] {
-        let (state, now) = (reader.playbooks(of: ordinal), reader.timestamp)
+        let (state, now) = (reader.playbooks(of: ordinal), reader.clock)
         let steps = state.steps.filter { $0.playbook == playbook.name }
         var statuses: [PlaybookStatus] = []
         if let action = steps.first(where: { $0.isAction && $0.until > now }) {

@@ -4,6 +4,7 @@
 import Engine
 import Model
 import Rules
+import Worker
 
 extension CustomerDetails {
     /// Returns the explanation as lines of text.
@@ -13,6 +14,10 @@ extension CustomerDetails {
         reader.withCustomer(ordinal) { customer in
             let rungs = reader.awaitsFirstDecision(ordinal) ? "no rung yet" : customer.rungs.joined(separator: ", ")
             lines.append("\(String(decoding: customer.id, as: UTF8.self)): \(rungs)")
+            if let known = shard.engine.ordersKnownUntil {
+                lines.append(
+                    "orders are known until \(day(known)), so everything below counts from \(day(reader.timestamp))")
+            }
             if !formerIDs.isEmpty { lines.append("former ids: \(formerIDs.joined(separator: ", "))") }
             if reader.isBeingMerged(ordinal) {
                 lines.append("a merge is in progress, so the rules are not applied to this customer until it completes")
@@ -55,7 +60,8 @@ extension CustomerDetails {
             lines.append("\(portrait.tags >> index & 1 == 1 ? "*" : " ") \(tag.source.name): \(tag.source.rule)")
             lines += conditions(tag.compiled.code, tag.compiled.conditionTexts, features)
         }
-        lines += playbookLines() + ["", "if this customer stays inactive"]
+        let inactivity = shard.engine.ordersKnownUntil == nil ? "stays inactive" : "has no order in the next files"
+        lines += playbookLines() + ["", "if this customer \(inactivity)"]
         let upcoming = upcomingChanges()
         if upcoming.isEmpty { lines.append("  nothing changes") }
         lines += upcoming.map { change in

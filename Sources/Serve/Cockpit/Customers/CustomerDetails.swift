@@ -270,7 +270,7 @@ struct CustomerDetails {
         // Nothing can be forecast during a merge, because some of the other id's orders have not arrived yet.
         if reader.isBeingMerged(ordinal) { return [] }
         let simulation = shard.engine.isolatedCopy(ordinal)
-        let end = (shard.asOf ?? 0) + CustomerDetails.horizon
+        let end = reader.timestamp + CustomerDetails.horizon
         var changes: [Change] = []
         func text(_ bytes: UnsafeRawBufferPointer) -> String { String(decoding: bytes, as: UTF8.self) }
         while changes.count(where: { !$0.isPlaybookStep }) < CustomerDetails.maxChanges,
@@ -291,7 +291,11 @@ struct CustomerDetails {
                 case .actionWithdrawn: kind = .playbook(PlaybookChange(.withdrawn, effect))
                 case .feedback, .customerMerged, .customerErased: continue
                 }
-                changes.append(Change(at: effect.decidedAt, name: text(effect.name), kind: kind))
+                let at = simulation.rulesTime(at: effect.decidedAt)
+                var change = Change(at: at, name: text(effect.name), kind: kind)
+                // Playbooks follow the clock even while the time stands still for the rules.
+                if change.isPlaybookStep { change.at = effect.decidedAt }
+                changes.append(change)
             }
             simulation.effects.removeAll()
         }

@@ -82,10 +82,14 @@ struct MovementQuery: Hashable, Sendable {
         if !names.contains(ladder) {
             throw .invalidParameter("on", ladder, "expected one of \(names.joined(separator: ", "))")
         }
+        let calendar: ChangeCalendar
+        do throws(DatabaseFailure) { calendar = try ChangeCalendar(aggregates.rules.zone, history.store) } catch {
+            throw .history(error)
+        }
         let after: Int64
         let until: Int64
         switch span {
-        case .recent(let days): (after, until) = (aggregates.rules.zone.end(of: aggregates.today - days), .max)
+        case .recent(let days): (after, until) = (calendar.end(of: aggregates.today - days), .max)
         case .range(let days):
             let firstDay: Int64?
             do throws(DatabaseFailure) { firstDay = try history.firstDayWithMoves(on: ladder) } catch {
@@ -97,7 +101,7 @@ struct MovementQuery: Hashable, Sendable {
                     firstDay.map { "rung changes are only available from \(dayText($0 + 1)) onwards" }
                         ?? "no rung changes are available yet")
             }
-            (after, until) = aggregates.rules.zone.bounds(of: days)
+            (after, until) = calendar.bounds(of: days)
         }
         do throws(DatabaseFailure) {
             return try history.store.customers(

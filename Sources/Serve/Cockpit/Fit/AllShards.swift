@@ -13,7 +13,7 @@ struct AllShards: CustomerSource, Sendable {
     init(_ followed: FollowedShards) { self.followed = followed }
 
     func scan<Part: Sendable>(_ body: @escaping @Sendable (Engine, _ time: Int64?) -> Part) throws(Problem) -> [Part] {
-        try scanShards { body($0.engine, $0.asOf) }
+        try scanShards { body($0.engine, $0.asOf.map($0.engine.endOfOrders)) }
     }
 
     func scanShards<Part: Sendable>(_ body: @escaping @Sendable (ShardView) -> Part) throws(Problem) -> [Part] {

@@ -168,8 +168,7 @@ struct FollowUpEntries {
     /// also cause an upgrade.
     private func nextDowngrade(_ ordinal: Int, from stringID: Int32, within span: Int64) -> (at: Int64, rung: Int)? {
         let end = reader.timestamp + span
-        // The engine keeps one timer per customer, for the earliest change that time alone can cause.
-        guard reader.due(ordinal) ?? .max < end, let code = reader.query.rules.ladders.first?.code,
+        guard reader.mayChange(ordinal, before: end), let code = reader.query.rules.ladders.first?.code,
             let current = (0..<code.rungCount).first(where: { code.stringID(ofRung: $0) == stringID }),
             let move = reader.nextRungChange(of: ordinal, on: 0, before: end)
         else { return nil }

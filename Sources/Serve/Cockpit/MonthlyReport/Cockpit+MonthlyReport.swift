@@ -1,6 +1,7 @@
 // Handles GET /v1/report, which responds with the monthly report as an HTML download.
 import HTTPServer
 import History
+import Model
 import Rules
 
 extension Cockpit {
@@ -39,6 +40,13 @@ extension Cockpit {
         if report.isProvisional {
             headers.append(
                 (Cockpit.caveatHeader, "the cockpit is still loading its data, so the report may be incomplete"))
+        }
+        if aggregates.ordersKnownUntil != nil, request.parameters["month"] == nil,
+            CalendarUnit.month.number(of: period.days.lowerBound) + 1
+                < CalendarUnit.month.number(of: aggregates.rules.zone.day(of: options.now()))
+        {
+            let caveat = "the files end on \(dayText(aggregates.today)), so this is not the report on last month"
+            headers.append((Cockpit.caveatHeader, caveat))
         }
         return HTTPResponse(200, page.html, type: "text/html; charset=utf-8", headers: headers)
     }

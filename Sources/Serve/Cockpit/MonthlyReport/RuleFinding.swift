@@ -28,7 +28,7 @@ enum RuleFinding: Equatable {
     /// Checks each rung's current size, and how often customers left it and returned during `days`.
     static func ofRungs(_ daily: DailyAggregates, in days: DayRange) throws(DatabaseFailure) -> [RuleFinding] {
         let aggregates = daily.aggregates
-        let (after, until) = aggregates.rules.zone.bounds(of: days)
+        let (after, until) = try daily.calendar.bounds(of: days)
         var findings: [RuleFinding] = []
         for (ladder, sizes) in zip(aggregates.rules.ladders.map(\.source), aggregates.ladders) {
             let reversals = try daily.history?.store.reversals(

@@ -37,11 +37,14 @@ struct StateReconstruction {
         today = zone.day(of: now)
         let firstRecordedDay: Int64
         do throws(DatabaseFailure) {
-            let (day, change) = try store.startOfRecording()
+            var (day, change) = try store.startOfRecording()
+            let livesOnFiles = shards.followed.ordersKnownUntil != nil
+            if livesOnFiles { change = try change.map(ChangeCalendar(zone, store).endOfFiles) }
             // If the topics had lost events, counts can only be recorded from the first day whose events are complete.
             let firstCompleteDay = try store.metadataValue(HistoryFeed.firstDayKey) ?? .min
             firstRecordedDay = min(today, day ?? max(firstCompleteDay, zone.day(of: change ?? now)))
-            end = min(change ?? now, zone.start(of: firstRecordedDay + 1))
+            // In a shop that lives on files, the latest order was placed at `now`.
+            end = min(change ?? (livesOnFiles ? now + 1 : now), zone.start(of: firstRecordedDay + 1))
         } catch { throw .history(error) }
         let firstDay = today - Int64(Limits.orderRetentionDays)
         guard firstDay < firstRecordedDay else { return nil }

@@ -22,8 +22,9 @@ struct AggregateScan {
     func run(_ shards: FollowedShards) throws(Problem) -> CustomerAggregates {
         let (startedAt, wallClockStart) = (TrustedClock.monotonic(), TrustedClock.systemClocks().real)
         // Each shard has its own clock, and a shard without customers has none. Daily totals can be added only if all
-        // shards count back from the same day, so they all use the most advanced clock.
-        let time = shards.query { _ in }.latestTime
+        // shards count back from the same day, so they all use the most advanced clock, or the end of the files.
+        let times = shards.query { _ in }
+        let time = times.latestTime.map { min($0, times.ordersKnownUntil ?? $0) }
         let omitted = Atomic(0)
         var (aggregates, metadata) = try shards.reduce { shard throws(Problem) in
             try scan(shard, at: time ?? shard.asOf ?? 0)
@@ -38,6 +39,7 @@ struct AggregateScan {
         }
         metadata.omit(shards: omitted.load(ordering: .relaxed))
         aggregates.metadata = metadata
+        aggregates.ordersKnownUntil = times.ordersKnownUntil
         aggregates.days.finish()
         (aggregates.startedAt, aggregates.wallClockStart) = (startedAt, wallClockStart)
         aggregates.duration = TrustedClock.monotonic() - startedAt
@@ -56,6 +58,7 @@ struct AggregateScan {
             partial.filter = ReportFilter(condition: condition, caveats: Caveats(display, readsModel: query.readsModel))
         }
         partial.count(followUps, selectedBy: selector)
+        if shard.engine.ordersKnownUntil != nil { partial.noteLatestOrders(followUps.reader) }
         partial.riskHorizon = display.model.map { Int64($0.horizon) }
         partial.visitors = shard.engine.visitorCount
         partial.batches = [shard.index: shard.batch]
@@ -85,6 +88,16 @@ extension Ruleset {
 }
 
 extension CustomerAggregates {
+    fileprivate mutating func noteLatestOrders(_ reader: CustomerReader) {
+        for ordinal in 0..<reader.customerCount {
+            for order in reader.orders(of: ordinal).reversed() {
+                let day = rules.zone.day(of: order.at)
+                if today - day >= 60 { break }
+                latestOrderByDay[day] = max(latestOrderByDay[day] ?? 0, order.at - rules.zone.start(of: day))
+            }
+        }
+    }
+
     fileprivate mutating func count(_ followUps: FollowUpEntries, selectedBy selector: Selection?) {
         let reader = followUps.reader
         let rungIndices = ladders.indices.map(rules.rungIndices)

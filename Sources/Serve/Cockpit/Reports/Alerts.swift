@@ -152,12 +152,16 @@ struct Alerts {
         var alert = Alert(id: "left_best", severity: .high, value: 0)
         guard let top = TopRung(rules) else { return readings.append(Reading(alert: alert)) }
         guard try history.isComparable(on: 0, rules) else { return }
-        let days = DayRange(length: 7, until: daily.aggregates.lastWholeDay)
-        let counts = try history.count(
-            .departures(from: top), in: [days] + observed.baselinePeriods(for: days), rules.zone
-        )
-        .mapValues { Double($0) }
-        guard let value = counts[days], let baseline = Alerts.baseline(for: days, counts) else { return }
+        // A file brings all the moves of its days at once, so the earlier weeks are scaled to as many days.
+        let (week, calendar) = (DayRange(length: 7, until: daily.aggregates.lastWholeDay), try daily.calendar)
+        let (days, weeks) = (calendar.wholeFiles(week), [week] + observed.baselinePeriods(for: week))
+        let found = try history.count(.departures(from: top), in: weeks.map(calendar.wholeFiles), rules.zone)
+        var counts: [DayRange: Double] = [:]
+        for week in weeks {
+            let whole = calendar.wholeFiles(week)
+            counts[week] = found[whole].map { Double($0 * days.length) / Double(whole.length) }
+        }
+        guard let value = counts[week], let baseline = Alerts.baseline(for: week, counts) else { return }
         (alert.since, alert.value, alert.baseline) = (days.lowerBound, value, baseline)
         (alert.ladder, alert.rung) = (top.ladder, top.name)
         alert.link = try daily.link(

@@ -1,5 +1,6 @@
 // The aggregates from one scan of all customers, shared by every dashboard view. They include totals for each rung
 // (segment) of each ladder (segmentation), daily order totals, and a histogram of recency and spend.
+import Analysis
 import Model
 import Rules
 
@@ -27,8 +28,12 @@ struct CustomerAggregates: Sendable {
 
     var metadata = QueryMetadata(shardCount: 0)
     let rules: Ruleset
-    /// The day of the scan, in the rules' time zone.
+    /// The day of the scan in the rules' time zone, or the day of `ordersKnownUntil`.
     let today: Int64
+    /// The time of the files' latest order, or nil unless the shop lives on files.
+    var ordersKnownUntil: Int64?
+    /// In a shop that lives on files, the time of day of the latest order on each recent day, in milliseconds.
+    var latestOrderByDay: [Int64: Int64] = [:]
     var ladders: [[Rung]]
     /// The number of open warnings of each kind.
     var warnings: [Int]
@@ -98,13 +103,17 @@ struct CustomerAggregates: Sendable {
         regions.add(other.regions)
         filter?.caveats.incompleteCustomers += other.filter?.caveats.incompleteCustomers ?? 0
         batches.merge(other.batches) { $1 }
+        latestOrderByDay.merge(other.latestOrderByDay, uniquingKeysWith: max)
         lag = max(lag, other.lag)
         emitFrom = max(emitFrom, other.emitFrom)
     }
 
-    /// The last day that has ended. It is today only if the clock is at today's last millisecond, as it is when the
-    /// data comes from files.
-    var lastWholeDay: Int64 { metadata.asOf.map { rules.zone.day(of: $0 + 1) > today } == true ? today : today - 1 }
+    /// The last day that has ended. It is today only when the data comes from files, and they were not exported partway
+    /// through their last day.
+    var lastWholeDay: Int64 {
+        let hasEnded = metadata.asOf.map { rules.zone.day(of: $0 + 1) > today } ?? false
+        return hasEnded && !EventLog.endsMidDay(latestByDay: latestOrderByDay) ? today : today - 1
+    }
 
     /// Returns the index of a rung among the rungs of all ladders, which is the index that `days` uses.
     func position(of rung: Int, on ladder: Int) -> Int { ladders[..<ladder].reduce(rung) { $0 + $1.count } }

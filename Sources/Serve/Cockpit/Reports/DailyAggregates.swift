@@ -69,6 +69,10 @@ struct DailyAggregates {
     /// The stored changes, which a filtered report must limit to its members.
     var changeLog: HistoryQueries? { history ?? selection?.shop }
 
+    var calendar: ChangeCalendar {
+        get throws(DatabaseFailure) { try ChangeCalendar(aggregates.rules.zone, changeLog?.store) }
+    }
+
     func firstCountedDay(on ladder: Int) throws(DatabaseFailure) -> Int64? {
         if let selection { return try selection.firstCountedDay(on: ladder) }
         return try history?.firstCountedDay(on: ladder, aggregates.rules)
@@ -134,7 +138,7 @@ struct DailyAggregates {
             try history.isComparable(on: index, aggregates.rules),
             try history.hasMoves(on: ladder, in: days)
         else { return nil }
-        let (after, until) = aggregates.rules.zone.bounds(of: days)
+        let (after, until) = try calendar.bounds(of: days)
         return try history.store.moves(on: ladder, after: after, until: until, of: selection?.members)
     }
 
@@ -163,8 +167,17 @@ struct DailyAggregates {
     }
 
     /// Returns each period's churn rate: the share of customers who became lost during the period, out of those who
-    /// were not lost at its start.
+    /// were not lost at its start. A period that begins or ends within a file gets its share of the whole files' rate.
     func churnRates(_ periods: [DayRange]) throws(DatabaseFailure) -> [DayRange: Double] {
+        let wholeFiles = periods.map(try calendar.wholeFiles)
+        let rates = try churnRates(ofWholeFiles: wholeFiles)
+        return zip(periods, wholeFiles).reduce(into: [:]) { shares, pair in
+            let (days, whole) = pair
+            shares[days] = rates[whole].map { $0 * (Double(days.length) / Double(whole.length)) }
+        }
+    }
+
+    private func churnRates(ofWholeFiles periods: [DayRange]) throws(DatabaseFailure) -> [DayRange: Double] {
         guard let history = changeLog, let lost = LostRungs(aggregates.rules) else { return [:] }
         var rates: [DayRange: Double] = [:]
         var counts: [DayRange: Int64] = [:]

@@ -73,7 +73,8 @@ extension Cockpit {
         let key = "\(ladder) \(days) \(totals) \(condition)"
         return try aggregatesCache.revenueByRung.value(key, requiresFresh: true) { () throws(Problem) in
             let former = try readHistory { () throws(DatabaseFailure) in
-                try history.store.formerRungs(on: ladder, at: rules.zone.bounds(of: days).after)
+                try history.store.formerRungs(
+                    on: ladder, at: ChangeCalendar(rules.zone, history.store).bounds(of: days).after)
             }
             let (criteria, display) = (CustomerQuery(["where": condition]), try displayFit())
             let (parts, metadata) = shards.map { shard in

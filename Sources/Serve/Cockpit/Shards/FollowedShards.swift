@@ -27,6 +27,9 @@ package final class FollowedShards: Sendable {
 
     package var status: [FollowerStatus] { followers.map(\.status) }
 
+    /// The time up to which every shard knows the orders, in milliseconds, or nil unless the shop lives on files.
+    var ordersKnownUntil: Int64? { status.flatMap(\.shards).compactMap(\.ordersKnownUntil).min() }
+
     /// The reason why shards are unavailable, if one is known.
     var problem: String? {
         let status = status
@@ -131,6 +134,10 @@ package struct QueryMetadata: Sendable {
     package private(set) var asOf: Int64?
     /// The latest time at which a shard was evaluated, in milliseconds.
     private(set) var latestTime: Int64?
+    /// The earliest time that a shard's rules see. It is earlier than `asOf` in a shop that lives on files.
+    private(set) var rulesTime: Int64?
+    /// The time up to which every shard knows the orders, or nil unless the shop lives on files.
+    private(set) var ordersKnownUntil: Int64?
     /// The active rules version. While a new version is taking effect, it is the version of an arbitrary shard.
     package private(set) var version: Digest?
     /// The versions by which the shards have evaluated all their customers. Nil stands for a shard that is not done.
@@ -146,6 +153,8 @@ package struct QueryMetadata: Sendable {
     mutating func add(_ shard: ShardView) {
         respondingShards += 1
         if let time = shard.asOf { (asOf, latestTime) = (min(asOf ?? time, time), max(latestTime ?? time, time)) }
+        if let time = shard.asOf.map(shard.engine.rulesTime) { rulesTime = min(rulesTime ?? time, time) }
+        if let time = shard.engine.ordersKnownUntil { ordersKnownUntil = min(ordersKnownUntil ?? time, time) }
         version = version ?? shard.digest
         appliedVersions.insert(shard.engine.isSweeping ? nil : shard.digest)
         if shard.version.mergesCustomers || shard.version.erasesCustomers || shard.version.visitors?.clears == true {

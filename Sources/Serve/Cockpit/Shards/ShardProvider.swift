@@ -42,7 +42,9 @@ package final class StaticShard: ShardProvider, @unchecked Sendable {
         digest = version.digest
         var status = FollowerStatus()
         status.shards = [
-            .init(index: index, customers: engine.customerCount, asOf: engine.clock, lagMilliseconds: 0)
+            .init(
+                index: index, customers: engine.customerCount, asOf: engine.clock, lagMilliseconds: 0,
+                ordersKnownUntil: engine.ordersKnownUntil)
         ]
         self.status = status
     }
