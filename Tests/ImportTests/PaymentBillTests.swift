@@ -131,7 +131,8 @@ import Testing
             row(1, "交易", 10, ann, "22.00", "20.00"), row(2, "交易", 10, bo, "48.00", "48.00"),
             row(3, "交易", 10, bo, "30.00", "30.00"), row(2, "退款", 13, bo, "-10.00", "-10.00"),
         ]
-        let importer = try read([try alipay("业务明细", header, rows)])
+        let summary = try alipay("业务汇总", "门店编号,门店名称,交易订单总笔数,退款订单总笔数,订单金额（元）,商家实收（元）", ["\t,\t,3,1,90.00,88.00"])
+        let importer = try read([try alipay("业务明细", header, rows), summary])
         #expect(ImportResults.orders(importer.events) == ["\(ann) 20.00", "\(bo) 48.00 -10.00", "\(bo) 30.00"])
         #expect(importer.events.first { $0["type"] == "refund" }?["occurred_at"]?.prefix(10) == "2025-03-13")
         #expect(importer.report.contains("two people with the same masked id count as one customer"))

@@ -76,6 +76,11 @@ import Testing
         #expect(ImportResults.orders(events) == ["安 20.00", "波 48.00 -8.00"])
     }
 
+    @Test func aSlashIsNobodysAccount() throws {
+        let table = "日期,交易对方,对方账号,金额\n2025-03-14,安,/,20.00\n2025-03-15,波,/,48.00\n2025-03-16,陈,chen1,9.00\n"
+        #expect(try ImportResults.orders(table) == ["安 20.00", "波 48.00", "chen1 9.00"])
+    }
+
     @Test func spendingCountsOnlyIfTheUserListsIt() throws {
         let table = book("收/支,Amount", ["支出,20.00", "支出,9.00", "支出,48.00"])
         #expect(ImportResults.refusal(table).contains("all its rows are spending"))

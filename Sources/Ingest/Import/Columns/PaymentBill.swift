@@ -41,6 +41,11 @@ struct PaymentBill {
 
     private static let otherKinds = ["收费", "退费", "充值", "提现", "保证金", "理财", "贷款", "分账"]
 
+    /// Returns whether the table is the summary that Alipay packs with each bill. It only repeats the bill's totals.
+    static func isSummary(_ table: Table) -> Bool {
+        ["#支付宝业务汇总查询", "#支付宝账务汇总查询"].contains(table.titles.first) && PaymentBill(table.columns) == nil
+    }
+
     /// Returns whether the row is one of Alipay's comments, which begin with `#`.
     func isComment(_ row: Row) -> Bool { row[0].first == 0x23 }
 

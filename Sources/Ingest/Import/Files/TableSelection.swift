@@ -20,6 +20,10 @@ struct TableSelection {
             unread.append("\(table.name): \(try table.countRows().counted("row")), named in --table")
             replace(table, with: nil)
         }
+        for table in self.files.joined() where PaymentBill.isSummary(table) && self.files.joined().count > 1 {
+            unread.append("\(table.name): the summary of a bill")
+            replace(table, with: nil)
+        }
         for table in self.files.joined() { replace(table, with: try AccountRows.marking(table, choices)) }
         for table in self.files.joined() where !(table.rows is AccountRows) {
             let others = self.files.joined().filter { !$0.hasSameColumns(table) }

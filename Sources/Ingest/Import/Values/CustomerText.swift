@@ -63,7 +63,7 @@ enum CustomerText {
         "cliente contado", "publico general", "consumidor final", "ospite", "cliente generico", "散客", "游客", "匿名",
         "匿名用户", "匿名买家", "现金客户", "零售客户", "非会员",
         "ゲスト", "非会員", "비회원", "гость", "розничный покупатель",
-        "[deleted]", "deleted", "deleted user", "deleted customer", "[redacted]", "redacted",
+        "[deleted]", "deleted", "deleted user", "deleted customer", "[redacted]", "redacted", "/",
     ]
 }
 
