@@ -127,6 +127,21 @@ private final class FileShop {
         #expect(events == (isKept ? ["ben actionDue win_back action"] : []))
     }
 
+    @Test func aLongFileStartsOnlyTheWinBacksOfItsLastMonth() throws {
+        let shop = try FileShop()
+        try shop.upload([("ben", 0)], on: 1)
+        let events = try shop.upload([("ann", 75), ("cem", 99)], on: 100).filter { !$0.contains("pace") }
+        #expect(events == ["ben raised overdue low", "ann raised overdue low", "ann actionDue win_back action"])
+    }
+
+    @Test func aWinBackThatNoFileHasConfirmedEndsWhenTheTimeResumes() throws {
+        let shop = try FileShop(wait: 3)
+        try shop.upload([("ben", 0)], on: 1)
+        try shop.upload([("cem", 13)], on: 14)
+        shop.engine.resumeTime(at: noon(15))
+        #expect(try shop.events(until: 20) == ["ben trialSkipped win_back ended"])
+    }
+
     @Test func aGracePeriodEndsOnlyWhenTheFilesPassIt() throws {
         let shop = try FileShop(grace: 5)
         try shop.upload([("ann", 0), ("ann", 19)], on: 20)

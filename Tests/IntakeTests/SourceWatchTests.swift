@@ -108,6 +108,12 @@ extension SourceWatch {
         #expect(watch.takeAnnouncements().contains("timeStops 2026-01-30T16:50") == stops)
     }
 
+    @Test func aFileKnowsNothingAfterItsArrival() {
+        let watch = makeWatch(mayLiveOnFiles: true)
+        watch.upload([time("2026-02-01T20:00")], at: time("2026-02-01T09:00"))
+        #expect(watch.takeAnnouncements().contains("timeStops 2026-02-01T09:00"))
+    }
+
     @Test func aShopThatConnectsASourceNoLongerLivesOnFiles() {
         var records: [String: String] = [:]
         let first = makeWatch(mayLiveOnFiles: true)

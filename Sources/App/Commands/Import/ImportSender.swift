@@ -272,8 +272,8 @@ struct ImportSender {
         /// Tells the intake where the import begins or ends. It has only one partition for imports.
         func mark(_ kind: ControlRecord.Kind) throws(TransportFailure) {
             let isAnnounced = invocation.flags.contains("announce")
-            guard isAnnounced || configuration.marksImports, let latest = importer.latestOrderTime else { return }
-            var record = ControlRecord(kind, time: latest)
+            guard isAnnounced || configuration.marksImports, importer.latestOrderTime != nil else { return }
+            var record = ControlRecord(kind, time: importer.ordersKnownUntil)
             record.isAnnounced = isAnnounced
             let value = ByteBuffer()
             value.append(contentsOf: record.encoded)

@@ -20,6 +20,8 @@ struct ImportState: Equatable {
     @inline(__always) var standsStill: Bool { standsAt != .max }
     var isAnnouncing: Bool { announcesSince != .max }
 
+    func hasResumed(at time: Int64) -> Bool { time == silentAt && !standsStill }
+
     // MARK: Encoding (docs/development/formats/snapshot.md)
 
     func append(to buffer: ByteBuffer) {
@@ -73,6 +75,10 @@ extension Engine {
     package func endImport(until latest: Int64, at now: Int64?) {
         let wasAnnounced = imports.isAnnouncing
         imports.announcesSince = .max
+        // A long file first moves the time to where changes are too old to start a playbook, so that those come apart.
+        if wasAnnounced, let stale = (now ?? clock).map({ $0 - Engine.paymentPeriod - 1 }), stale < latest {
+            moveTime(to: stale, isAnnounced: true, at: now)
+        }
         moveTime(to: latest, isAnnounced: wasAnnounced, at: now)
     }
 
@@ -83,7 +89,8 @@ extension Engine {
         (imports.standsAt, imports.knownUntil) = (max(latest, seen ?? latest), latest)
     }
 
-    /// Makes the rules follow the clock again. The orders since the latest file are unknown, so nothing is announced.
+    /// Makes the rules follow the clock again. The orders since the latest file are unknown, so nothing is announced,
+    /// and the win-backs that were waiting for the next file end.
     package func resumeTime(at now: Int64?) {
         guard imports.standsStill else { return }
         reconsiderEveryone(isAnnounced: false, at: now)

@@ -134,6 +134,11 @@ private struct PlaybookPass {
     mutating func checkWait(of playbook: Playbook) {
         guard let index = state.step(of: playbook.source.name, isAction: false) else { return }
         if let reason = reasonToEnd(state.steps[index], playbook) { return end(index, reason) }
+        if decision.cause == .deadline && engine.imports.hasResumed(at: now)
+            && restsOnSilence(state.steps[index], playbook)
+        {
+            return end(index, .ended)
+        }
         if now < state.steps[index].until { return }
         // The quiet hours may have changed during the wait.
         if engine.rules.contact.quiet?.contain(now, in: engine.rules.zone) == true {
@@ -164,7 +169,10 @@ private struct PlaybookPass {
         let areMissing =
             engine.ordersKnownUntil.map { wait.since + playbook.source.wait > $0 || now - $0 > Engine.freshPeriod }
             ?? engine.orderOutages.contain(now)
-        guard areMissing else { return false }
+        return areMissing && restsOnSilence(wait, playbook)
+    }
+
+    private func restsOnSilence(_ wait: PlaybookState.Step, _ playbook: Playbook) -> Bool {
         switch playbook.trigger {
         case .once: return false
         case .warning: return true

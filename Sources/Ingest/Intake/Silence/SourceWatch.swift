@@ -178,6 +178,9 @@ package final class SourceWatch {
 
     /// Passes on the record with which an import begins or ends. `arrivedAt` is nil with the event clock.
     package func note(importMark mark: ControlRecord, arrivedAt: Int64?) {
+        var mark = mark
+        // A row may be dated ahead, but no file knows the future.
+        mark.time = mark.time.map { min($0, arrivedAt ?? $0) }
         announcements.append(mark)
         guard let latest = mark.time else { return }
         let now = arrivedAt ?? latest
