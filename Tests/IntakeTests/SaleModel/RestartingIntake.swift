@@ -136,7 +136,10 @@ final class RestartingIntake {
         (environment.identity, environment.schema) = (configuration.identity, configuration.version.schema)
         let importer = try Importer(files.map { try DiskFile($0) }, choices, environment)
         if importer.isEmpty { return }
-        try ImportSender(configuration, Invocation(command: "import")).send(importer) { _ in }
+        let sender = ImportSender(configuration, Invocation(command: "import"))
+        let destination = try sender.prepare(importer) { _ in }
+        _ = try sender.send(importer, to: destination) { _ in }
+        destination.live.close()
         topics[outputs.intake] += try records(of: outputs.intake, in: log, at: now).dropFirst(state.count)
         restart()
         try commit(records(of: outputs.requests, in: log, at: now).map { (outputs.requests, $0) }, at: now)
