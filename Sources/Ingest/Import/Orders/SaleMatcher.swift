@@ -70,9 +70,8 @@ struct SaleMatcher {
     }
 
     /// Chooses which of the customer's earlier orders to subtract `minorUnits` from, for a return that names no order.
-    /// It prefers the latest order with the same product, then the latest with exactly that amount left, then the
-    /// latest with enough left, and finally the latest with anything left. Returns nil if no earlier order has anything
-    /// left.
+    /// It prefers the latest order with exactly that amount left, and then the latest with enough left, first among the
+    /// orders with the same product. Finally it takes the latest with anything left. Returns nil if there is none.
     func earlierSale(for minorUnits: Int64, of refund: Return, _ orders: [FinalOrder]) -> Int? {
         let customer = ledger.orders[Int(refund.order)].customer
         func isCandidate(_ index: Int) -> Bool {
@@ -85,16 +84,18 @@ struct SaleMatcher {
         {
             return own
         }
+        func best(of candidates: [Int]) -> Int? {
+            candidates.last { orders[$0].remaining == minorUnits }
+                ?? candidates.last { orders[$0].remaining > minorUnits }
+        }
         if refund.product >= 0 {
-            for line in lines[..<endOfLines(of: customer, refund.product)].reversed() {
-                guard line.customer == customer, line.product == refund.product else { break }
-                let order = Int(finalIndexes[Int(line.order)])
-                if isCandidate(order) { return order }
-            }
+            let sold = lines[..<endOfLines(of: customer, refund.product)].reversed()
+                .prefix { $0.customer == customer && $0.product == refund.product }
+            let withProduct = sold.reversed().map { Int(finalIndexes[Int($0.order)]) }.filter(isCandidate)
+            if let order = best(of: withProduct) { return order }
         }
         let candidates = ordersByCustomer[customer, default: []].filter(isCandidate)
-        return candidates.last { orders[$0].remaining == minorUnits }
-            ?? candidates.last { orders[$0].remaining > minorUnits } ?? candidates.last
+        return best(of: candidates) ?? candidates.last
     }
 
     /// Returns the index after the customer's last line with this product, using binary search.
