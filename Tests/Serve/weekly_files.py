@@ -172,3 +172,26 @@ def test_comparison_says_whether_a_file_is_announced_and_leaves_a_gap(shop: Shop
     expect(outlook(13, "--announce --send"), [False, None, False])
     expect(outlook(15, "--announce"), [True, "2025-03-13", False])
     expect(outlook(20, ""), [False, "2025-03-13", True])
+
+
+def an_older_week_exported_again(shop: Shop) -> None:
+    """ServeTests knows that the last step fails."""
+    shop.start(dimensions=["product"])
+    first = ITEMS + (
+        "501,7,2025-03-13 10:00,Cup,4,5.00\n502,8,2025-03-14 10:00,Tray,2,25.00\n"
+        "C503,8,2025-03-15 10:00,Tray,-1,25.00\n")
+    run(shop, first)
+    run(shop, ITEMS + "504,9,2025-03-19 10:00,Cup,1,5.00\nC505,7,2025-03-20 10:00,Cup,-2,5.00\n")
+    await_totals(shop, {"7": (1, 1000), "8": (1, 2500), "9": (1, 500)})
+    changed = counts(run(shop, first, "--compare --exported 2025-04-01T00:00:00Z"))[1]
+    assert changed == (0, "0.00"), f"a refund is lost: {changed}"
+
+
+def two_credit_notes_of_one_day(shop: Shop) -> None:
+    """ServeTests knows that the last step fails."""
+    shop.start(dimensions=["product"])
+    run(shop, ITEMS + "501,7,2025-03-13,Cup,4,5.00\n502,7,2025-03-14,Tray,2,25.00\nC503,7,2025-03-17,Cup,-2,5.00\n")
+    await_totals(shop, {"7": (2, 6000)})
+    second = ITEMS + "C504,7,2025-03-17,Tray,-1,25.00\n505,8,2025-03-18,Cup,1,5.00\n"
+    changed = counts(run(shop, second, "--compare"))[1]
+    assert changed == (1, "-25.00"), f"a refund is lost: {changed}"
