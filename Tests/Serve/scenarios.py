@@ -1,6 +1,7 @@
 """scenarios.py MODULE[.NAME]...: runs the modules' `test_` functions, each with a shop of its own.
 
-RFMD_BINARY names rfmd, and RFMD_DISK_LIBRARY the compiled disk.c. The scenarios mostly wait, so several run at once.
+RFMD_BINARY names rfmd, RFMD_DISK_LIBRARY the compiled disk.c, and RFMD_CLOCK_LIBRARY the compiled ../Shop/clock.c.
+The scenarios mostly wait, so several run at once.
 """
 
 import concurrent.futures

@@ -5,9 +5,12 @@ import Testing
 
 @Suite struct ServeTests {
     private func run(_ modules: String...) throws {
-        let disk = PreloadLibrary("Tests/Serve/disk.c")
-        defer { withExtendedLifetime(disk) {} }
-        let variables = ["RFMD_BINARY=\(try Repository.binary())", "RFMD_DISK_LIBRARY=\(try disk.path())"]
+        let (disk, clock) = (PreloadLibrary("Tests/Serve/disk.c"), PreloadLibrary("Tests/Shop/clock.c"))
+        defer { withExtendedLifetime((disk, clock)) {} }
+        let variables = [
+            "RFMD_BINARY=\(try Repository.binary())", "RFMD_DISK_LIBRARY=\(try disk.path())",
+            "RFMD_CLOCK_LIBRARY=\(try clock.path())",
+        ]
         let script = Repository.root.appending(path: "Tests/Serve/scenarios.py").path
         let run = try Command.run("env", variables + ["python3", "-B", script] + modules)
         #expect(run.status == 0, "\(run.outputText)\(run.errorText)")
@@ -18,6 +21,8 @@ import Testing
     @Test func damagedFileNamesARestoreThatWorks() throws { try run("damage") }
     @Test func importsCountEachSaleOnceBesideWebhooks() throws { try run("imports") }
     @Test func weeklyFilesEndInTheSameOrdersAsOneFile() throws { try run("weekly_files") }
+    @Test func randomFilesCauseTheOraclesEventsDespiteKills() throws { try run("random_files") }
+    @Test func maintenanceBetweenTwoFilesWarnsOfNobody() throws { try run("between_files") }
     @Test func addConnectsARunningShopWithoutRefusingAWebhook() throws { try run("adding") }
     @Test func uploadsAreConfirmedConfinedAndDeleted() throws { try run("uploads") }
     @Test func oneInboxGetsACampaignOnce() throws { try run("inboxes") }

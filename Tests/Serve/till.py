@@ -1,0 +1,76 @@
+"""A shop that lives on files, with the wall clock. rfmd is stopped while time passes, because it distrusts a jump."""
+
+import contextlib
+import json
+import os
+import re
+import sqlite3
+import struct
+import time
+from collections.abc import Callable
+
+from processes import TIMEOUT
+from served_shop import Shop, expect_words
+from silence import instant
+
+EVENT = re.compile(rb'\{"specversion"')
+EVENT_TOPICS = "topic GLOB 'rfm.*-changes' OR topic IN " + str(
+    ("rfm.churn-warnings", "rfm.pending-downgrades", "rfm.tags", "rfm.trials", "rfm.actions"))
+
+
+class Till:
+    def __init__(self, shop: Shop, **settings: object) -> None:
+        self.shop, self.batches = shop, {}
+        (shop.folder / "clock").write_bytes(bytes(8))
+        shop.environment |= {"LD_PRELOAD": os.environ["RFMD_CLOCK_LIBRARY"], "SHOP_CLOCK": str(shop.folder / "clock")}
+        shop.configure(partitions=3, destinations=[], **settings)
+
+    def go_to(self, seconds: int) -> None:
+        if self.shop.service and self.shop.service.process.poll() is None:
+            self.shop.stop()
+        (self.shop.folder / "clock").write_bytes(struct.pack("q", seconds - int(time.time())))
+        self.start()
+
+    def start(self) -> None:
+        self.shop.launch()
+        self.shop.await_ready()
+
+    def is_idle(self) -> bool:
+        return bool(re.search(r"\nlag +0 .*\nintake +lag 0 ", self.shop.rfmd("status", None), re.S))
+
+    def export(self, rows: list[tuple], exported: int, announces: bool) -> str:
+        """Writes the orders' ids, customers, times, totals and statuses, and returns the command that sends them."""
+        lines = [f"{order},{name},{instant(at)},{total}.00,{status}\n" for order, name, at, total, status in rows]
+        (path := self.shop.folder / "week.csv").write_text("Order ID,Customer ID,Date,Total,Status\n" + "".join(lines))
+        return f"import {path} --exported {instant(exported)} --send" + " --announce" * announces
+
+    def send(self, command: str) -> None:
+        outputs = [""]
+        # The import refuses while the intake is behind.
+        self.shop.wait_for(
+            "the import", lambda: outputs.append(self.shop.rfmd(command, None)) or "unread record" not in outputs[-1])
+        expect_words(outputs[-1], " sent to 'rfm.requests'")
+        self.shop.wait_for("the lag", self.is_idle)
+
+    def query(self, sql: str) -> list[tuple]:
+        """Reads the log as docs/development/formats/log.md describes it, which is faster than a command."""
+        with contextlib.closing(sqlite3.connect(f"file:{self.shop.data}/log.db?mode=ro", uri=True)) as database:
+            return database.execute(sql).fetchall()
+
+    def records(self, topic: str) -> int:
+        return self.query(f"SELECT sum(next) FROM partitions WHERE topic = '{topic}'")[0][0]
+
+    def await_records(self, topic: str, count: int, gives_up: Callable[[], object]) -> None:
+        """Returns within milliseconds of the commit, so that a kill can follow."""
+        deadline = time.monotonic() + TIMEOUT
+        while self.records(topic) < count and not gives_up():
+            assert time.monotonic() < deadline, f"{topic} has fewer than {count} records"
+            time.sleep(0.002)
+
+    def events(self) -> list[dict]:
+        """Includes the events that earlier calls have found, and that have expired since."""
+        self.batches |= self.query(
+            f"SELECT id, bytes FROM batches WHERE id >> 44 IN (SELECT id FROM partitions WHERE {EVENT_TOPICS})")
+        return [
+            json.JSONDecoder().raw_decode(batch[found.start() :].decode(errors="replace"))[0]
+            for batch in self.batches.values() for found in EVENT.finditer(batch)]
