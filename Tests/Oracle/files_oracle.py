@@ -102,11 +102,12 @@ class FilesOracle(PlaybookOracle):
         return may
 
     def _start_wait(self, playbook, own, facts, change):
-        if playbook.name in self.win_backs and facts.present.t - facts.t >= OLD_SILENCE:
+        follows_files = playbook.trigger.name not in self.present_tags
+        if follows_files and facts.present.t - facts.t >= OLD_SILENCE:
             self.reached["no trigger: old silence"] += 1
             return
         super()._start_wait(playbook, own, self._on_the_clock(facts), change)
-        if own.wait and playbook.trigger.name not in self.present_tags:
+        if own.wait and follows_files:
             # The wait runs from the files' time.
             rest = max(1, facts.t + playbook.wait - facts.present.t)
             own.wait.triggered_at = facts.t
