@@ -100,6 +100,11 @@ import Testing
         #expect(try orders(weChat(.all, trades)) == Array(repeating: "oAnn 20.00", count: count))
     }
 
+    @Test func aShopsExportThatNamesItsPaymentsIsNoBill() throws {
+        let table = "订单号,微信订单号,会员,交易时间,订单金额,实付金额,交易状态\n1,42001,K1,2025-03-14 10:00:00,25.00,20.00,交易成功\n"
+        #expect(try orders(MemoryFile(table)) == ["K1 20.00"])
+    }
+
     // MARK: Alipay
 
     private func alipay(_ title: String, _ header: String, _ rows: [String]) throws -> MemoryFile {

@@ -28,6 +28,12 @@ struct PaymentsAndPricesTests {
         #expect(importer.reconciliation.contains("1 5.00 left out, a payment without an order: payments.csv, row 3"))
     }
 
+    @Test func aPaidFlagThatBeginsLateLeavesEarlierOrdersCounting() throws {
+        let rows = (1...40).map { "\($0),K\($0 % 7),2025-03-14,\($0).50,\($0 > 38 ? "yes" : "")\n" }
+        let table = "Order ID,Customer ID,Order date,Total,Paid\n" + rows.joined()
+        #expect(try Importer.read(tables: ["orders": table]).orderTotals.count == 40)
+    }
+
     @Test func wholeNumbersMayBeCents() throws {
         let tables: Importer.Tables = ["orders": orders, "payments": "id,order_id,amount\n1,1,4000\n2,2,6000\n"]
         #expect(try Importer.read(tables: tables, answering: ["payments-in-cents"]).orderTotals == expected)
@@ -42,6 +48,38 @@ struct PaymentsAndPricesTests {
         let items = "order_id,product_id,quantity\n1,P1,2\n2,P2,4\n2,P1,2\n"
         let importer = try Importer.read(tables: ["products": products, "orders": orders, "items": items])
         #expect(importer.orderTotals == expected && importer.report.contains("with the prices of products.csv"))
+    }
+
+    @Test(arguments: ["进货单价,销售价格", "进价,售价", "supplier_unit_price,price"])
+    func theShopsPurchasePriceIsNotCharged(prices: String) throws {
+        let sold = "order_id,customer_id,order_date,product_id,quantity\n1,K1,2025-03-14,P1,2\n2,K2,2025-03-15,P1,3\n"
+        let products = "product_id,\(prices)\nP1,3.00,20.00\n"
+        #expect(try Importer.read(tables: ["orders": sold, "products": products]).orderTotals == expected)
+    }
+
+    @Test func aPaymentOfTheKindRefundIsSubtracted() throws {
+        let payments = "id,order_id,kind,amount\n1,1,sale,40.00\n2,2,sale,60.00\n3,2,refund,15.00\n"
+        let importer = try Importer.read(tables: ["orders": orders, "payments": payments])
+        #expect(importer.orderTotals == ["K1 40.00", "K2 60.00 -15.00"])
+    }
+
+    @Test func aRefundNamesItsPaymentAndHasItsUnit() throws {
+        let tables: Importer.Tables = [
+            "orders": orders, "payments": "id,order_id,amount\n1,2,6000\n2,1,4000\n",
+            "refunds": "id,payment_id,amount\n1,1,1500\n",
+        ]
+        #expect(
+            try Importer.read(tables: tables, answering: ["payments-in-cents"]).orderTotals == [
+                "K1 40.00", "K2 60.00 -15.00",
+            ])
+    }
+
+    @Test func aPriceListDoesNotReplaceAnAmountWithAnUnfamiliarName() {
+        let sold = "order_id,customer_id,order_date,product_id,quantity,Erlös\n1,K1,2025-03-14,P1,2,35.50\n"
+        let refusal = #expect(throws: Refusal.self) {
+            try Importer.read(tables: ["orders": sold, "products": "product_id,price\nP1,20.00\n"])
+        }
+        #expect(refusal?.message.contains("Erlös") == true)
     }
 
     @Test func aProductWithoutAPriceIsReported() throws {

@@ -67,6 +67,11 @@ struct RefundTableTests {
         ("Returns", "Order ID,Amount,Status\n2,15.00,Approved\n1,9.00,Requested\n1,9.00,Rejected\n"),
         ("Returns", "Order ID,Amount,Refund type,Fully refunded\n2,15.00,Transfer,No\n1,9.00,Exchange,No\n"),
         ("Credit notes", "Credit note no,Invoice no,Product,Total\nG1,2,Cup,15.00\nG1,2,Lid,15.00\n"),
+        ("Returns", "Order ID,Refund amount,Item returned\n2,15.00,No\n"),
+        ("Returns", "Order ID,Amount,Refund type\n2,15.00,取消订单\n"),
+        ("Returns", "Order ID,Amount,Days to return\n2,15.00,11\n"),
+        ("退款", "订单号,订单金额,实退金额\n2,60.00,15.00\n"),
+        ("退款", "订单号,退款金额,交易状态,退款状态\n2,15.00,交易关闭,退款成功\n"),
     ])
     func aRefundIsSubtracted(name: String, refunds: String) throws {
         #expect(try Importer.read(tables: ["orders": orders, name: refunds]).orderTotals == reduced)
@@ -75,6 +80,7 @@ struct RefundTableTests {
 
     @Test(arguments: [
         ("退货", "订单 ID,退回\n2,是\n1,否\n"), ("export", "Order ID,Returned\n2,Yes\n1,No\n"), ("Returns", "Order ID\n2\n"),
+        ("Returns", "Order ID,Return date\n1,\n2,2025-03-29\n"), ("Devoluciones", "Pedido,Devuelto\n2,Sí\n1,No\n"),
         ("export", "Return ID,Order ID,Return date\n1,2,2025-03-29\n"),
         ("export", "Order ID,Return reason\n2,too small\n2,wrong colour\n"),
     ])
@@ -179,6 +185,11 @@ struct RefundTableTests {
         ("Returns", "Order ID,Amount,Status\n2,15.00,Alpha\n2,9.00,Beta\n", ["Beta"], " -15.00"),
         ("acme refunds", "Order ID,Customer ID,Date,Amount\n2,K2,2025-03-29,15.00\n", ["refunds"], " -15.00"),
         ("credits", "Order ID,Value\n2,15.00\n", ["refunds"], " -15.00"),
+        ("credits", "Order ID,Customer ID,Date,Amount\n2,K2,2025-03-29,15.00\n", ["refunds"], " -15.00"),
+        ("Returns", "Order ID,Order total,Amount\n2,60.00,15.00\n", ["Amount"], " -15.00"),
+        ("cancellations", "Order ID,Cancelled at\n2,2025-03-29\n", ["refunds"], " -60.00"),
+        ("payments", "Order ID,Amount\n1,40.00\n2,60.00\n2,-15.00\n", ["refunds"], " -15.00"),
+        ("payments", "Order ID,Type,Amount\n1,payment,40.00\n2,refund,15.00\n", ["refunds"], " -15.00"),
         ("shipments", "Order ID,Status\n1,Delivered\n2,Returned\n", ["none"], ""),
     ])
     func anUnclearTableLeadsToAQuestion(name: String, table: String, answers: [String], refund: String) throws {
@@ -202,6 +213,7 @@ struct RefundTableTests {
 
     @Test(arguments: [
         ("with refunds", "Refunded", "0", "15.00"), ("rentals", "Return date", "2025-03-20", "2025-03-21"),
+        ("trips", "Return flight no", "LH401", "LH402"),
     ])
     func ordersThatMentionReturnsStayOrders(name: String, column: String, first: String, second: String) throws {
         let table =

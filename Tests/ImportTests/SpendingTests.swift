@@ -16,7 +16,8 @@ import Testing
         ("Direction", "In", "Out"), ("In/Out", "IN", "OUT"), ("Type", "Income", "Expense"), ("Type", "Sale", "Expense"),
         ("Category", "Haircut", "Office expense"), ("Type", "", "Expense"), ("Art", "Einnahme", "Ausgabe"),
         ("Xyzzy", "Ingreso", "Gasto"), ("区分", "入金", "出金"), ("Тип", "Приход", "Расход"),
-        ("Type", "Money in", "Money out"),
+        ("Type", "Money in", "Money out"), ("Direction", "Inbound", "Outbound"), ("Type", "Sale", "Purchase"),
+        ("收付", "收款", "付款"), ("资金流向", "转入", "转出"),
     ])
     func aColumnGivesTheDirection(header: String, income: String, spending: String) throws {
         for amount in ["900.00", "-900.00"] {
@@ -57,9 +58,17 @@ import Testing
         ("Card type,Total", ["credit,20.00", "debit,9.00", "credit,48.00"]),
         ("Debit,Credit,Total", ["20.00,,20.00", ",9.00,9.00", "48.00,,48.00"]),
         ("Revenue,Expenses", ["20.00,5.00", "9.00,2.00", "48.00,7.00"]),
+        ("Tipo de pago,Total", ["Crédito,20.00", "Débito,9.00", "Crédito,48.00"]),
+        ("Total,Received,Sent", ["20.00,1,0", "9.00,0,1", "48.00,1,0"]),
     ])
     func similarColumnsMarkNoSpending(header: String, cells: [String]) throws {
         #expect(try ImportResults.orders(book(header, cells)) == ["ann 20.00", "landlord 9.00", "bo 48.00"])
+    }
+
+    @Test func expensesOnAnInvoiceAreChargedToTheCustomer() throws {
+        let table =
+            "Invoice,Customer,Date,Category,Total\n1,ann,2025-03-14,Design,20.00\n2,bo,2025-03-16,Travel expenses,48.00\n"
+        #expect(try ImportResults.orders(table) == sales)
     }
 
     @Test func aWalletsSpendingRaisesNoQuestionAndItsRefundsAreDeducted() throws {

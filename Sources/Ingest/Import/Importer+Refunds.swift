@@ -45,20 +45,27 @@ extension Importer {
                 "it lists returned items without amounts, and no other table has their prices. Add the table of "
                     + "the orders' items, or a column with the refunded amount", or: [.fullRefunds, .ignored])
         }
-        let added = [""] + (findsOrders ? ["(order of the item)"] : []) + (needsPrices ? ["(price of the item)"] : [])
+        // A database that keeps its payments in cents does the same with its refunds.
+        let cents = amount?.columns.first.flatMap { column in
+            choices.tableRoles.values.contains(.paymentsInCents) && table.sample.allSatisfy { Int($0[column]) != nil }
+                ? column : nil
+        }
+        let computed = needsPrices ? ["(price of the item)"] : cents == nil ? [] : ["refund (cents)"]
+        let added = [""] + (findsOrders ? ["(order of the item)"] : []) + computed
         let price = ByteBuffer()
         let extended = try table.appending(added) { [ledger] row, extended in
             extended.appendCell("")
-            guard let sold = items[key.map(row.text) ?? "", item.map(row.text) ?? ""] else { return }
-            if findsOrders { extended.appendCell(sold.order) }
-            guard needsPrices, let value = sold.value(of: count.flatMap(row.count)) else { return }
+            let sold = items[key.map(row.text) ?? "", item.map(row.text) ?? ""]
+            if findsOrders { extended.appendCell(sold?.order ?? "") }
+            if let cents { extended.appendCell(row.text(cents)) }
+            guard needsPrices, let sold, let value = sold.value(of: count.flatMap(row.count)) else { return }
             Decimal.append(value, exponent: ledger.exponent(of: sold.currency), to: price)
             extended.appendCell(String(decoding: price.bytes, as: UTF8.self), isNumber: true)
             price.removeAll()
         }
         let blank = table.columns.count
         var columns = ColumnFinder(table: extended, choices: choices, refusals: refusals).refundColumns(
-            key: findsOrders ? blank + 1 : key, amount: needsPrices ? .column(extended.columns.count - 1) : amount,
+            key: findsOrders ? blank + 1 : key, amount: computed.isEmpty ? amount : .column(extended.columns.count - 1),
             blank: blank)
         columns.refundTable?.layout = Int32(amount == nil && !needsPrices ? 1 << 30 + layout : layout)
         columns.listsPayments = !orders.isEmpty && orders.allSatisfy(\.columns.listsPayments)
@@ -94,9 +101,19 @@ extension Importer {
             .map { (column: $0, rank: rank($0), matches: matches($0)) }
         // In a table with the orders' own columns, the order number is that of the credit note.
         let hasOwnNumbers = tables.contains { $0.table.hasSameColumns(table) }
-        let isAnonymous = finder.customers().isEmpty
+        let (isAnonymous, payments) = (finder.customers().isEmpty, paymentReferences(in: table))
         return candidates.filter { $0.matches > 0 || $0.rank >= (isAnonymous ? 1 : hasOwnNumbers ? 4 : 3) }
+            .filter { !payments.contains($0.column) }
             .max { (min($0.matches, 1), $0.rank, $0.matches) < (min($1.matches, 1), $1.rank, $1.matches) }?.column
+    }
+
+    /// Returns the columns that refer to a table of payments, whose ids are not the orders' numbers.
+    private func paymentReferences(in table: Table) -> [Int] {
+        let sources = tables.map(\.table).filter { !$0.orderTables.isEmpty } + skippedTables.map(\.table)
+        return table.columns.indices.filter { column in
+            let name = table.columns[column]
+            return name.hasAll([.paid, .number]) && sources.contains { $0.counterpart(of: name) != nil }
+        }
     }
 
     /// Reads the sold items from every table that names them as the table of refunds does, in the returned column.
@@ -110,9 +127,10 @@ extension Importer {
         }
         var items = SoldItems()
         // Without an order number, a product leads to no order, whereas the id of an order's item does.
-        let references = refunds.itemReferences.filter {
-            key != nil || refunds.names[$0].has(.order) || refunds.customers().isEmpty
-        }
+        let references =
+            refunds.itemReferences.filter {
+                key != nil || refunds.names[$0].has(.order) || refunds.customers().isEmpty
+            } + (key == nil ? paymentReferences(in: refunds.table) : [])
         for item in key != nil && references.isEmpty ? [nil] : references.map(Optional.some) {
             for case (let table, var columns) in sources {
                 let counterpart = item.flatMap { table.counterpart(of: refunds.names[$0]) }
@@ -188,6 +206,7 @@ extension Table {
     fileprivate func counterpart(of name: ColumnName) -> Int? {
         if let same = column(named: name.text) { return same }
         guard name.has(.number) else { return columns.firstIndex { $0.concepts == name.concepts } }
+        if name.has(.paid) { return ColumnName(ownName).has(.paid) ? column(named: "id") : nil }
         // A table of items calls the id of an order's item just `id`, which a join renames.
         let isItemID = name.has(.order) || ["item id", "line id", "line item id"].contains(name.normalised)
         return isItemID ? column(named: "item id") ?? (ColumnName(ownName).has(.item) ? column(named: "id") : nil) : nil

@@ -125,9 +125,9 @@ extension Importer {
         let refusal = Refusal("\(table.name): \(skipped.reason)", asking: skipped.questions)
         if choices.role(of: table) == .orders { return refusal }
         let namesOrders = !finder.orderReferences.isEmpty && skipped.kind != .customers
-        if namesOrders && finder.mentionsRefunds {
+        if namesOrders && finder.mayListRefunds {
             return choices.refusal(
-                table, "it has no orders, but some of its rows mention refunds", or: [.refunds, .ignored])
+                table, "it has no orders, but its name or some of its rows suggest refunds", or: [.refunds, .ignored])
         }
         if isBesideOrders || skipped.kind != .unclear { return nil }
         if !table.orderTables.isEmpty { return refusal }

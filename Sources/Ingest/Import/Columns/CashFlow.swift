@@ -28,15 +28,22 @@ struct CashFlow {
     }
 
     private mutating func findDirection(in table: Table, _ choices: ImportChoices) {
+        let listsGoods = table.columns.contains { $0.hasAny([.quantity, .order, .invoice]) }
         let candidates = table.columns.indices.compactMap { column -> (column: Int, words: [String: Word])? in
             let (name, values) = (table.columns[column], table.profiles[column].valueCounts.keys)
             guard values.count <= 50, table.profiles[column].nonzeroRows == 0 else { return nil }
-            let words = Dictionary(uniqueKeysWithValues: values.compactMap { value in Word(value).map { (value, $0) } })
+            let words = Dictionary(
+                uniqueKeysWithValues: values.compactMap { value in Word(value: value).map { (value, $0) } })
             let (found, isNamed) = (Set(words.values), CashFlow.mayGiveDirection(name))
-            let isExplicit = found.contains(.expense) && (isNamed || found.contains(.income))
+            // Among invoices to customers, a category such as `Travel expenses` is something that they are charged for.
+            let isCharged =
+                listsGoods && table.columns.contains { $0.has(.customer) } && words.count < values.count
+                && found == [.expense]
+            let isExplicit = found.contains(.expense) && (isNamed && !isCharged || found.contains(.income))
             let isPair =
                 isNamed && words.count == values.count
-                && (found.isSuperset(of: [.inward, .outward]) || found.isSuperset(of: [.debit, .credit]))
+                && (found.isSuperset(of: [.inward, .outward])
+                    || found.isSuperset(of: [.debit, .credit]) && !name.has(.paid))
             let hasNeutral = isNamed && found == [.income, .neutral]
             return isExplicit || isPair || hasNeutral ? (column, words) : nil
         }
@@ -48,7 +55,6 @@ struct CashFlow {
             Set(words.keys.filter { listed.map(ColumnName.normalised).contains(ColumnName.normalised($0)) })
         }
         let (sales, nonSales) = (values(among: choices.saleStatuses), values(among: choices.nonSaleStatuses))
-        let listsGoods = table.columns.contains { $0.hasAny([.quantity, .order, .invoice]) }
         let isUnclear = words.values.contains(.debit) || words.values.contains(.outward) && listsGoods
         var spending = nonSales.union(words.filter { $1 == .neutral || !isUnclear && $1.isOutgoing }.keys)
         if !sales.isEmpty { spending = Set(words.keys).subtracting(sales) }
@@ -70,11 +76,14 @@ struct CashFlow {
 
     private mutating func findAmounts(in table: Table, _ choices: ImportChoices) {
         let (names, profiles) = (table.columns, table.profiles)
-        let numeric = names.indices.filter { profiles[$0].isAmount && profiles[$0].nonzeroRows > 0 }
+        let numeric = names.indices.filter {
+            profiles[$0].isAmount && profiles[$0].nonzeroRows > 0 && !profiles[$0].isYesOrNo
+        }
         func first(_ words: Word...) -> Int? { numeric.first { Word(names[$0].text).map(words.contains) == true } }
         let (debit, credit) = (first(.debit), first(.credit))
         let others = numeric.filter {
-            Word(names[$0].text) == nil && names[$0].hasAny(.money) && !names[$0].hasAny([.otherAmount, .tax, .number])
+            Word(names[$0].text) == nil && names[$0].hasAny(.money)
+                && !names[$0].hasAny([.otherAmount, .tax, .number, .returned, .discount, .shipping])
         }
         // A till's report has such columns beside its total, one for each kind of card.
         let sides = others.isEmpty ? [credit, debit] : []
@@ -104,7 +113,7 @@ struct CashFlow {
     private static let directionHeaders = Vocabulary.stems(
         """
         direction, richtung, =sens, sentido, direccion, direzione, =flow, categor, kategor, =kind, =art, buchungsart, \
-        movimiento, movimento, =segno, indicator, =тип, =вид, =tur, jenis, =loai, 收支, 収支, 借贷, 方向, 类型, 类别, 分类, 区分, \
+        movimiento, movimento, =segno, indicator, =тип, =вид, =tur, jenis, =loai, 收支, 収支, 收付, 借贷, 方向, 流向, 类型, 类别, 分类, 区分, \
         種別, 구분
         """)
 
@@ -130,6 +139,20 @@ struct CashFlow {
             guard let found else { return nil }
             self = found.0
         }
+
+        /// Also accepts the words that give a direction in a cell, but name an ordinary amount in a header.
+        init?(value: String) {
+            guard
+                let word = Word(value)
+                    ?? Word.valueMeanings.first(where: { $0.1.contains(ColumnName.normalised(value)) })?.0
+            else { return nil }
+            self = word
+        }
+
+        private static let valueMeanings: [(Word, Set<String>)] = [
+            (.inward, ["inbound", "sale", "sales", "verkauf", "cobro", "encaissement", "收款", "转入"]),
+            (.outward, ["outbound", "purchase", "purchases", "einkauf", "pago", "decaissement", "付款", "付", "转出"]),
+        ]
 
         private static let fillers: Set<Substring> = [
             "money", "cash", "paid", "amount", "total", "betrag", "montant", "importe", "importo", "valor", "eur",

@@ -8,7 +8,12 @@ extension ColumnFinder {
         if table.sample.isEmpty || table.isQuotationOrCartTable { return false }
         if let role = choices.role(of: table) { return role == .refunds || role == .fullRefunds }
         if Table.meansRefunds(table.ownName) { return true }
-        let isHinted = ColumnName(table.ownName).mentionsReturn || Table.meansRefunds(table.file.ownName)
+        let isHinted =
+            ColumnName(table.ownName).mentionsReturn || Table.meansRefunds(table.file.ownName)
+            || table.file.folders.last.map { Table.meansRefunds(String($0)) } == true
+                && others.contains { $0.file.folders != table.file.folders }
+            || ColumnName(table.ownName).mentions(ColumnName.reversalWords) && !orderReferences.isEmpty
+                && !others.isEmpty
         let chosen = userColumn(for: .refunded).flatMap { column in
             others.allSatisfy { $0.column(named: names[column].text) == nil } ? column : nil
         }
@@ -45,6 +50,15 @@ extension ColumnFinder {
             || refundStatuses.contains { !meanings(in: $0).isDisjoint(with: [.refund, .returned, .partlyReturned]) }
     }
 
+    /// Whether a table that names orders may take money off them, although it does not say so in plain words.
+    var mayListRefunds: Bool {
+        let name = ColumnName(table.ownName)
+        if mentionsRefunds || name.has(.cancelled) || name.mentions(ColumnName.reversalWords) { return true }
+        // A negative item is a discount, which the order's total includes.
+        return !names.contains { $0.hasAny([.item, .quantity, .discount]) }
+            && (try? amount()).map { table.parsed.values($0.columns[0]).contains { $0 < 0 } } == true
+    }
+
     private func meanings(in column: Int) -> Set<OrderStatus?> {
         Set(profiles[column].valueCounts.keys.map(StatusWords.meaning))
     }
@@ -77,7 +91,7 @@ extension ColumnFinder {
 
     /// The status columns, except for those that describe the order or a parcel.
     private var refundStatuses: [Int] {
-        names.indices.filter { column in
+        let all = names.indices.filter { column in
             let (name, profile) = (names[column], profiles[column])
             if profile.isYesOrNo && name.isApproval { return true }
             let others: ColumnName.Concepts = name.mentionsReturn ? [] : [.order, .item, .customer, .laterEvent]
@@ -85,6 +99,9 @@ extension ColumnFinder {
                 && !name.hasAny(others.union([.shipping, .otherParty])) && !name.isIncidental
                 && (name.normalised != "state" || !meanings(in: column).isSubset(of: [nil]))
         }
+        // A full refund closes the sale, so `交易状态` says nothing beside the refund's own status.
+        guard all.contains(where: { names[$0].mentionsReturn && !isTypeColumn($0) }) else { return all }
+        return all.filter { names[$0].mentionsReturn || names[$0].has(.paid) || !names[$0].has(.transaction) }
     }
 
     /// The columns whose names allow them to hold the number of the refunded order.
@@ -128,7 +145,7 @@ extension ColumnFinder {
         let numbers = names.indices.filter { column in
             profiles[column].isAmount && profiles[column].nonzeroRows > 0 && !isRate(column)
                 && ![key, count].contains(column) && !(refundFlags + refundStatuses + itemReferences).contains(column)
-                && !names[column].hasAny([.number, .quantity, .time, .customer, .phone, .status])
+                && !names[column].hasAny([.number, .quantity, .time, .dueOrBirthDate, .customer, .phone, .status])
                 && !names[column].isIncidental
                 && !names[column].isReason && (!profiles[column].isYesOrNo || names[column].hasAny(.money))
         }
@@ -139,7 +156,13 @@ extension ColumnFinder {
         let totals = named.filter { names[$0].has(.total) }
         var candidates = totals.isEmpty ? named : totals
         if let chosen = userColumn(for: .amount), named.contains(chosen) { return reading(chosen) }
+        let otherSums = numbers.filter {
+            table.holdsMoney($0) && !names[$0].hasAny([.tax, .shipping, .discount, .converted, .net, .price])
+                && (!names[$0].has(.otherAmount) || names[$0].normalised.contains("credit"))
+        }
         if let first = candidates.first {
+            // Whole numbers under a bare `Return` may be the returns' own numbers.
+            if !table.holdsMoney(first) && !names[first].has(.returned) { candidates += otherSums }
             let values = table.parsed.values(first).map(abs)
             if candidates.allSatisfy({ table.parsed.values($0).map(abs) == values }) { return reading(first) }
         } else if let amount = try? amount() {
@@ -150,7 +173,11 @@ extension ColumnFinder {
             // The amount is that of the sale, of which only a part may have come back.
             let isPart = count != nil && quantity != nil && count != quantity
             let isOrderTotal = name.hasAny([.order, .original]) && (count != nil || !itemReferences.isEmpty)
-            return isPart || isOrderTotal ? nil : amount
+            // Either of `Order total` and `Amount` may be what went back.
+            let values = table.parsed.values(amount.columns[0])
+            let rivals = otherSums.filter { !amount.columns.contains($0) && table.parsed.values($0) != values }
+            if rivals.isEmpty { return isPart || isOrderTotal ? nil : amount }
+            candidates = (rivals + [amount.columns[0]]).sorted()
         } else {
             candidates = numbers
             if candidates.isEmpty { return nil }
@@ -183,7 +210,13 @@ extension ColumnFinder {
         (columns.originalOrderNumber, columns.currency, columns.pastTimes) = (key, money.currency, [])
         (columns.statuses, columns.typeColumns) = (refundStatuses, refundStatuses.filter(isTypeColumn))
         (columns.quantity, columns.product) = (amount?.quantity, itemReferences.first)
-        columns.refundTable = Columns.RefundTable(flags: refundFlags, listsWholeOrders: amount == nil)
+        let (tableName, amountName) = (ColumnName(table.ownName), names[columns.amounts[0]])
+        // Money may go back without the goods, so a no under `Item returned` does not cancel a refund.
+        let isPaidBack = amount != nil && [tableName, amountName].contains(where: \.mentionsRepayment)
+        columns.refundTable = Columns.RefundTable(
+            flags: refundFlags.filter { !isPaidBack || names[$0].mentionsRepayment }, listsWholeOrders: amount == nil,
+            hasPayments: tableName.hasAny([.paid, .transaction]) && !tableName.mentionsReturn
+                && !amountName.mentionsReturn && refundFlags.isEmpty && mayListRefunds)
         return columns
     }
 }
@@ -206,21 +239,26 @@ extension Table {
 extension ColumnName {
     /// Whether the name is about a return. That includes words which are too vague to mark a refund among orders.
     var mentionsReturn: Bool {
-        (has(.returned) || mentions(ColumnName.returnWords)) && !isHypothetical && !mentions(ColumnName.deadlineWords)
+        (has(.returned) || mentions(ColumnName.returnWords)) && !isHypothetical && !mentions(ColumnName.otherReturns)
     }
 
     /// A credit note is no note.
     fileprivate var isIncidental: Bool { has(.incidental) && !normalised.contains("credit") }
     fileprivate var isReason: Bool { mentions(ColumnName.reasonWords) }
     fileprivate var isApproval: Bool { mentions(ColumnName.approvalWords) }
+    fileprivate var mentionsRepayment: Bool { mentions(ColumnName.repaymentWords) }
     fileprivate var mentionsQualifier: Bool { mentions(ColumnName.qualifiers) }
 
     private static let returnWords = Vocabulary.stems(
         """
         =return, credit note, creditnote, credit memo, creditmemo, nota de credito, nota di credito, =rma, rucksend, \
-        ruckgabe, =retours, =avoirs, =resi, =retur, returer, palautu, vratk, iadeler, 售后, 售後
+        ruckgabe, zuruckgegeben, devuelt, =retours, =avoirs, =resi, =retur, returer, palautu, vratk, iadeler, 售后, 售後, 退单, 实退
         """)
-    private static let deadlineWords = Vocabulary.stems("deadline, window, =by, eligib, 无理由")
+    /// Words for the terms of a return, and for other meanings of the word.
+    private static let otherReturns = Vocabulary.stems(
+        "deadline, window, =by, eligib, 无理由, label, flight, =trip, tax return, 电话")
+    private static let repaymentWords = Vocabulary.stems("refund, erstatt, rembours, reembols, rimbors, 退款, 返金, 환불")
+    fileprivate static let reversalWords = Vocabulary.stems("=credits, revers, disput, adjustment")
     private static let reasonWords = Vocabulary.stems("reason, grund, motif, motivo, reden, powod, причин, 原因, 理由, 사유")
     private static let approvalWords = Vocabulary.stems("approved, accepted, genehmigt, approuve, aprobad, 同意, 通过")
     private static let qualifiers = Vocabulary.stems("full, partial, teil, stock, label, 部分, 全额")

@@ -253,9 +253,10 @@ extension ColumnFinder {
                 && profiles[$0].filledRows > 0
         }
         let hasGaps = { (column: Int) in profiles[column].filledRows < profiles[column].rows }
+        // A column that is nearly empty was introduced late, and says nothing about the other orders.
         columns.paidAt = paid.first {
-            profiles[$0].isTime && profiles[$0].filledRows * 10 > profiles[$0].rows
-                || profiles[$0].isCheckMark && hasGaps($0)
+            (profiles[$0].isTime || profiles[$0].isCheckMark && hasGaps($0))
+                && profiles[$0].filledRows * 10 > profiles[$0].rows
         }
         if columns.paidAt != nil || paid.contains(where: { profiles[$0].isCheckMark && !profiles[$0].isAmount }) {
             return

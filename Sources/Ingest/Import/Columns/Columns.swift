@@ -30,6 +30,8 @@ struct Columns {
         var flags: [Int]
         /// True if the rows have no amounts, so that each one refunds its whole order.
         var listsWholeOrders: Bool
+        /// True for a table of payments, in which only a minus sign or a status marks a row as a refund.
+        var hasPayments: Bool
         /// The same for all tables with these columns. Tables with amounts have lower numbers than those without.
         var layout: Int32 = 0
     }

@@ -16,12 +16,13 @@ struct PaymentBill {
     init?(_ names: [ColumnName]) {
         let headers = names.map { $0.normalised.replacing(" 元", with: "") }
         func column(_ candidates: String...) -> Int? { candidates.lazy.compactMap(headers.firstIndex).first }
-        // WeChat Pay's `应结订单金额` and Alipay's `商家实收` are net of the shop's own coupons, but not of the fee.
-        guard column("微信订单号", "支付宝交易号", "账务流水号") != nil, let kind = column("业务类型", "交易状态"),
-            let time = column("交易时间", "发生时间", "创建时间", "完成时间"),
-            let amount = column("应结订单金额", "商家实收", "收入金额", "总金额", "订单金额")
-        else { return nil }
         let buyer = column("用户标识", "对方账户", "对方账号")
+        // WeChat Pay's `应结订单金额` and Alipay's `商家实收` are net of the shop's own coupons, but not of the fee.
+        // A shop's export may name the provider's transaction and a plain total too, but has its own buyers.
+        guard column("微信订单号", "公众账号 id", "支付宝交易号", "账务流水号") != nil, let kind = column("业务类型", "交易状态"),
+            let time = column("交易时间", "发生时间", "创建时间", "完成时间"),
+            let amount = column("应结订单金额", "商家实收", "收入金额") ?? (buyer == nil ? nil : column("总金额", "订单金额"))
+        else { return nil }
         let order = column("商户订单号", "微信订单号", "支付宝交易号", "业务流水号")
         roles = [.order: order, .buyer: buyer, .time: time, .amount: amount].compactMapValues(\.self)
         self.kind = kind

@@ -119,7 +119,7 @@ enum Vocabulary {
         """,
         .number: """
         αριθμος, رقم, מספר, เลขที่, หมายเลข, =ma, nomor, =so, =id, =ids, =no, =nr, numar, =num, =number, =code, =ref, =reference, =key, =#, \
-        =uuid, =guid, nummer, numer, kennung, identifi, 编号, 编码, 單號, 单号, 交易号, 流水号, 批次号, 商户号, 标识, 番号, 번호, номер, =cislo, cod cli
+        =uuid, =guid, zahlungsnr, nummer, numer, kennung, identifi, 编号, 编码, 單號, 单号, 交易号, 流水号, 批次号, 商户号, 标识, 番号, 번호, номер, =cislo, cod cli
         """,
         .item: """
         προιον, المنتج, מוצר, สินค้า, san pham, produk, item, =line, =lines, position, product, =sku, =asin, artikel, article, articulo, \

@@ -43,7 +43,8 @@ package struct FileSelection {
 
     private static let readable = [".csv", ".tsv", ".txt", ".xlsx", ".xlsm", ".xls", ".zip"]
     private static let foreign = [
-        ".xlsb", ".ods", ".numbers", ".parquet", ".dbf", ".gz", ".tgz", ".tar", ".bz2", ".zst", ".xz", ".7z", ".rar",
+        ".xlsb", ".ods", ".numbers", ".parquet", ".json", ".dbf", ".gz", ".tgz", ".tar", ".bz2", ".zst", ".xz", ".7z",
+        ".rar",
     ]
 }
 

@@ -69,6 +69,8 @@ final class JoinedRows: RowSource {
             names
             + itemColumns.map { column in
                 let name = items.columns[column]
+                // A payment's `kind` tells a sale from a refund, and is known as a status only by its full name.
+                if listsPayments && name.normalised == "kind" { return "transaction \(name.text)" }
                 let prefix = !taken.contains(name.normalised) ? "" : listsPayments ? "payment " : "item "
                 return prefix + name.text + (column == cents ? " (cents)" : "")
             }

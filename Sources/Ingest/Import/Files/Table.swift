@@ -14,6 +14,9 @@ final class TableFile {
     /// The name without folders or archives.
     var ownName: String { String((name.split { "/:".contains($0) }.last ?? "").drop { $0 == " " }) }
 
+    /// The folders and archives around the file, outermost first.
+    var folders: [Substring] { path.split { "/:".contains($0) }.dropLast() }
+
     /// Returns the name that messages use for this file, or for one of its sheets.
     func label(sheet: String?) -> String {
         let label = hasNamesake ? path : name

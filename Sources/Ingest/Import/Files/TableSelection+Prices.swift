@@ -4,6 +4,12 @@ extension TableSelection {
     mutating func addPrices() throws(Refusal) {
         let finders = saleTables.map(finder)
         for sales in finders where !sales.hasAmount && (sales.hasCustomerAndTime || sales.namedOrderKey != nil) {
+            // A sum under an unfamiliar name may be what was really charged, so the user must decide about it.
+            if sales.table.plausibleAmounts.contains(where: {
+                sales.profiles[$0].isMoney && !sales.names[$0].isCost && !sales.names[$0].has(.otherAmount)
+            }) {
+                continue
+            }
             let found = finders.filter { $0.table !== sales.table && $0.listsPrices }.compactMap { list in
                 sales.productKey(in: list).map { (list: list, key: $0) }
             }
@@ -19,7 +25,7 @@ extension TableSelection {
                 return (name.has(.currency) || name.hasAll([.item, .name]) || name.normalised.contains("category"))
                     && !list.profiles[column].isAmount && sales.table.column(named: name.text) == nil
             }
-            let prices = list.priceCandidates
+            let prices = list.sellingPrices
             let cells = try list.table.lookup(prices + details, by: key.list, subject: "product")
             let names = prices.map { list.names[$0] }.map { $0.has(.unit) ? $0.text : "unit \($0.text)" }
             let priced = try sales.table.appending(
@@ -40,9 +46,23 @@ extension TableSelection {
 
 extension ColumnFinder {
     fileprivate var listsPrices: Bool {
-        !priceCandidates.isEmpty && namedOrderKey == nil && !names.contains { $0.hasAny([.customer, .email]) }
-            && choices.role(of: table) == nil
+        !sellingPrices.isEmpty && namedOrderKey == nil && choices.role(of: table) == nil
+            && !names.contains { $0.hasAny([.customer, .email]) && !$0.has(.otherParty) }
     }
+
+    /// The columns that may hold what customers pay. A list often has the shop's own purchase prices too.
+    fileprivate var sellingPrices: [Int] {
+        let selling = names.indices.filter {
+            profiles[$0].isAmount && (names[$0].has(.price) || names[$0].mentions(ColumnFinder.sellingWords))
+                && !names[$0].isCost && !names[$0].mentions(ColumnFinder.buyingWords)
+                && !names[$0].hasAny([.discount, .tax, .shipping, .otherAmount, .returned])
+        }
+        let best = priceCandidates.filter { !names[$0].mentions(ColumnFinder.buyingWords) }
+        return best.isEmpty ? selling : best
+    }
+
+    private static let sellingWords = Vocabulary.stems("售价, 售價, 定价, 定價")
+    private static let buyingWords = Vocabulary.stems("purchas, supplier, vendor, =ek, achat, compra, 进货, 进价, 采购, 仕入")
 
     /// Returns the column by which these rows refer to their products, and its counterpart in the price list.
     fileprivate func productKey(in list: ColumnFinder) -> (sales: Int, list: Int)? {

@@ -170,8 +170,7 @@ struct TableSelection {
 extension TableFile {
     /// Returns 2 for the same file, 1 for a file in the same folder or archive, and otherwise 0.
     fileprivate func closeness(to other: TableFile) -> Int {
-        let folders = [path, other.path].map { $0.split { "/:".contains($0) }.dropLast() }
-        return self === other ? 2 : folders[0] == folders[1] ? 1 : 0
+        self === other ? 2 : folders == other.folders ? 1 : 0
     }
 }
 
@@ -198,7 +197,8 @@ extension ColumnFinder {
         let isNamed =
             hasCustomerAndTime
             ? name.has(.paid) && orderReferences.contains { names[$0].has(.order) }
-            : name.has(.transaction) || (names + [name]).contains { $0.has(.paid) }
+            : name.has(.transaction) || name.mentions(Vocabulary.stems("=pagos, reglement"))
+                || (names + [name]).contains { $0.has(.paid) }
         return isNamed && hasAmount && quantity == nil && !names.contains { $0.has(.item) }
     }
 

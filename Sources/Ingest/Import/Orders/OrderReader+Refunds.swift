@@ -7,6 +7,18 @@ extension OrderReader {
         if !refunds.flags.isEmpty && !refunds.flags.contains(where: { ColumnProfile.isTicked(row.text($0)) }) {
             return .gone
         }
+        // A list of all orders may mark the returned ones only by their date.
+        let date = columns.times[0]
+        if refunds.listsWholeOrders && refunds.flags.isEmpty && columns.statuses.isEmpty && row[date].isEmpty
+            && table.columns[date].mentionsReturn && !table.profiles[date].isMostlyFilled
+        {
+            return .gone
+        }
+        if refunds.hasPayments {
+            let meanings = columns.statuses.map { StatusWords.meaning(row.text($0)) }
+            let isMarked = row.hasMinus(amountColumns[0]) || meanings.contains { $0 == .refund || $0 == .returned }
+            if !isMarked { return .gone }
+        }
         for column in columns.statuses where !row[column].isEmpty && !table.isDecoration(row) {
             let text = row.text(column)
             let status = statusCache[column]?[text] ?? refundStatus(text, column)
@@ -22,12 +34,13 @@ extension OrderReader {
     private func refundStatus(_ text: String, _ column: Int) -> OrderStatus? {
         let name = ColumnName(text)
         if saleStatuses.contains(name.normalised) || StatusWords.isPlaceholder(text) { return .refund }
-        if nonSaleStatuses.contains(name.normalised) || name.mentions(OrderReader.unrefundedWords) { return .gone }
+        if nonSaleStatuses.contains(name.normalised) || name.mentions(OrderReader.exchangeWords) { return .gone }
         if let flag = ColumnProfile.yesOrNo(text) { return flag ? .refund : .gone }
         // In such a table, a bare `Requested` is about the refund.
         if StatusWords.statusOfUnfulfilledReturn("\(text) refund") != nil { return .gone }
-        // A type such as `Transfer` or `Partial` says how the money went back.
+        // A type such as `Transfer` or `Cancellation` says how or why the money went back.
         if columns.typeColumns.contains(column) { return .refund }
+        if name.mentions(OrderReader.unrefundedWords) { return .gone }
         switch StatusWords.meaning(text) {
         case .open, .gone, .refundReversed: return .gone
         // `Completed` refers to the return, whereas `Not returned` means that the order still counts.
@@ -37,11 +50,12 @@ extension OrderReader {
         }
     }
 
-    /// Words for an exchange, and for a return that is under way or was turned down.
+    private static let exchangeWords = Vocabulary.stems("exchang, replac, umtausch, echange, 换货, 換貨, 交換, 교환")
+    /// Words for a return that is under way or was turned down.
     private static let unrefundedWords = Vocabulary.stems(
         """
-        exchang, replac, umtausch, echange, processing, in transit, in progress, in bearbeitung, expired, 换货, 換貨, 交換, \
-        교환, 拒绝, 拒絕, 驳回, 撤销, 取消, 关闭, 失败, 待, 却下, 拒否, 거절, 거부, отклон, afgewezen, odrzuc, recusad
+        processing, in transit, in progress, in bearbeitung, expired, \
+        拒绝, 拒絕, 驳回, 撤销, 取消, 关闭, 失败, 待, 却下, 拒否, 거절, 거부, отклон, afgewezen, odrzuc, recusad
         """)
 
     func unknownRefundStatus(_ column: Int, _ words: [String]) -> Refusal {
