@@ -26,9 +26,9 @@ extension ColumnFinder {
             if facts.contains(where: { $0 == amount || profiles[$0].isTime || isRefundID($0) }) { return true }
             let isNegative = amount.map { table.parsed.values($0).allSatisfy { $0 < 0 } } == true
             let isRefundType = refundStatuses.contains { meanings(in: $0) == [.refund] }
-            if !others.isEmpty, isNegative || isRefundType || facts.contains(where: { profiles[$0].isAmount }) {
-                return true
-            }
+            // The few orders below a new header may all have had a refund.
+            let hasRefundInEveryRow = !table.isContinuation && facts.contains { profiles[$0].isAmount }
+            if !others.isEmpty, isNegative || isRefundType || hasRefundInEveryRow { return true }
             // An export of orders may be named after the refunds that it includes.
             let showsRefunds = amount.map { table.parsed.values($0).contains { $0 < 0 } } == true || mentionsRefunds
             if showsRefunds || names.contains(where: \.mentionsReturn) && facts.isEmpty { return false }
