@@ -13,9 +13,9 @@ struct OnlineRetailPortraitTests {
     ///
     /// - Rows without a customer are left out. An order is an invoice with positive quantities.
     /// - A row with a negative quantity is a cancellation. Cancellations are applied in time order to the customer's
-    ///   earlier orders that still have a balance. The script prefers an order with a line for at least that quantity
-    ///   of the product, then an order with exactly that balance, then one with a larger balance, and then any order.
-    ///   Among equal candidates, it picks the latest. If that order is too small, it picks another for the rest.
+    ///   earlier orders that still have a balance. The script prefers an order with exactly that balance, and then one
+    ///   with a larger balance, first among the orders with the product. Otherwise it takes any order. Among equal
+    ///   candidates, it picks the latest. If that order is too small, it picks another for the rest.
     /// - An order that is cancelled in full does not count. Any other order counts once per product description.
     /// - A customer's country comes from their latest order, even if that order does not count.
     private static let script = """
@@ -27,26 +27,25 @@ struct OnlineRetailPortraitTests {
                 continue
             pence = int((abs(quantity) * decimal.Decimal(row["UnitPrice"]) * 100).quantize(1))
             if quantity < 0:
-                returns.append((row["InvoiceDate"], customer, row["StockCode"], -quantity, pence))
+                returns.append((row["InvoiceDate"], customer, row["Description"].strip(), pence))
                 continue
             order = orders.setdefault(row["InvoiceNo"], dict(
-                time=row["InvoiceDate"], customer=customer, country=row["Country"], left=0, isRefunded=False,
-                lines=[], products=set()))
+                time=row["InvoiceDate"], number=row["InvoiceNo"], customer=customer, country=row["Country"], left=0,
+                isRefunded=False, products=set()))
             order["left"] += pence
-            order["lines"].append((row["StockCode"], quantity))
             order["products"].add(row["Description"].strip())
         bought = collections.defaultdict(list)
-        for order in sorted(orders.values(), key=lambda order: order["time"]):
+        for order in sorted(orders.values(), key=lambda order: (order["time"], order["number"])):
             bought[order["customer"]].append(order)
-        for time, customer, code, quantity, rest in sorted(returns, key=lambda line: line[0]):
+        def fitting(candidates, rest):
+            return [o for o in candidates if o["left"] == rest] or [o for o in candidates if o["left"] > rest]
+        for time, customer, product, rest in sorted(returns, key=lambda line: line[0]):
             while rest > 0:
                 earlier = [o for o in bought.get(customer, []) if o["time"] <= time and o["left"] > 0]
                 if not earlier:
                     break
-                order = (
-                    [o for o in earlier if any(c == code and q >= quantity for c, q in o["lines"])]
-                    or [o for o in earlier if o["left"] == rest] or [o for o in earlier if o["left"] > rest]
-                    or earlier)[-1]
+                with_product = [o for o in earlier if product in o["products"]]
+                order = (fitting(with_product, rest) or fitting(earlier, rest) or earlier)[-1]
                 part = min(rest, order["left"])
                 order["left"], order["isRefunded"], rest = order["left"] - part, True, rest - part
         countries, counts, buyers = collections.Counter(), collections.Counter(), collections.defaultdict(set)
