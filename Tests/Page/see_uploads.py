@@ -166,10 +166,12 @@ def own_upload_with_remembered_answers(place: Place) -> None:
     """An open upload survives a reload. Its answers can be given again, and it can be cancelled."""
     with Visit(place) as visit:
         result = RESULT | {"comparison": COMPARISON | {"is_announced": False, "has_gap": True}}
-        uploads = Uploads(visit, state="ready", result=result, answers=["dates=mdy", ANSWERS[5]], remembered=True)
+        answers = ["dates=mdy", "statuses=Draft", ANSWERS[5]]
+        uploads = Uploads(visit, state="ready", result=result, answers=answers, remembered=True)
         visit.open("upload", ".answers")
         expect_text(visit, ".answers", "remembered", "Dates: The month comes first", "a=b.csv (Subtract them")
         expect_text(visit, "main", "nothing is announced", "A file may be missing", "Mar 2, 2025")
+        expect("Draft" not in visit.text(".answers"), "the import's own note is shown as an answer")
         visit.page.click("text=Answer again")
         uploads.finish("fieldset", state="asking", result={"message": "", "questions": QUESTIONS[2:3]})
         expect(uploads.current["answers"] == [], "the remembered answers stay")

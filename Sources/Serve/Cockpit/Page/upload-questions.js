@@ -97,10 +97,12 @@ export function questionsForm({ message, questions }, submit, cancelButton) {
 export function answersCard({ answers, remembered }, reset) {
   if (!answers.length) return null;
   // An option that was answered twice counts with its last value, unless its values form a list.
-  const isList = option => option.endsWith('sales') || CONSENT_OPTIONS.includes(option),
+  const isList = option => option === 'no-sales' || CONSENT_OPTIONS.includes(option),
     values = new Map();
   for (const [option, value] of answers.map(parsed))
     values.set(option, [...((isList(option) && values.get(option)) || []), valueText(option, value)]);
+  // The import notes which statuses it has asked about, but that is no answer of the user's.
+  values.delete('statuses');
   const line = ([option, texts]) => {
     const subject = option in ROLES ? t(`role.${ROLES[option]}`) : (translation(`answer.${option}`) ?? option);
     return h('p', {}, subject, t('colon'), h('b', {}, h('bdi', {}, texts.join(t('comma')))));
