@@ -7,6 +7,7 @@ import Import
 import Intake
 import LocalLog
 import Model
+import Offline
 import TestSupport
 
 @testable import Commands
