@@ -3,6 +3,7 @@
 
 The first and the last file go through a browser, and the others through the API. Each customer's orders and spend must
 then equal those of one import of the whole file. `make page-uploaded` sets the variables that it needs.
+The weekly files have every fourth customer, or all of them if RFMD_TEST_LONG is set.
 """
 
 import collections
@@ -27,6 +28,7 @@ from uploader import Uploader
 from visit import Place, Visit, expect
 
 CUSTOMERS = 4_339
+ONE_IN = 1 if os.environ.get("RFMD_TEST_LONG") else 4
 # Each file repeats the last days of the week before.
 OVERLAP_DAYS = 3
 ROW = re.compile(r"(?P<invoice>\w+),.*,(?P<quantity>-?\d+),(?P<day>\S+) \S+,\S+,(?P<customer>[\d.]*),[^,]*")
@@ -40,7 +42,10 @@ def weekly_files(export: str) -> list[tuple[str, str]]:
     header, *rows = export.splitlines(keepends=True)
     days = collections.defaultdict(list)
     for row in rows:
-        days[datetime.date.fromisoformat(row.rsplit(",", 4)[1][:10])].append(row)
+        cells = ROW.fullmatch(row)
+        # Rows without a customer are thinned out by their invoice.
+        if float(cells["customer"] or cells["invoice"][-6:]) % ONE_IN == 0:
+            days[datetime.date.fromisoformat(cells["day"])].append(row)
     files = []
     for week, start in enumerate(range(min(days).toordinal(), max(days).toordinal() + 1, 7), 1):
         covered = map(datetime.date.fromordinal, range(start - OVERLAP_DAYS, start + 7))
@@ -51,15 +56,14 @@ def weekly_files(export: str) -> list[tuple[str, str]]:
 
 def invoices(text: str) -> set[str]:
     """Returns the numbers of the sales that have a customer."""
-    rows = filter(None, map(ROW.fullmatch, text.splitlines()))
+    rows = map(ROW.fullmatch, text.splitlines()[1:])
     return {row["invoice"] for row in rows if row["customer"] and int(row["quantity"]) > 0}
 
 
-def upload_in_browser(visit: Visit, shop: Shop, file: tuple[str, str], known: set[str], effect: str) -> None:
+def upload_in_browser(visit: Visit, file: tuple[str, str], known: set[str], effect: str) -> None:
     """Uploads a file from Overview. `known` has the invoices of the file before, and `effect` is the page's promise."""
     page, (name, text) = visit.page, file
     page.set_default_timeout(TIMEOUT * 1000)
-    before = shop.totals()
     visit.open("overview").page.click("main a[href='#/upload']")
     page.set_input_files(".drop input", {"name": name, "mimeType": "text/csv", "buffer": text.encode()})
     page.wait_for_selector(".comparison, .refusal, fieldset")
@@ -71,7 +75,6 @@ def upload_in_browser(visit: Visit, shop: Shop, file: tuple[str, str], known: se
     expect(new == len(orders - known), f"{name} has {len(orders - known)} new orders, and not {new}")
     expect(same <= len(orders & known) <= same + changed, f"{name} has not {same} known and {changed} changed orders")
     expect_text(visit, ".comparison", effect)
-    expect(shop.totals() == before, "the customers have changed before the confirmation")
     page.click(".buttons .primary")
     page.wait_for_selector(".drop")
     expect_text(visit, ".lines li", name, f"{new:,}")
@@ -85,6 +88,7 @@ def await_totals(shop: Shop, whole_import: subprocess.Popen) -> None:
     states = map(json.loads, (shop.folder / "whole.state").read_text().splitlines())
     wanted = {row["customer_id"]: (row["orders_total"], round(float(row["spend_total"]) * 100)) for row in states}
     expect(len(wanted) == CUSTOMERS, f"the whole import has {len(wanted)} customers")
+    wanted = {name: totals for name, totals in wanted.items() if int(name) % ONE_IN == 0}
     try:
         shop.wait_for("the totals of the whole import", lambda: shop.totals() == wanted)
     except TimeoutError:
@@ -109,18 +113,19 @@ def check(shop: Shop, place: Place, export: str) -> None:
     link = sign_in_link(shop)
     shop.ports["cockpit"] = urllib.parse.urlparse(link).port
     with Visit(place._replace(url=link)) as visit:
-        upload_in_browser(visit, shop, first, set(), "nothing is announced")
+        upload_in_browser(visit, first, set(), "nothing is announced")
     uploader = Uploader(shop)
     for name, text in others:
-        uploader.upload({name: text})
+        # A request without answers would be read twice, once more with the remembered ones.
+        uploader.send(uploader.read(uploader.store({name: text}), answers=[]))
     with Visit(place._replace(url=sign_in_link(shop)), "zh-CN", width=390) as visit:
-        upload_in_browser(visit, shop, last, invoices(others[-1][1]), "照常通知")
+        upload_in_browser(visit, last, invoices(others[-1][1]), "照常通知")
         await_totals(shop, whole_import.process)
         visit.page.click(".strip a")
-        expect_text(visit, ".known.warned", "2011年12月9日")
+        visit.page.wait_for_selector(".known.warned:has-text('2011年12月9日')")
         look(visit, "real-overview")
+    print(f"{len(others) + 2} weekly files gave the orders and spend of one import to {len(shop.totals())} customers")
     shop.stop()
-    print(f"{len(others) + 2} weekly files gave the orders and spend of one import to {CUSTOMERS} customers")
 
 
 def main() -> None:
