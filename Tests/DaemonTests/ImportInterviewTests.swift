@@ -21,7 +21,7 @@ import Testing
         let terminal = Prompt(readLine: { lines.popFirst() }, write: { screen += $0 })
         var invocation = Invocation(command: "explore")
         invocation.values = given
-        let imported = try? ImportedFiles.read([file], unread: [], invocation, nil, asking: terminal)
+        let imported = try? ImportedFiles.read([file], unread: [], invocation, nil, isNewShop: true, asking: terminal)
         #expect(lines.isEmpty, "\(screen)")
         return (imported.map { ImportedFiles.commandLine($0.options) }, screen)
     }
