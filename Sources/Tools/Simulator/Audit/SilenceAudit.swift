@@ -17,8 +17,10 @@ enum SilenceAudit {
         guard let latest = byIntake[0].last else { return }
         guard world.options.waitsForOrders else { throw Violation("actions wait for orders without the setting") }
         world.statistics.outages += told[0].count { $0.kind == .ordersMissing }
-        world.statistics.filesWhileTimeStands += zip(told[0], told[0].dropFirst()).count {
-            $0.kind == .timeStops && $1.kind == .importEnds
+        var standsStill = false
+        for kind in told[0].map(\.kind) {
+            if kind == .timeStops || kind == .timeResumes { standsStill = kind == .timeStops }
+            if kind == .importEnds && standsStill { world.statistics.filesWhileTimeStands += 1 }
         }
         let stored = world.cluster.log(World.intakeStatePartition).committed().last {
             $0.entry.keyText == "watch/clock"
