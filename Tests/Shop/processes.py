@@ -25,13 +25,20 @@ def wait_for(what: str, condition: Callable[[], object]) -> None:
 
 
 def free_ports(names: list[str]) -> dict[str, int]:
-    """The ports lie below those that the kernel assigns, so no other test gets one while its process is down."""
-    ports: set[int] = set()
-    while len(ports) < len(names):
-        with socket.socket() as probe, contextlib.suppress(OSError):
-            probe.bind(("127.0.0.1", random.randrange(20_000, 32_000)))
-            ports.add(probe.getsockname()[1])
-    return dict(zip(names, ports, strict=True))
+    return {name: reserve_port() for name in names}
+
+
+def reserve_port() -> int:
+    """Returns a port that no other test gets until this process ends, even while nothing listens on it.
+
+    It lies below those that the kernel assigns, and an abstract socket with its number serves as a lock."""
+    while True:
+        port = random.SystemRandom().randrange(20_000, 32_000)
+        with socket.socket() as probe, socket.socket(socket.AF_UNIX) as lock, contextlib.suppress(OSError):
+            lock.bind(f"\0rfmd-test-port-{port}")
+            probe.bind(("127.0.0.1", port))
+            lock.detach()
+            return port
 
 
 def request(
