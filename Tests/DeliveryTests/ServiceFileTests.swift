@@ -234,11 +234,13 @@ import Worker
 
     @Test func everyStoreOfTheCockpitIsOnTheListThatBackupsUse() throws {
         var opened: Set<String> = []
-        for file in try Repository.files("Sources/App/Daemon/Cockpit", suffixes: [".swift"]) {
+        let folders = ["Sources/App/Daemon/Cockpit", "Sources/Serve/History"]
+        for file in try folders.flatMap({ try Repository.files($0, suffixes: [".swift"]) }) {
             let paths = try Repository.text(file).matches(of: /"\\\([\w.]*folder[\w.]*\)\/(\w[\w.]*)"/)
             opened.formUnion(paths.map { String($0.1) })
         }
-        #expect(opened.subtracting(["lock"]) == Set(ServiceFile.cockpitStores.map(\.key)))
+        // The files in `uploads` are deleted at every start.
+        #expect(opened.subtracting(["lock", "uploads"]) == Set(ServiceFile.cockpitStores.map(\.key)))
     }
 
     @Test func aReplacedStoreIsSetAsideEvenWithErasureAndNoLaterRestoreOverwritesIt() throws {
