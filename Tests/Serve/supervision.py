@@ -5,8 +5,10 @@ import re
 import shutil
 import signal
 import socket
+import sqlite3
 import threading
 import time
+from contextlib import closing
 
 from ledger import Destination
 from processes import request
@@ -163,7 +165,9 @@ def test_systemd_hears_of_the_whole_process(shop: Shop) -> None:
 
 def test_a_stop_under_traffic_is_clean(shop: Shop) -> None:
     shop.start()
-    with shop.traffic():
+    # This connection stands for a command that is still running, and keeps SQLite from tidying up by itself.
+    with shop.traffic(), closing(sqlite3.connect(f"file:{shop.data}/log.db?mode=ro", uri=True)) as other:
+        other.execute("SELECT * FROM partitions").fetchall()
         shop.await_acknowledgements(20)
         shop.stop()
     assert " WARN " not in shop.log and " ERROR " not in shop.log

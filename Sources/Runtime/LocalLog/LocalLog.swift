@@ -47,6 +47,9 @@ package struct LocalLog: Brokers {
     /// Creates the folder and an empty log, unless they exist.
     package func create() throws(TransportFailure) { try LogFile.create(in: dataFolder) }
 
+    /// Moves every commit into the main file. SQLite does that by itself only when the last connection is closed.
+    package func checkpoint() throws(TransportFailure) { _ = try open().emptyWriteAheadLog() }
+
     /// Creates the log if necessary, and makes this process its only daemon until the lock is released. That daemon is
     /// the only member of any group.
     package func claim() throws(TransportFailure) -> FileLock {

@@ -3,6 +3,7 @@
 import Cockpit
 import Config
 import HTTPServer
+import LocalLog
 import Model
 import Settings
 import Synchronization
@@ -262,6 +263,8 @@ package final class ServeProcess {
                 return ExitCode.failure
             }
         }
+        // A copy of the stopped shop is then complete even without log.db-wal.
+        try? configuration.localLog()?.checkpoint()
         host.logger.flush()
         return wasDaemonRunning && daemon.problem != nil ? ExitCode.failure : ExitCode.success
     }
