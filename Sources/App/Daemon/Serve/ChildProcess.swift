@@ -1,4 +1,4 @@
-// Runs one of rfmd's own commands in a child process that gives way to the services, and collects what it prints.
+// Runs one of rfmd's own commands in a child process, and collects what it prints.
 import Glibc
 import Model
 import Worker
@@ -73,7 +73,6 @@ final class ChildProcess: Sendable {
             throw TextFailure(text: String(cString: strerror(code)))
         }
         (self.process, output) = (process, ends[0])
-        setpriority(__priority_which_t(PRIO_PROCESS.rawValue), id_t(process), 10)
         // If memory runs out, the kernel should end the child and spare the services.
         let score = open("/proc/\(process)/oom_score_adj", O_WRONLY | O_CLOEXEC)
         _ = write(score, "1000", 4)
@@ -81,6 +80,9 @@ final class ChildProcess: Sendable {
     }
 
     deinit { close(output) }
+
+    /// On a busy machine the child then hardly runs, so this suits only a job that nobody waits for.
+    func lowerPriority() { setpriority(__priority_which_t(PRIO_PROCESS.rawValue), id_t(process), 10) }
 
     func terminate() { kill(process, SIGTERM) }
 

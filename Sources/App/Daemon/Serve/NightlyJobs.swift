@@ -74,6 +74,7 @@ final class NightlyJobs: Sendable {
         do throws(TextFailure) {
             (child, startedAt) = (try ChildProcess([job.rawValue, "--scheduled", "--config", configPath]), clock.now())
         } catch { return logFailure(of: job, error.text) }
+        child.lowerPriority()
         state.child = child
         SystemThread.detached("nightly-job") { [self] in
             let (hasSucceeded, output) = child.waitForExit(patience: Self.patienceSeconds)
