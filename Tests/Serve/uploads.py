@@ -256,6 +256,20 @@ def test_a_crash_ends_the_import_and_the_next_start_deletes_its_files(shop: Shop
     expect((stored_names(shop), listing["current"], listing["latest"][0]["state"]), ([], None, "failed"))
 
 
+def test_a_confirmation_that_is_refused_can_be_repeated(shop: Shop) -> None:
+    start_with_uploads(shop)
+    mei = Uploader(shop)
+    upload = mei.read(mei.store({"week.csv": WEEK}))
+    (path,) = shop.data.glob("cockpit/uploads/*")
+    hidden = path.rename(shop.folder / "hidden")
+    refused = mei.wait(mei.confirm(upload))
+    expect((refused["state"], refused["problem"]["code"], refused["result"]), ("ready", "incomplete", upload["result"]))
+    hidden.rename(path)
+    expect(mei.send(refused)["problem"], None)
+    await_totals(shop, TOTALS)
+    expect([(entry["state"], entry["new"]) for entry in mei.call("GET", "")["latest"]], [("sent", 3)])
+
+
 def test_an_upload_that_broke_off_is_completed_by_repeating_it(shop: Shop) -> None:
     start_with_uploads(shop)
     mei, customers, each = Uploader(shop), 100, 200

@@ -188,8 +188,9 @@ function openParts(upload) {
   if (state === 'sending') return [progressCard(upload), small(t('upload.sending.note'))];
   if (state === 'ready') {
     const confirm = () => ask(`uploads/${id}/confirm`, { reading: upload.reading }, undefined, 'POST'),
-      confirmButton = button('primary', t('upload.confirm'), confirm);
-    return [preview(result, answer), given, buttons(confirmButton, cancelButton), readingDetails(result)];
+      confirmButton = button('primary', t('upload.confirm'), confirm),
+      problem = upload.problem && problemBox(t('upload.problem.unfinished'), upload.problem.detail);
+    return [problem, preview(result, answer), given, buttons(confirmButton, cancelButton), readingDetails(result)];
   }
   if (state === 'asking' && result.questions.length) return [questionsForm(result, answer, cancelButton), given];
   if (state === 'asking')
@@ -223,7 +224,8 @@ export default {
       return page(t('nav.upload'), t('upload.lead'), problem ?? outcome(current), dropZone(limits), latestCard(latest));
     const { state, files, author } = current,
       names = h('bdi', {}, files.map(file => file.name).join(t('comma'))),
-      note = [author, state !== 'sending' && t('upload.unsaved')].filter(Boolean).map(words => ` · ${words}`);
+      isUnsaved = state !== 'sending' && !current.problem,
+      note = [author, isUnsaved && t('upload.unsaved')].filter(Boolean).map(words => ` · ${words}`);
     return page(t(`upload.title.${state}`), [names, note], problem, openParts(current));
   },
 };

@@ -37,7 +37,7 @@ final class UploadCoordinator: UploadService {
     /// What an order adds to the data folder at most, in bytes (docs/development/performance.md).
     private static let bytesPerOrder = 2_048
     private static let stoppedAdvice = "the import was ended, perhaps for its memory or time: rfmd's log has the reason"
-    private static let repeatAdvice = "Upload the same files again: no order is counted twice"
+    private static let repeatAdvice = "the sending broke off. Upload the same files again: no order is counted twice"
 
     init(_ settings: Settings, configPath: String, _ logger: Logger) {
         (folder, store) = (UploadFolder(settings.cockpit), UploadStore(in: settings.cockpit.folder.value))
@@ -106,7 +106,7 @@ final class UploadCoordinator: UploadService {
             if let dataPath { try UploadFolder.requireSpace(for: result.orders * Self.bytesPerOrder, at: dataPath) }
             let names = job.upload.files.map(\.name)
             job.record = UploadRecord(id: id, time: TrustedClock().now(), author: author, files: names)
-            job.upload.state = .sending
+            (job.upload.state, job.upload.failure) = (.sending, nil)
             saveRecord(of: job)
             let (new, changed, known) = result.counts
             logger.notice(
@@ -139,7 +139,7 @@ final class UploadCoordinator: UploadService {
     // MARK: The import
 
     private func startReading(_ job: inout Job) {
-        (job.upload.state, job.upload.result, job.result) = (.reading, nil, nil)
+        (job.upload.state, job.upload.result, job.upload.failure, job.result) = (.reading, nil, nil, nil)
         job.upload.reading += 1
         job.configuration = ConfigurationWatcher.revision(of: configPath)
         startImport(&job)
@@ -176,14 +176,17 @@ final class UploadCoordinator: UploadService {
             (job.upload.answers, job.upload.hasRememberedAnswers) = (earlier.answers, true)
             return startImport(&job)
         }
+        if job.upload.state == .sending, let refusal = result.refusal {
+            // The files were read before, so the cause lies elsewhere and may pass, as when the intake is behind.
+            (job.upload.state, job.upload.failure) = (.ready, UploadFailure(.incomplete, refusal))
+            return
+        }
         (job.upload.result, job.result) = (result.json, result)
         switch (job.upload.state, result.refusal) {
-        case (.sending, nil):
+        case (.sending, _):
             job.record?.isSent = true
             saveRecord(of: job)
             end(&job, as: .sent)
-        case (.sending, let refusal?):
-            end(&job, as: .failed, UploadFailure(.incomplete, "\(refusal)\n\(Self.repeatAdvice)"), reason: refusal)
         case (_, nil): job.upload.state = .ready
         case (_, _?) where result.hasQuestions || !job.upload.answers.isEmpty: job.upload.state = .asking
         // The refusal may quote cells, so it is not logged.
@@ -195,7 +198,7 @@ final class UploadCoordinator: UploadService {
     private func endWithoutResult(_ job: inout Job, reason: String) {
         let failure =
             job.upload.state == .sending
-            ? UploadFailure(.incomplete, "the sending broke off. \(Self.repeatAdvice)")
+            ? UploadFailure(.incomplete, Self.repeatAdvice)
             : UploadFailure(.stopped, Self.stoppedAdvice)
         job.running = nil
         end(&job, as: .failed, failure, reason: reason)
