@@ -80,12 +80,11 @@ final class DelimitedRows: RowSource {
 
     private func readUnquoted() throws(Refusal) {
         while try peek() != nil {
-            let start = cursor
-            isTerminator.withUnsafeBufferPointer { isTerminator in
-                while cursor < chunk.count, !isTerminator[Int(chunk[cursor])] { cursor += 1 }
-            }
-            if cursor > start { row.append(UnsafeRawBufferPointer(rebasing: chunk[start..<cursor])) }
-            if cursor < chunk.count { return }
+            let rest = chunk[cursor...]
+            let end = rest.firstIndex { isTerminator[Int($0)] } ?? rest.endIndex
+            row.append(UnsafeRawBufferPointer(rebasing: rest[..<end]))
+            cursor = end
+            if end < rest.endIndex { return }
             if row.pendingByteCount > Limits.importCellBytes {
                 throw Refusal(
                     "\(name): line \(row.number): a cell is longer than \(Limits.importCellBytes) bytes: this is not a table"

@@ -1,5 +1,6 @@
 // One row of a table. Its cells are UTF-8, without the padding and escapes that spreadsheets add. Numbers and
 // times that were typed in full-width characters are converted to ASCII.
+import Glibc
 import Model
 
 /// A row whose storage is reused for the next row.
@@ -125,7 +126,7 @@ final class Row {
     /// text, because a customer's name must stay spelled exactly as in the Kafka records.
     private static func halfWidthValue(_ text: UnsafeRawBufferPointer) -> [UInt8]? {
         // In UTF-8, every full-width character begins with this byte.
-        guard text.count <= 120, text.contains(0xEF) else { return nil }
+        guard text.count <= 120, let base = text.baseAddress, memchr(base, 0xEF, text.count) != nil else { return nil }
         let converted = String(decoding: text, as: UTF8.self).map(\.halfWidth)
         let bytes = Array(String(converted.drop { $0 == " " }).utf8.reversed().drop { $0 == 0x20 }.reversed())
         let isValue = bytes.withUnsafeBytes { value in

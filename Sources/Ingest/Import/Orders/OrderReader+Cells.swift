@@ -126,8 +126,11 @@ extension OrderReader {
     }
 
     private func identifier(_ row: Row, _ column: Int) -> String? {
-        let id = CustomerText.identifier(row[column], isPhone: table.columns[column].has(.phone))
-        guard let id, links?.ignores(id) != true else { return nil }
+        if !row[column].elementsEqual(lastIdentifiers[column].cell.utf8) {
+            let id = CustomerText.identifier(row[column], isPhone: table.columns[column].has(.phone))
+            lastIdentifiers[column] = (row.text(column), id)
+        }
+        guard let id = lastIdentifiers[column].id, links?.ignores(id) != true else { return nil }
         return id
     }
 

@@ -43,6 +43,8 @@ final class OrderReader {
     var statusCache: [Int: [String: OrderStatus?]] = [:]
     /// The results of `StatusWords.statusOfUnfulfilledReturn`, by the cell's text.
     var unfulfilledReturnCache: [String: OrderStatus?] = [:]
+    /// The cell of each column that was last read as a customer id, and that id. An order's rows repeat the cell.
+    var lastIdentifiers: [(cell: String, id: String?)]
     /// Whether the statuses are order states rather than document types such as `Sale` and `Refund`.
     private let statusesAreStates: Bool
     /// Whether the table lists invoices. An invoice and its payment row then count as one sale.
@@ -78,6 +80,7 @@ final class OrderReader {
         let (table, columns) = (evidence.table, evidence.columns)
         (self.knownCustomers, self.refusals, amountColumns) = (knownCustomers, refusals, columns.amounts)
         lastBuyerCells = columns.buyerColumns.map { _ in "" }
+        lastIdentifiers = table.columns.map { _ in ("", nil) }
         (self.table, self.tableIndex, self.columns, self.ledger) = (table, Int32(tableIndex), columns, ledger)
         (self.timeParser, self.moneyParser) = (timeParser, moneyParser)
         // If the shop also uses "complete", then "closed" means that an order was not completed.
