@@ -32,6 +32,7 @@ from report import Report
 from served_installation import ServedInstallation
 from shop import Shop
 from storm import kill_each, storm
+from upload import upload
 from webhooks import Webhooks
 from woo_installation import WooInstallation
 
@@ -103,6 +104,17 @@ def recount(site: Installation, shop: Shop, audit: Audit) -> None:
     audit()
 
 
+def repair_by_upload(site: Installation, shop: Shop, audit: Audit) -> None:
+    """An upload is announced, so the destinations need no sync."""
+    site.configure({"cockpit": site.settings["cockpit"] | {"uploads": True}})
+    site.restart("daemon", "cockpit")
+    site.settle()
+    lost = trade.lost_orders(shop)
+    export(site, shop)
+    upload(site, "orders_export.csv", new_orders=lost)
+    audit()
+
+
 def change_and_repair(site: Installation, shop: Shop, audit: Audit, size: int) -> None:
     site.follow("Change a rule")
     shop.ledger.lost_after_days = 120
@@ -120,6 +132,7 @@ def change_and_repair(site: Installation, shop: Shop, audit: Audit, size: int) -
     scenes.play(scenes.no_second_mail, site, shop)
     trade.orders(shop, size // 10)
     audit()
+    repair_by_upload(site, shop, audit)
 
 
 def tell(site: Installation, options: argparse.Namespace) -> None:

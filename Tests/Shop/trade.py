@@ -1,6 +1,8 @@
 """The shop's daily business: random orders and clicks, and one of each kind of opt-out, merge and erasure."""
 
+import contextlib
 import time
+from collections.abc import Iterator
 
 import shopify
 from ledger import DAY, HOUR, Person
@@ -89,10 +91,24 @@ def merges_and_erasures(shop: Shop) -> None:
     shop.webhooks.segment("alias", previousId=first.id, userId=second.id)
 
 
-def lost_webhooks(shop: Shop) -> None:
-    """Only the next export reports these."""
+@contextlib.contextmanager
+def no_webhooks(shop: Shop) -> Iterator[None]:
+    """Only the next export reports what happens meanwhile."""
     subscribed, shop.webhooks.subscribed = shop.webhooks.subscribed, set()
-    shop.buy(someone(shop))
-    shop.buy(someone(shop, registered=False))
-    shop.opt_out_in_shopify(someone(shop))
+    yield
     shop.webhooks.subscribed = subscribed
+
+
+def lost_orders(shop: Shop) -> int:
+    """Returns their number."""
+    kinds = (True, False)
+    with no_webhooks(shop):
+        for registered in kinds:
+            shop.buy(someone(shop, registered=registered))
+    return len(kinds)
+
+
+def lost_webhooks(shop: Shop) -> None:
+    lost_orders(shop)
+    with no_webhooks(shop):
+        shop.opt_out_in_shopify(someone(shop))

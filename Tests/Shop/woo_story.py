@@ -17,6 +17,7 @@ import state_checks
 import woo_vendors as vendors
 from audit import Audit
 from ledger import DAY, HOUR
+from upload import upload
 from woo_installation import WooInstallation
 from woo_ledger import HOLDOUT, PLAYBOOK, SILENT_DAYS, Buyer, Sale, WooLedger, at
 from woo_shop import ShuffledWebhooks, WooShop
@@ -267,6 +268,8 @@ class Story:
         shop, site = self.shop, self.site
         site.pass_time("14:30", "Import the missed orders")
         self.export()
+        upload(site, "orders.csv")
+        self.audit.only(*TOTALS, problem("orders_unreadable"), win_backs)
         site.run(f"rfmd import orders.csv --send --exported {vendors.stamp(site.now())}Z --config rfmd.yaml")
         site.settle()
         self.audit.only(*TOTALS, problem("orders_unreadable"), win_backs)
