@@ -174,24 +174,37 @@ def test_comparison_says_whether_a_file_is_announced_and_leaves_a_gap(shop: Shop
     expect(outlook(20, ""), [False, "2025-03-13", True])
 
 
-def an_older_week_exported_again(shop: Shop) -> None:
-    """ServeTests knows that the last step fails."""
+def test_an_older_week_that_is_exported_again_keeps_later_credit_notes(shop: Shop) -> None:
     shop.start(dimensions=["product"])
     first = ITEMS + (
-        "501,7,2025-03-13 10:00,Cup,4,5.00\n502,8,2025-03-14 10:00,Tray,2,25.00\n"
+        "500,6,2025-03-13 09:00,Cup,1,5.00\n501,7,2025-03-13 10:00,Cup,4,5.00\n502,8,2025-03-14 10:00,Tray,3,25.00\n"
         "C503,8,2025-03-15 10:00,Tray,-1,25.00\n")
     run(shop, first)
-    run(shop, ITEMS + "504,9,2025-03-19 10:00,Cup,1,5.00\nC505,7,2025-03-20 10:00,Cup,-2,5.00\n")
-    await_totals(shop, {"7": (1, 1000), "8": (1, 2500), "9": (1, 500)})
-    changed = counts(run(shop, first, "--compare --exported 2025-04-01T00:00:00Z"))[1]
-    assert changed == (0, "0.00"), f"a refund is lost: {changed}"
+    run(shop, ITEMS + (
+        "504,9,2025-03-19 10:00,Cup,1,5.00\nC505,7,2025-03-20 10:00,Cup,-2,5.00\n"
+        "C506,8,2025-03-20 11:00,Tray,-1,25.00\n"))
+    await_totals(shop, {"6": (1, 500), "7": (1, 1000), "8": (1, 2500), "9": (1, 500)})
+    expect(counts(run(shop, first, "--compare --exported 2025-04-01T00:00:00Z"))[1], (0, "0.00"))
+    # The week's own credit note can still be corrected.
+    run(shop, first.replace("-1,25.00", "-1,20.00"), "--send --exported 2025-04-01T00:00:00Z")
+    await_totals(shop, {"6": (1, 500), "7": (1, 1000), "8": (1, 3000), "9": (1, 500)})
 
 
-def two_credit_notes_of_one_day(shop: Shop) -> None:
-    """ServeTests knows that the last step fails."""
+def test_credit_notes_of_one_day_are_told_apart_by_their_numbers(shop: Shop) -> None:
     shop.start(dimensions=["product"])
-    run(shop, ITEMS + "501,7,2025-03-13,Cup,4,5.00\n502,7,2025-03-14,Tray,2,25.00\nC503,7,2025-03-17,Cup,-2,5.00\n")
-    await_totals(shop, {"7": (2, 6000)})
-    second = ITEMS + "C504,7,2025-03-17,Tray,-1,25.00\n505,8,2025-03-18,Cup,1,5.00\n"
-    changed = counts(run(shop, second, "--compare"))[1]
-    assert changed == (1, "-25.00"), f"a refund is lost: {changed}"
+    rows = [
+        "501,7,2025-03-13,Cup,6,5.00\n", "502,7,2025-03-14,Tray,2,25.00\n", "C503,7,2025-03-17,Cup,-2,5.00\n",
+        "C504,7,2025-03-17,Tray,-1,25.00\n", "C505,7,2025-03-17,Cup,-2,5.00\n", "506,8,2025-03-18,Cup,1,5.00\n"]
+    run(shop, ITEMS + "".join(rows[:3]))
+    expect(counts(run(shop, ITEMS + "".join(rows[3:])))[1], (2, "-35.00"))
+    for start in (0, 2, 4):
+        expect(counts(run(shop, ITEMS + "".join(rows[start:])))[1], (0, "0.00"))
+    await_totals(shop, {"7": (2, 3500), "8": (1, 500)})
+
+
+def test_a_single_week_publishes_no_fit_for_the_rules_that_serve_writes(shop: Shop) -> None:
+    del shop.settings["ladders"], shop.settings["warnings"]
+    shop.start(preset="adaptive", cockpit=shop.settings["cockpit"] | {"uploads": True})
+    rows = [f"{1000 + n},{n % 150 + 1},2025-03-{13 + n // 30},{10 + n}.00,0,paid\n" for n in range(210)]
+    expect_words(run(shop, ORDERS + "".join(rows), "--send --fit")["report"], "without a fit", "60 days of orders")
+    expect_words(shop.rfmd("fit --list"), "No fit has been published")

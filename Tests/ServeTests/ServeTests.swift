@@ -35,15 +35,6 @@ import Testing
         }
     }
 
-    @Test(arguments: ["an_older_week_exported_again", "two_credit_notes_of_one_day"])
-    func weeklyFilesKeepEveryCreditNote(scenario: String) throws {
-        try withKnownIssue("an import does not keep every credit note of other files") {
-            try run("weekly_files.\(scenario)")
-        } matching: {
-            $0.comments.contains { $0.rawValue.contains("AssertionError: a refund is lost") }
-        }
-    }
-
     /// The schedules only wait, so the other scenarios run meanwhile.
     @Test func serveSetsUpAndSupervisesAShop() throws { try run("schedules", "first_start", "supervision", "silence") }
 }

@@ -272,19 +272,20 @@ extension Engine {
     /// Returns the key under which the event is stored, so that a duplicate can be detected.
     func eventKey(_ input: EngineInput) -> UInt64 {
         switch input.kind {
-        case .purchase: eventKey(input, orderKey: orderKey(input), namespace: 1)
-        case .refund: eventKey(input, orderKey: orderKey(input), namespace: 2)
+        case .purchase, .refund:
+            Engine.eventKey(input.event, orderKey: orderKey(input), isRefund: input.kind == .refund, hashKey: hashKey)
         case .click: rfmd_hash64(input.event.baseAddress, input.event.count, hashKey &+ 3)
         // Order updates are not deduplicated by event id: the newest one wins.
         case .order, .pendingOrder, .profile: 0
         }
     }
 
-    /// Combines the event id with the order key. `namespace` separates lines from refunds, because a shop may give both
+    /// Combines the event id with the order key. A namespace separates lines from refunds, because a shop may give both
     /// events of an order the same id. The order key is mixed in rather than used as the seed: for short strings, XXH3
     /// with adjacent seeds maps adjacent strings to the same hash.
-    private func eventKey(_ input: EngineInput, orderKey: UInt64, namespace: UInt64) -> UInt64 {
-        let event = rfmd_hash64(input.event.baseAddress, input.event.count, hashKey)
+    static func eventKey(_ id: UnsafeRawBufferPointer, orderKey: UInt64, isRefund: Bool, hashKey: UInt64) -> UInt64 {
+        let event = rfmd_hash64(id.baseAddress, id.count, hashKey)
+        let namespace: UInt64 = isRefund ? 2 : 1
         return Engine.mix(event ^ Engine.mix(orderKey &+ namespace &* 0x9E37_79B9_7F4A_7C15))
     }
 

@@ -20,6 +20,8 @@ package struct StoredOrder {
 }
 
 extension Engine {
+    package typealias StoredRefund = (time: Int64, amount: Int64, hasID: (String) -> Bool)
+
     /// Returns the key under which an order is stored. The engine does not keep order ids.
     package func key(ofOrder id: UnsafeRawBufferPointer) -> UInt64 { rfmd_hash64(id.baseAddress, id.count, hashKey) }
 
@@ -44,12 +46,19 @@ extension Engine {
         return keys
     }
 
-    /// Returns an order's refund events that have an amount.
-    package func refunds(ofOrder key: UInt64, of ordinal: Int) -> [(time: Int64, amount: Int64)] {
-        var refunds: [(time: Int64, amount: Int64)] = []
-        store.forEach(of: table.row(ordinal)) { entry in
-            guard entry.isRefund, entry.orderTag == Entry.tag(ofOrder: key) else { return }
-            if let amount = entry.refundedUnits(pending: nil) { refunds.append((entry.time, amount)) }
+    /// Returns an order's refund events that have an amount. The engine does not keep their ids, but can test for one.
+    package func refunds(ofOrder key: UInt64, of ordinal: Int) -> [StoredRefund] {
+        var refunds: [StoredRefund] = []
+        store.forEach(of: table.row(ordinal)) { [hashKey] entry in
+            guard entry.isRefund, entry.orderTag == Entry.tag(ofOrder: key),
+                let amount = entry.refundedUnits(pending: nil)
+            else { return }
+            func hasID(_ id: String) -> Bool {
+                Array(id.utf8).withUnsafeBytes {
+                    entry.isRefund(Engine.eventKey($0, orderKey: key, isRefund: true, hashKey: hashKey), of: key)
+                }
+            }
+            refunds.append((entry.time, amount, hasID))
         }
         return refunds
     }

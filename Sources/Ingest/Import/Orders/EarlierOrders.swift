@@ -5,7 +5,7 @@ import Model
 
 /// An order that rfmd has from an earlier import. Times are in ms, and amounts are in minor units of `currency`.
 package struct EarlierOrder {
-    package typealias Refund = (time: Int64, amount: Int64)
+    package typealias Refund = (time: Int64, amount: Int64, hasID: (String) -> Bool)
     /// Returns the orders of these customers, and the orders with these ids.
     package typealias Lookup = (_ customers: Set<String>, _ orders: Set<String>) throws(Refusal) -> [EarlierOrder]
 
@@ -49,7 +49,8 @@ struct EarlierOrders {
             [String: Int32](), Set(ledger.returns.map(\.original).filter { !$0.isEmpty }.map(prefixes.order))
         )
         for (index, order) in ledger.orders.enumerated() where !order.isReplaced {
-            if order.isReturn { numbers.insert(prefixes.order(order.id)) }
+            // Files with returns state each order's refunded total, which must include the refunds of other files.
+            if order.isReturn || !ledger.returns.isEmpty { numbers.insert(prefixes.order(order.id)) }
             let isConcerned =
                 order.isReturn || edges[Int32(index)] != nil || tables[Int(order.table)].columns.areNumbersReused
             if isConcerned && order.customer >= 0 {

@@ -43,6 +43,8 @@ struct FinalOrders {
     private(set) var amended: [(order: FinalOrder, refunds: [FinalRefund])] = []
     /// The time of the latest return that belongs to an order of an earlier import, even if rfmd has had it.
     private(set) var latestEarlierRefund: Int64?
+    /// What other files have refunded of these files' orders, by ledger index. It is not included in `returned`.
+    private(set) var unlistedRefunds: [Int32: Int64] = [:]
     /// Indexes into `returns`, keyed by the refunded order and by the ledger entry or cell that the refund came from,
     /// and then by time.
     private var returnIndexes: [Int64: [Int64: Int]] = [:]
@@ -200,7 +202,7 @@ struct FinalOrders {
             returns[known].minorUnits = min(Limits.amountMinorUnits, returns[known].minorUnits + minorUnits)
         } else {
             let ownID = id.isEmpty ? ledger.orders[Int(orders[order].ledgerIndex)].id : id
-            let name = id.isEmpty || returnIndexes[key] != nil ? "\(ownID)/\(time)" : id
+            let name = id.isEmpty || returnIndexes[key] != nil ? KnownRefunds.eventID(ownID, at: time) : id
             returnIndexes[key, default: [:]][time] = returns.count
             returns.append(FinalRefund(order: Int32(order), time: time, minorUnits: minorUnits, id: name))
         }
@@ -348,7 +350,8 @@ struct FinalOrders {
             reconciliation.leaveOut(rows: creditNote.rows, creditNote.reversedRefunds, of: creditNote, as: reason)
         }
         let sales = SaleMatcher(ledger, orders, finalIndexes, now: now)
-        var known = KnownRefunds(earlier, ledger, orders)
+        var known = KnownRefunds(earlier, ledger, orders, tables)
+        unlistedRefunds = known.unlisted
         let repeated = repeatedReturns(tables)
         // If some return rows carry the number of their original sale, assume that the others do too.
         let haveOriginalNumbers = ledger.returns.contains {
@@ -403,7 +406,7 @@ struct FinalOrders {
         }
         if creditNote.reversedRefunds >= creditNote.deducted && creditNote.reversedRefunds > 0 { return .reversed }
         func claim(of customer: Int32, named: Int?) {
-            for (sale, amount) in known.claim(&rest, of: customer, at: refund.time, named: named) {
+            for (sale, amount) in known.claim(&rest, of: refund, by: customer, named: named) {
                 // An earlier import's order comes with its refunds subtracted.
                 let isEarlier = ledger.orders[Int(orders[sale].ledgerIndex)].isEarlier
                 let part = isEarlier ? amount : min(amount, orders[sale].remaining)
