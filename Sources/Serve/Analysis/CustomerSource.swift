@@ -20,10 +20,18 @@ extension [Engine]: CustomerSource {
     }
 }
 
-extension Engine {
-    /// Returns the time up to which the orders are known when the clock shows `now`.
+/// One shard or all of them, which may know the orders only up to the end of a shop's files.
+package protocol OrderKnowledge {
+    var ordersKnownUntil: Int64? { get }
+}
+
+extension OrderKnowledge {
+    /// Returns the time up to which the orders are known when the clock shows `now`. Reports and fits end there. The
+    /// rules may have seen a later time before the first file, and `Engine.rulesTime` returns that one.
     package func endOfOrders(at now: Int64) -> Int64 { min(now, ordersKnownUntil ?? now) }
 }
+
+extension Engine: OrderKnowledge {}
 
 /// Selects customers by a hash of their id, so that the choice is independent of partitioning and event order.
 struct Sample: Sendable {

@@ -1,5 +1,6 @@
 // HTTP handlers that list, export and count customers. They also serve the follow-up list, which holds the at-risk
 // customers whom the shop should contact.
+import Analysis
 import HTTPServer
 import History
 import Model
@@ -185,7 +186,7 @@ extension Cockpit {
     private func followUpEffect() -> FollowUpEffect? {
         guard let followUpStore, let history else { return nil }
         return followUpEffectCache.value("", requiresFresh: true) { () throws(Never) in
-            let now = shards.ordersKnownUntil ?? TrustedClock.systemClocks().real
+            let now = shards.endOfOrders(at: TrustedClock.systemClocks().real)
             return (try? FollowUpEffect(shards, followUpStore, history.store, now: now)) ?? nil
         }
     }

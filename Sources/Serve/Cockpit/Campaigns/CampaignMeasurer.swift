@@ -29,7 +29,7 @@ struct CampaignMeasurer: Sendable {
             guard shards.isCaughtUp(within: CampaignMeasurer.maxLag),
                 let clock = shards.status.flatMap(\.shards).compactMap(\.asOf).min()
             else { return false }
-            let known = min(clock, shards.ordersKnownUntil ?? clock)
+            let known = shards.endOfOrders(at: clock)
             let due = try store.unmeasured(endedBy: known - Campaign.measuringDelay, limit: batchSize)
             if due.isEmpty { return true }
             guard let measured = measure(due) else { return false }

@@ -1,5 +1,6 @@
 // Computes the dashboard's aggregates, such as the customers and revenue of each rung (segment) of each ladder
 // (segmentation), in a single scan of all shards.
+import Analysis
 import Codec
 import Engine
 import History
@@ -24,7 +25,7 @@ struct AggregateScan {
         // Each shard has its own clock, and a shard without customers has none. Daily totals can be added only if all
         // shards count back from the same day, so they all use the most advanced clock, or the end of the files.
         let times = shards.query { _ in }
-        let time = times.latestTime.map { min($0, times.ordersKnownUntil ?? $0) }
+        let time = times.latestTime.map(times.endOfOrders)
         let omitted = Atomic(0)
         var (aggregates, metadata) = try shards.reduce { shard throws(Problem) in
             try scan(shard, at: time ?? shard.asOf ?? 0)

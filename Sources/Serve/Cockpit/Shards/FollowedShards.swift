@@ -1,12 +1,13 @@
 // Runs a query on this process's read-only replicas of all shards, and waits for the results. Each replica is
 // maintained by a follower, a thread that replays the daemon's journal topic.
+import Analysis
 import Codec
 import Engine
 import Model
 import Synchronization
 import Worker
 
-package final class FollowedShards: Sendable {
+package final class FollowedShards: OrderKnowledge, Sendable {
     private let storedFollowers = Mutex<[any ShardProvider]>([])
     /// The reason why there are no followers yet.
     private let waitReason = Mutex<String?>(nil)
@@ -28,7 +29,7 @@ package final class FollowedShards: Sendable {
     package var status: [FollowerStatus] { followers.map(\.status) }
 
     /// The time up to which every shard knows the orders, in milliseconds, or nil unless the shop lives on files.
-    var ordersKnownUntil: Int64? { status.flatMap(\.shards).compactMap(\.ordersKnownUntil).min() }
+    package var ordersKnownUntil: Int64? { status.flatMap(\.shards).compactMap(\.ordersKnownUntil).min() }
 
     /// The reason why shards are unavailable, if one is known.
     var problem: String? {
@@ -126,7 +127,7 @@ package final class FollowedShards: Sendable {
 }
 
 /// Describes a query result: the time that it reflects, the rules version and the shards that responded.
-package struct QueryMetadata: Sendable {
+package struct QueryMetadata: OrderKnowledge, Sendable {
     /// A shard is reported as stale if it lags the daemon by more than this.
     static let staleMilliseconds: Int64 = 10_000
 
@@ -137,7 +138,7 @@ package struct QueryMetadata: Sendable {
     /// The earliest time that a shard's rules see. It is earlier than `asOf` in a shop that lives on files.
     private(set) var rulesTime: Int64?
     /// The time up to which every shard knows the orders, or nil unless the shop lives on files.
-    private(set) var ordersKnownUntil: Int64?
+    package private(set) var ordersKnownUntil: Int64?
     /// The active rules version. While a new version is taking effect, it is the version of an arbitrary shard.
     package private(set) var version: Digest?
     /// The versions by which the shards have evaluated all their customers. Nil stands for a shard that is not done.
