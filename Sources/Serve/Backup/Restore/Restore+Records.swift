@@ -68,8 +68,12 @@ extension Restore {
         func add(_ record: CopiedRecord) throws {
             try writer.add(record, to: topics.events, (record.key ?? []).withUnsafeBytes(plan.partitioning.shard))
         }
-        try forEachSaved(.events) { record, _ in
+        try forEachSaved(.events) { record, partition in
             let kind = record.control?.kind
+            // The marks of an import keep their places among a shard's events, unless those are divided anew.
+            if [.importBegins, .importEnds, .timeStops, .timeResumes].contains(kind), !plan.movesCustomers {
+                return try writer.add(record, to: topics.events, partition)
+            }
             if isFromCommand(record) { written.insert(record.digest) }
             // The erased list covers every spelling, and the intake says again whether orders are missing.
             if kind == .filler || kind?.isBroadcast == true { return }
@@ -91,11 +95,16 @@ extension Restore {
         if options.isRecount { return first }
         let start = try sameOffsets(name).map { zip($0, first).map(max) } ?? cluster.offsets(in: name, at: backup.time)
         var present: Set<Digest> = []
-        try cluster.scan(name, from: start) { record, _ in present.insert(record.digest) }
+        /// Two imports have equal marks if their files end at the same time.
+        func identity(_ record: CopiedRecord) -> Digest {
+            guard record.control != nil else { return record.digest }
+            return Digest(of: record.value ?? [], seed: UInt64(truncatingIfNeeded: record.writtenAt ?? 0))
+        }
+        try cluster.scan(name, from: start) { record, _ in present.insert(identity(record)) }
         func add(_ record: CopiedRecord, _: Int32) throws {
             if isErasedSince(record) {
                 record.key?.withUnsafeBytes(noteIfNewlyErased)
-            } else if present.insert(record.digest).inserted {
+            } else if present.insert(identity(record)).inserted {
                 try writer.add(record.dated(), to: name)
             }
         }
