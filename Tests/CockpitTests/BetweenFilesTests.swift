@@ -160,9 +160,11 @@ extension TestShop.JSON {
     @Test(arguments: [5, 15 * 365] as [Int64]) func aCustomersNextChangeCountsFromTheEndOfTheFiles(age: Int64) throws {
         let files = try FileShop(age: age, grace: day / 4)
         let shop = try files.upload(until: 0)
-        // The customer last ordered on day -1, so the grace period begins with day 4.
+        // The customer last ordered on day -1, and falls with day 4. The grace period begins when that is announced,
+        // unless the files are over a month old.
+        let start = age == 5 ? TestShop.now : files.noon(4) - day / 2
         let ahead = try shop.json("/v1/customers/a-1").objects("ahead")
-        #expect(ahead.map { $0.string("at") } == [CivilTime.text(files.noon(4) - day / 4)])
+        #expect(ahead.map { $0.string("at") } == [CivilTime.text(start + day / 4)])
         let text = try shop.text("/v1/customers/a-1", ["as": "text"])
         #expect(text.contains("orders are known until \(CivilTime.text(files.noon(0)).prefix(10))"))
         #expect(try shop.json("/v1/profiles/a-1").string("as_of") == CivilTime.text(TestShop.now))

@@ -41,9 +41,11 @@ private final class FileShop {
         }
         engine.endImport(until: latest, at: noon(today))
         let early = try engine.takeChanges()
-        engine = try engine.restored(rules: rules)
+        try restart()
         return describe(early) + (try events(until: today + 1))
     }
+
+    func restart() throws { engine = try engine.restored(rules: rules) }
 
     func events(until days: Int64) throws -> [String] {
         repeat { engine.finishSlice(advancingTo: noon(days) - day / 4) } while !engine.isSettled
@@ -148,8 +150,25 @@ private final class FileShop {
         func moves(_ events: [String]) -> [String] { events.filter { $0.hasPrefix("ann") && $0.contains("pace") } }
         #expect(moves(try shop.upload([("cem", 21)], on: 22)) == ["ann pending pace fast -> slow"])
         #expect(try shop.events(until: 40) == [])
-        #expect(moves(try shop.upload([("cem", 25)], on: 40)) == [])
-        #expect(moves(try shop.upload([("cem", 26)], on: 41)) == ["ann pace fast -> slow"])
+        #expect(moves(try shop.upload([("cem", 26)], on: 40)) == [])
+        #expect(moves(try shop.upload([("cem", 27)], on: 41)) == ["ann pace fast -> slow"])
+    }
+
+    @Test(arguments: [(40, 45), (52, 26)] as [(Int64, Int64)])
+    func aGracePeriodBeginsWithItsEventUnlessTheFileIsAMonthOld(today: Int64, end: Int64) throws {
+        let shop = try FileShop(grace: 5)
+        try shop.upload([("ann", 0), ("ann", 19)], on: 20)
+        try shop.upload([("cem", 21)], on: today)
+        #expect(CustomerReader(shop.engine).pendingDowngrade(of: 0, on: 0) == noon(end))
+    }
+
+    @Test func theFirstImportStaysSilentWhenItIsRepeatedAfterABreak() throws {
+        let shop = try FileShop()
+        shop.engine.beginImport(isAnnounced: true)
+        shop.engine.stopTime(at: noon(6))
+        try shop.restart()
+        #expect(try shop.upload(firstWeek, on: 7) == [])
+        #expect(try shop.upload([("ann", 9), ("dan", 13)], on: 14).filter { !$0.contains("pace") } == winBackOfBen)
     }
 
     @Test func aTagThatDoesNotReadSilenceFollowsTheClock() throws {

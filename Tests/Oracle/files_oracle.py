@@ -4,6 +4,17 @@ from oracle import stamp
 from playbook_oracle import PlaybookOracle
 
 OLD_ORDER, STALE_FILE, OLD_SILENCE = 14 * DAY, 7 * DAY, 30 * DAY
+LONG_WEEKEND, MAX_STRAY_ORDERS = 3 * DAY, 5
+
+
+def end_of_file(times):
+    """Returns the time of the latest order that is not stray."""
+    times = sorted(times)
+    for count in range(MAX_STRAY_ORDERS, 0, -1):
+        others = times[:-count]
+        if count < len(others) and times[-count] - others[-1] > max(LONG_WEEKEND, others[-1] - others[-10:][0]):
+            return others[-1]
+    return times[-1]
 
 
 class FilesOracle(PlaybookOracle):
@@ -17,7 +28,9 @@ class FilesOracle(PlaybookOracle):
         for name in present_tags:
             rule = self.config.tags[name]
             rule.holds = lambda facts, holds=rule.holds: holds(facts.present if self.rules_time else facts)
-        # The time of the files' latest order, which is None before the first file and after a live order.
+        for ladder in self.config.ladders:
+            ladder.stability.start_of_grace = self._start_of_grace
+        # The end of the files, which is None before the first file and after a live order.
         self.known_until = None
         # The time that the rules see in the present decision, or None if they see the clock.
         self.rules_time = None
@@ -26,8 +39,10 @@ class FilesOracle(PlaybookOracle):
     def read_file(self, orders, announces):
         known_before = self.known_until
         announces &= known_before is not None
+        end = end_of_file(order.time for order in orders if not order.gone)
+        self.reached["stray order"] += any(order.time > end for order in orders)
         # The first file leaves everybody as they are on its last day, without a grace period for earlier rungs.
-        self.known_until = known_before or max(order.time for order in orders)
+        self.known_until = known_before or end
         self.is_reading_file = True
         for order in sorted(orders, key=lambda order: order.time):
             customer = self.customers.get(order.customer_id)
@@ -38,7 +53,7 @@ class FilesOracle(PlaybookOracle):
             self.reached["silent old order"] += is_history
             if len(self.decisions) > count and announces and order.time < known_before:
                 self.reached["announced change of a known order" if is_known else "announced late order"] += 1
-        end = max(self.known_until, *(order.time for order in orders))
+        end = max(self.known_until, end)
         if self.known_until < self.clock - OLD_SILENCE < end and announces:
             # This finds the silence that is too old for a win-back.
             self.known_until, count = self.clock - OLD_SILENCE, self.reached["no trigger: old silence"]
@@ -76,7 +91,7 @@ class FilesOracle(PlaybookOracle):
 
     def _decide(self, customer, t, cause, backfill=False):
         self.rules_time = self.known_until
-        if self.is_reading_file:
+        if self.known_until:
             self.rules_time = max([self.known_until, *(o.time for o in customer.orders.values() if o.counts)])
         outcome = super()._decide(customer, t, cause, backfill)
         self.rules_time = None
@@ -87,6 +102,12 @@ class FilesOracle(PlaybookOracle):
         facts = super()._facts(customer, self.rules_time) if self.rules_time else present
         facts.present = present
         return facts
+
+    def _start_of_grace(self, facts, is_muted):
+        if is_muted or facts.present.t - facts.t >= OLD_SILENCE:
+            return facts.t
+        self.reached["grace period that begins with its event"] += facts.t < facts.present.t
+        return facts.present.t
 
     def _on_the_clock(self, facts):
         """Events and playbooks have the time of the decision, and the figures of the files."""

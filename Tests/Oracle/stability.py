@@ -65,6 +65,9 @@ class Stability:
                 muting.ladders.add(self.name)
         return rung, is_muted
 
+    def start_of_grace(self, facts, is_muted):
+        return facts.t
+
     def _first_match(self, facts):
         return next(i for i, (_, rule) in enumerate(self.rungs) if rule is None or rule.holds(facts))
 
@@ -90,7 +93,8 @@ class Stability:
                 announce("withdrawn", pending.effective_at, fields)
             return target, is_muted
         if pending is None:
-            pending = customer.pending[self.name] = PendingDowngrade(facts.t + self.grace, is_muted)
+            start = self.start_of_grace(facts, is_muted)
+            pending = customer.pending[self.name] = PendingDowngrade(start + self.grace, is_muted)
             if not is_muted:
                 prevention = self._prevention(facts, current, target)
                 announce("pending", pending.effective_at, {**fields, "prevention": prevention})

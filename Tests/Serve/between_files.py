@@ -1,6 +1,7 @@
 """Maintains or kills a shop that lives on files. That warns of nobody, and the next file still finds who is overdue."""
 
 import contextlib
+import shutil
 import sqlite3
 from collections.abc import Callable
 
@@ -65,18 +66,65 @@ def test_a_restart(shop: Shop) -> None:
     check_next_file(maintain(shop, shop.stop))
 
 
-def test_a_restore(shop: Shop) -> None:
-    def restore() -> None:
-        shop.rfmd("backup --scheduled")
+def restore(shop: Shop) -> None:
+    shop.rfmd("backup --scheduled")
+    if shop.service.process.poll() is None:
         shop.stop()
-        shop.data.rename(shop.folder / "lost")
-        shop.rfmd("restore --yes")
-        shop.launch()
-        shop.await_log("code=actions_paused")
-        shop.await_ready()
-        shop.rfmd("resume --yes")
+    shop.data.rename(shop.folder / "lost")
+    shop.rfmd("restore --yes")
+    shop.launch()
+    shop.await_log("code=actions_paused")
+    shop.await_ready()
+    shop.rfmd("resume --yes")
 
-    check_next_file(maintain(shop, restore))
+
+def test_a_restore(shop: Shop) -> None:
+    check_next_file(maintain(shop, lambda: restore(shop)))
+
+
+def tier_changes(till: Till) -> list[str]:
+    return sorted(each["subject"] for each in till.events() if each["type"] == "rfm.tier.changed.v1")
+
+
+def test_a_restore_announces_two_unread_files_that_end_at_the_same_time(shop: Shop) -> None:
+    till = open_shop(shop, FIRST)
+    till.go_to(END + 2 * DAY)
+    shop.stop()
+    for name in ("dan", "eve"):
+        shop.rfmd(export(till, [(name, 1)], today=2))
+    restore(shop)
+    shop.wait_for("the tier changes", lambda: tier_changes(till) == ["dan", "eve"])
+
+
+def test_a_restore_announces_a_file_that_only_the_intake_has_read(shop: Shop) -> None:
+    till = open_shop(shop, FIRST)
+    till.go_to(END + 8 * DAY)
+    shop.stop()
+    ends = till.query("SELECT id, next FROM partitions WHERE topic NOT IN ('rfm.requests', 'rfm.events', 'rfm.intake')")
+    shutil.copytree(shop.data / "snapshots", shop.folder / "snapshots")
+    till.start()
+    till.send(export(till, SECOND, today=8))
+    shop.stop()
+    # The shards return to where they were before the file.
+    shutil.rmtree(shop.data / "snapshots")
+    (shop.folder / "snapshots").rename(shop.data / "snapshots")
+    with contextlib.closing(sqlite3.connect(shop.data / "log.db")) as database, database:
+        for partition, end in ends:
+            database.execute("DELETE FROM batches WHERE id >> 44 = ? AND id >= ?", [partition, (partition << 44) + end])
+            database.execute("UPDATE partitions SET next = ? WHERE id = ?", [end, partition])
+    restore(shop)
+    shop.wait_for("the lag", till.is_idle)
+    till.go_to(END + 13 * DAY)
+    await_win_backs(till, "ben")
+
+
+def test_a_stray_row_of_today_warns_of_nobody(shop: Shop) -> None:
+    till = open_shop(shop, FIRST)
+    till.go_to(END + 20 * DAY)
+    till.send(export(till, [("ann", 1), ("regular", 2), ("regular", 3), ("test", 20)], today=20))
+    till.go_to(END + 21 * DAY)
+    # Only Ben was overdue at the file's real end, which is too long ago for a win-back.
+    expect(warnings_and_actions(till), [("ben", "rfm.churn.warning.raised.v1")])
 
 
 def test_a_recount_after_the_inputs_have_expired(shop: Shop) -> None:
@@ -129,6 +177,20 @@ def test_a_file_that_breaks_off_and_is_sent_again(shop: Shop) -> None:
     till.send(command)
     till.go_to(END + 10 * DAY)
     await_win_backs(till, "ben")
-    changes = [each["subject"] for each in till.events() if each["type"] == "rfm.tier.changed.v1"]
     # Each order moves its customer up one rung.
-    expect(sorted(changes), sorted([*newcomers, "ann", "regular"]))
+    expect(tier_changes(till), sorted([*newcomers, "ann", "regular"]))
+
+
+def test_a_first_file_that_breaks_off_is_silent_when_it_is_sent_again(shop: Shop) -> None:
+    till = Till(shop, contact={"wait_for_orders": True}, emit_from="first-start")
+    till.go_to(END + DAY)
+    command = export(till, [(f"old{number}", -1) for number in range(300)] + [("regular", 0)], today=1)
+    shop.stop()
+    shop.rfmd(command)
+    drop_last_batch(shop)
+    till.start()
+    shop.wait_for("the first part", lambda: "old0" in shop.totals() and till.is_idle())
+    expect("regular" in shop.totals(), False)
+    till.send(command)
+    shop.wait_for("the rest", lambda: "regular" in shop.totals())
+    expect(till.events(), [])

@@ -40,6 +40,7 @@ REQUIRED_CASES = [
     "later file in silence", "silent old order", "announced late order", "announced change of a known order",
     "cooldown that only the clock has passed", "held until the files cover the wait", "held by a stale file",
     "no trigger: old order", "no trigger: old silence", "old silence in a fresh file", "wait that ends with the files",
+    "stray order", "grace period that begins with its event",
     f"{SKIPPED}: ordered", *(f"{DUE}: {name}" for name in WIN_BACKS | OTHERS)]
 
 
@@ -80,6 +81,9 @@ class Story:
         for days, delay, announces in [(40, 0, self.random.random() < 0.5), *itertools.chain(*series)]:
             rows = self.next_rows(days)
             self.go_to(max(self.now + 2 * HOUR, self.end + delay * DAY + self.random.randrange(7, 15) * HOUR))
+            if delay == 32:
+                # Somebody has made a test sale today.
+                rows.append((str(next(self.numbers)), CUSTOMERS[-1], self.now - HOUR + STEP, 1, "paid"))
             self.send_file(rows, announces)
             self.send_live(self.clicks_and_birthdays())
             self.check()
@@ -123,8 +127,8 @@ class Story:
             self.kill_during(command)
         self.till.send(command)
         orders = [{
-            "type": "order", "event_id": f"{order}@{self.end}000", "order_id": order, "customer_id": name,
-            "occurred_at": instant(at), "updated_at": instant(self.end), "amount": str(total),
+            "type": "order", "event_id": f"{order}@{max(self.end, at)}000", "order_id": order, "customer_id": name,
+            "occurred_at": instant(at), "updated_at": instant(max(self.end, at)), "amount": str(total),
             "status": "counts" if status == "paid" else "gone"} for order, name, at, total, status in rows]
         self.oracle.read_file([self.oracle.read(json.dumps(order)) for order in orders], announces)
 

@@ -101,8 +101,6 @@ package final class Importer {
         let cancellation = environment.earlierOrders == nil ? nil : finalOrders.cancellations.last?.time
         return finalOrders.orders.last?.time ?? finalOrders.latestEarlierRefund ?? cancellation
     }
-    /// The time up to which the files show who has ordered. Refunds alone do not show that.
-    package var ordersKnownUntil: Int64? { finalOrders.orders.last?.time }
     /// The cancelled orders to emit. Their events stop an order from counting if an earlier export showed it as paid.
     private(set) var cancellations: [FinalOrder] = []
     /// The totals that other amount columns would give. It is empty until `totalRivals` is called.

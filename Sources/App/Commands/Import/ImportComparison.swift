@@ -35,8 +35,6 @@ struct ImportComparison {
     /// In a shop that lives on files, the last day that they have covered, and whether these files begin well after it.
     private var knownUntil: (day: String, hasGap: Bool)?
 
-    /// A shop may be closed for a long weekend.
-    private static let maxGap = 3 * CivilTime.millisecondsPerDay
     private static let maxExamples = 5
 
     /// Call this after `ImportSender.prepare`.
@@ -51,10 +49,10 @@ struct ImportComparison {
         var finished: Set<String> = []
         try ShardCopies(configuration, live).forEachShard { shard in
             shardsLeft -= 1
-            isAnnounced = isAnnounced || invocation.flags.contains("announce") && shard.hasOrders
+            isAnnounced = isAnnounced || invocation.flags.contains("announce") && shard.engine.endOfHistory != nil
             if let time = shard.engine.ordersKnownUntil {
                 let day = CivilTime.text(day: configuration.version.zone.day(of: time))
-                knownUntil = (day, importer.firstOrderTime ?? time > time + Self.maxGap)
+                knownUntil = (day, importer.firstOrderTime ?? time > time + Importer.maxPause)
             }
             var (names, earlier) = ([OrderName](), [OrderName: StoredOrder?]())
             importer.forEachOrderEvent { event in

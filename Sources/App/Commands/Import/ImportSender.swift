@@ -269,21 +269,8 @@ struct ImportSender {
     ) throws(TransportFailure) -> Int {
         let producer = try client.producer(name: "import")
         defer { producer.close() }
-        /// Tells the intake where the import begins or ends. It has only one partition for imports.
-        func mark(_ kind: ControlRecord.Kind) throws(TransportFailure) {
-            let isAnnounced = invocation.flags.contains("announce")
-            guard isAnnounced || configuration.marksImports, importer.latestOrderTime != nil else { return }
-            var record = ControlRecord(kind, time: importer.ordersKnownUntil)
-            record.isAnnounced = isAnnounced
-            let value = ByteBuffer()
-            value.append(contentsOf: record.encoded)
-            defer { withExtendedLifetime(value) {} }
-            try producer.send(
-                to: TopicPartition(topic: topic, partition: 0), key: nil, value: value.bytes,
-                headers: [RecordHeader(SourceRecord.importHeader, "true")], timestamp: nil)
-        }
         var count = 0
-        try mark(.importBegins)
+        try mark(.importBegins, of: importer, in: topic, producer)
         try importer.forEachEvent { (event) throws(TransportFailure) in
             let key = Array(event.customer.utf8)
             let index = key.withUnsafeBytes { partitioner.partition(of: $0, among: partitions) }
@@ -300,8 +287,23 @@ struct ImportSender {
                 timestamp: timestamp)
             count += 1
         }
-        try mark(.importEnds)
+        try mark(.importEnds, of: importer, in: topic, producer)
         try producer.flush()
         return count
+    }
+
+    /// Tells the intake where the import begins or ends. It has only one partition for imports.
+    private func mark(_ kind: ControlRecord.Kind, of importer: Importer, in topic: String, _ producer: any PlainSink)
+        throws(TransportFailure)
+    {
+        var record = ControlRecord(kind, time: importer.ordersKnownUntil)
+        record.isAnnounced = invocation.flags.contains("announce")
+        guard record.isAnnounced || configuration.marksImports, importer.latestOrderTime != nil else { return }
+        let value = ByteBuffer()
+        value.append(contentsOf: record.encoded)
+        defer { withExtendedLifetime(value) {} }
+        try producer.send(
+            to: TopicPartition(topic: topic, partition: 0), key: nil, value: value.bytes,
+            headers: [RecordHeader(SourceRecord.importHeader, "true")], timestamp: nil)
     }
 }

@@ -87,12 +87,6 @@ struct ShardCopy {
     /// It holds the record that was applied last.
     var decoder: RecordDecoder { applier.decoders[input] }
 
-    var hasOrders: Bool {
-        (0..<customers.customerCount).contains {
-            !engine.orderKeys(of: $0).isEmpty || customers.rolledUp(of: $0) != nil
-        }
-    }
-
     func ordinal(of customer: String) -> Int? { Array(customer.utf8).withUnsafeBytes(customers.ordinal(of:)) }
 
     func key(ofOrder id: String) -> UInt64 { Array(id.utf8).withUnsafeBytes(engine.key(ofOrder:)) }

@@ -30,7 +30,7 @@ package struct ControlRecord: Equatable, Sendable {
         case ordersMissing
         /// Tells a shard that orders are no longer missing after `time`.
         case ordersComplete
-        /// Precedes the events of an import whose latest order was placed at `time`. The import writes it.
+        /// Precedes the events of an import whose files end at `time`. The import writes it.
         case importBegins
         /// Follows those events.
         case importEnds
@@ -39,7 +39,12 @@ package struct ControlRecord: Equatable, Sendable {
         /// Tells a shard that the shop no longer lives on files.
         case timeResumes
 
-        package var isAboutOrders: Bool { rawValue >= Kind.ordersMissing.rawValue }
+        package var isAboutOrders: Bool {
+            switch self {
+            case .ordersMissing, .ordersComplete, .importBegins, .importEnds, .timeStops, .timeResumes: true
+            case .erase, .leave, .state, .suspend, .join, .filler, .consent, .eraseSpellings: false
+            }
+        }
 
         /// Whether the record goes to every shard.
         package var isBroadcast: Bool { self == .eraseSpellings || isAboutOrders }

@@ -52,7 +52,7 @@ extension Engine {
         let entry = find(.downgrade, code.key, row)
         let pending = entry?.pointee
         let isDowngrade = code.isDowngrade(from: current, to: placement.rung)
-        let endsAt = pending?.time ?? features.time + code.grace
+        let endsAt = pending?.time ?? startOfGrace(features, decision) + code.grace
         func emitDowngrade(_ kind: EffectKind, rung: Int) -> Bool {
             emit(
                 decision, kind, name: names.ladders[ladder], from: rungName(ladder, UInt8(current)),

@@ -8,37 +8,51 @@ import Rules
 
 /// What an engine knows of imports. The times are in ms.
 struct ImportState: Equatable {
-    /// The time at which the rules stand still, or .max while they follow the clock.
-    var standsAt = Int64.max
-    /// The latest order of the files. It is earlier than `standsAt` if the rules had already seen a later time.
-    var knownUntil = Int64.min
-    /// During an announced import, an unknown order before this time is history. It is .max at all other times.
-    var announcesSince = Int64.max
-    /// The timers that are due at this time belong to an import that is not announced.
-    var silentAt = Int64.min
+    struct Standstill: Equatable {
+        /// The time that the rules see.
+        var time: Int64
+        /// The end of the files. It is earlier than `time` if the rules had already seen a later time.
+        var knownUntil: Int64
+    }
 
-    @inline(__always) var standsStill: Bool { standsAt != .max }
-    var isAnnouncing: Bool { announcesSince != .max }
+    /// It is nil while the rules follow the clock.
+    var standstill: Standstill?
+    /// It is set during an announced import. An unknown order before this time is history.
+    var announcesSince: Int64?
+    /// The timers that are due at this time belong to an import that is not announced.
+    var silentAt: Int64?
+    /// True from the beginning of the shop's first import until an import ends.
+    var isFirstUnfinished = false
+
+    @inline(__always) var standsStill: Bool { standstill != nil }
+    var isAnnouncing: Bool { announcesSince != nil }
 
     func hasResumed(at time: Int64) -> Bool { time == silentAt && !standsStill }
 
     // MARK: Encoding (docs/development/formats/snapshot.md)
 
     func append(to buffer: ByteBuffer) {
-        for time in [standsAt, knownUntil, announcesSince, silentAt] { buffer.append(time) }
+        for time in [standstill?.time, standstill?.knownUntil, announcesSince, silentAt] { buffer.append(time ?? .min) }
+        buffer.append(UInt8(isFirstUnfinished ? 1 : 0))
     }
 }
 
 extension ImportState {
     init(_ reader: inout ByteReader) throws(ByteReader.CorruptDataError) {
-        self.init(
-            standsAt: try reader.read(), knownUntil: try reader.read(), announcesSince: try reader.read(),
-            silentAt: try reader.read())
-        let isInRange =
-            standsStill
-            ? Entry.canRepresent(standsAt) && Entry.canRepresent(knownUntil) && knownUntil <= standsAt
-            : knownUntil == .min
-        guard isInRange, self != ImportState() else { throw .init(offset: reader.offset) }
+        func readTime() throws(ByteReader.CorruptDataError) -> Int64? {
+            let time = try reader.read(Int64.self)
+            return time == .min ? nil : time
+        }
+        let (time, knownUntil) = (try readTime(), try readTime())
+        self.init(announcesSince: try readTime(), silentAt: try readTime())
+        let flag = try reader.read(UInt8.self)
+        isFirstUnfinished = flag == 1
+        if let time, let knownUntil, Entry.canRepresent(time), Entry.canRepresent(knownUntil), knownUntil <= time {
+            standstill = Standstill(time: time, knownUntil: knownUntil)
+        }
+        guard standsStill || time ?? knownUntil == nil, flag <= 1, self != ImportState() else {
+            throw .init(offset: reader.offset)
+        }
     }
 }
 
@@ -47,36 +61,46 @@ extension Engine {
     package static let freshPeriod = 7 * CivilTime.millisecondsPerDay
     /// How long an imported order is news, in ms: a week's file may be a week late.
     static let importedNewsPeriod = 2 * freshPeriod
+    /// A change that the files date back further than this, in ms, starts no playbook and gets no notice period.
+    static let maxChangeAge = 30 * CivilTime.millisecondsPerDay
 
     /// The time up to which the orders are known, or nil unless the shop lives on files.
-    package var ordersKnownUntil: Int64? { imports.standsStill ? imports.knownUntil : nil }
+    package var ordersKnownUntil: Int64? { imports.standstill?.knownUntil }
 
     /// Returns the time that the rules see at `now`, unless a customer has ordered since.
     @inline(__always)
-    package func rulesTime(at now: Int64) -> Int64 { min(now, imports.standsAt) }
+    package func rulesTime(at now: Int64) -> Int64 { min(now, imports.standstill?.time ?? now) }
 
-    /// Returns the time that the rules see for one customer. While a file is being read, that is their own latest order.
+    /// Returns the time that the rules see for one customer. It is that of their own latest order if that is later.
     @inline(__always)
     func rulesTime(_ row: UnsafeMutablePointer<CustomerRow>, at now: Int64) -> Int64 {
-        if now <= imports.standsAt { return now }
-        return row.pointee.lastEvent <= imports.standsAt
-            ? imports.standsAt : min(now, max(imports.standsAt, latestOrder(row)))
+        guard let time = imports.standstill?.time, time < now else { return now }
+        return row.pointee.lastEvent <= time ? time : min(now, max(time, latestOrder(row)))
+    }
+
+    /// Returns the time at which a grace period begins. One that is announced must not have passed before its event.
+    func startOfGrace(_ features: Features, _ decision: Decision) -> Int64 {
+        let isNews = decision.mute != .backfill && decision.decidedAt - features.time <= Engine.maxChangeAge
+        return isNews ? decision.decidedAt : features.time
     }
 
     // MARK: Control records
 
-    /// Only an import that continues a history can be announced.
+    /// The end of the history that an import would continue. Without one, an import cannot be announced.
+    package var endOfHistory: Int64? { imports.isFirstUnfinished ? nil : ordersKnownUntil ?? latestOrder() }
+
     package func beginImport(isAnnounced: Bool) {
-        let continued = isAnnounced ? ordersKnownUntil ?? latestOrder() : nil
-        imports.announcesSince = continued.map { $0 - Engine.importedNewsPeriod } ?? .max
+        let end = endOfHistory
+        imports.isFirstUnfinished = end == nil
+        imports.announcesSince = isAnnounced ? end.map { $0 - Engine.importedNewsPeriod } : nil
     }
 
-    /// Ends an import whose latest order was placed at `latest`.
+    /// Ends an import whose files end at `latest`.
     package func endImport(until latest: Int64, at now: Int64?) {
         let wasAnnounced = imports.isAnnouncing
-        imports.announcesSince = .max
+        (imports.announcesSince, imports.isFirstUnfinished) = (nil, false)
         // A long file first moves the time to where changes are too old to start a playbook, so that those come apart.
-        if wasAnnounced, let stale = (now ?? clock).map({ $0 - Engine.paymentPeriod - 1 }), stale < latest {
+        if wasAnnounced, let stale = (now ?? clock).map({ $0 - Engine.maxChangeAge - 1 }), stale < latest {
             moveTime(to: stale, isAnnounced: true, at: now)
         }
         moveTime(to: latest, isAnnounced: wasAnnounced, at: now)
@@ -86,7 +110,7 @@ extension Engine {
     package func stopTime(at latest: Int64) {
         if imports.standsStill { return moveTime(to: latest, isAnnounced: false, at: nil) }
         let seen = latestOrder() == nil ? nil : clock
-        (imports.standsAt, imports.knownUntil) = (max(latest, seen ?? latest), latest)
+        imports.standstill = .init(time: max(latest, seen ?? latest), knownUntil: latest)
     }
 
     /// Makes the rules follow the clock again. The orders since the latest file are unknown, so nothing is announced,
@@ -94,13 +118,13 @@ extension Engine {
     package func resumeTime(at now: Int64?) {
         guard imports.standsStill else { return }
         reconsiderEveryone(isAnnounced: false, at: now)
-        (imports.standsAt, imports.knownUntil) = (.max, .min)
+        imports.standstill = nil
     }
 
     private func moveTime(to latest: Int64, isAnnounced: Bool, at now: Int64?) {
-        guard imports.standsStill, latest > imports.knownUntil else { return }
+        guard let standstill = imports.standstill, latest > standstill.knownUntil else { return }
         reconsiderEveryone(isAnnounced: isAnnounced, at: now)
-        (imports.standsAt, imports.knownUntil) = (max(imports.standsAt, latest), latest)
+        imports.standstill = .init(time: max(standstill.time, latest), knownUntil: latest)
     }
 
     /// Fires the timers that are due, and then sets every customer's timer to the present.
@@ -115,7 +139,7 @@ extension Engine {
             wheel.update(ordinal, table.rows)
             reconsider(ordinal)
         }
-        imports.silentAt = isAnnounced ? .min : now
+        imports.silentAt = isAnnounced ? nil : now
     }
 
     // MARK: Announced imports
@@ -124,8 +148,10 @@ extension Engine {
     /// is news, however old the order is.
     @inline(never)
     package func announces(_ input: EngineInput) -> Bool {
-        guard imports.isAnnouncing, [.purchase, .order, .refund].contains(input.kind) else { return false }
-        if input.occurredAt >= imports.announcesSince { return true }
+        guard let since = imports.announcesSince, [.purchase, .order, .refund].contains(input.kind) else {
+            return false
+        }
+        if input.occurredAt >= since { return true }
         guard input.kind == .order, let ordinal = table.find(input.customer, hash: table.hash(input.customer)) else {
             return false
         }

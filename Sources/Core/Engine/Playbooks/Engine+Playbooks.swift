@@ -192,7 +192,7 @@ private struct PlaybookPass {
         let isOneOff = playbook.source.onceTime != nil
         if isOneOff && (!meetsCondition(playbook) || hasHad(oneOff: playbook.source)) { return }
         let firedAt = time(of: playbook.trigger)
-        if now - firedAt > Engine.paymentPeriod { return }
+        if now - firedAt > Engine.maxChangeAge { return }
         let since = min(engine.triggerAfterMerge(of: playbook, decision) ?? now, firedAt)
         if let catchUp = engine.catchUp, isHeld, since < catchUp.start(of: engine.rules.triggerKey(of: playbook)) {
             return

@@ -23,7 +23,7 @@ extension Engine {
     /// engine must hold exactly one customer.
     package func advanceToNextChange(before end: Int64) -> Bool {
         precondition(table.count == 1, "the engine must hold exactly one customer")
-        if imports.standsStill { return importNothing(before: end) }
+        if let time = imports.standstill?.time { return importNothing(after: time, before: end) }
         let due = table.row(0).pointee.due
         guard due < end else { return false }
         finishSlice(advancingTo: due)
@@ -32,10 +32,10 @@ extension Engine {
 
     /// Moves a time that stands still on to the next midnight or the end of a grace period, as a file would that has no
     /// order of the customer.
-    private func importNothing(before end: Int64) -> Bool {
-        var next = day(at: imports.standsAt).endsAt
+    private func importNothing(after time: Int64, before end: Int64) -> Bool {
+        var next = day(at: time).endsAt
         store.forEach(of: table.row(0)) { entry in
-            if entry.kind == .downgrade && entry.time > imports.standsAt { next = min(next, entry.time) }
+            if entry.kind == .downgrade && entry.time > time { next = min(next, entry.time) }
         }
         guard next < end else { return false }
         beginImport(isAnnounced: true)

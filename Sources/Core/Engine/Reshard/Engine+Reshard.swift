@@ -66,7 +66,7 @@ extension Engine {
     /// Adds a chunk from `divide`, and overwrites it. Its customers must belong to the current rules. No limit applies.
     package func adopt(_ chunk: ByteBuffer, from origin: ChunkOrigin) throws(CorruptState) {
         retention.add(origin.retention)
-        if origin.imports.knownUntil > imports.knownUntil { imports = origin.imports }
+        if origin.imports.standstill?.knownUntil ?? .min > ordersKnownUntil ?? .min { imports = origin.imports }
         if let time = origin.clock { clock = max(clock ?? time, time) }
         suspensions.merge(origin.suspensions) { $1 }
         if let part = origin.recount {
