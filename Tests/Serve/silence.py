@@ -62,7 +62,7 @@ def test_a_quiet_shop_is_a_problem_until_it_is_accepted(shop: Shop) -> None:
     chat, now = Destination(), int(time.time())
     rows = [f"{n},c{n % 50},{instant(now - 6 * HOUR - 600 * n)},10.00" for n in range(2 * 7 * 144)]
     (shop.folder / "orders.csv").write_text("\n".join(["order_id,customer_id,date,amount", *rows]) + "\n")
-    # The shop expects webhooks, which never come. Without them it would live on files, and its silence would be ordinary.
+    # The shop expects webhooks, which never come. Otherwise it would live on files, and its silence would be ordinary.
     shop.start(
         inputs=[*shop.settings["inputs"], {"topic": "shop.woocommerce", "format": "woocommerce"}],
         contact={"wait_for_orders": True}, cockpit=shop.settings["cockpit"] | {"alerts": True},
