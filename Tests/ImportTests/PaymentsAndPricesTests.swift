@@ -14,12 +14,58 @@ struct PaymentsAndPricesTests {
         "id,order_id,amount,status\n1,1,40.00,failed\n2,1,40.00,success\n3,2,60.00,success\n4,2,9.00,pending\n",
         "order_id,payment_sequential,payment_type,payment_value\n1,1,card,40.00\n2,1,voucher,10.00\n2,2,card,50.00\n",
         "payment_id,order_id,user_id,paid_at,amount\n7,1,K1,2025-03-20,40.00\n8,2,K2,2025-03-21,60.00\n",
+        "id,order_id,kind,amount\n1,1,sale,40.00\n2,2,authorization,60.00\n3,2,capture,60.00\n",
         "id,order_id,amount_cents\n1,1,4000\n2,2,6000\n",
     ])
     func paymentsAreAddedUpForEachOrder(payments: String) throws {
         let importer = try Importer.read(tables: ["orders": orders, "payments": payments])
         #expect(importer.orderTotals == expected)
         #expect(importer.events.map { $0["order_id"] } == ["1", "2"])
+    }
+
+    @Test(arguments: [
+        ("id,order_id,amount", "1,1,40.00\n2,2,30.00", "3,2,30.00"),
+        ("id,order_id,amount", "1,1,40.00\n2,2,30.00", "2,2,30.00\n3,2,30.00"),
+        ("order_id,amount", "1,40.00\n2,45.00", "2,15.00"),
+        ("order_id,date,amount", "1,2025-03-14,40.00\n2,2025-03-15,30.00", "2,2025-03-15,30.00\n2,2025-04-15,30.00"),
+        (
+            "id,order_id,date,amount,status", "1,1,2025-03-14,40.00,paid\n2,2,2025-03-15,30.00,pending",
+            "2,2,2025-03-15,30.00,paid\n3,2,2025-04-15,30.00,paid"
+        ),
+    ])
+    func aPaymentCountsOnceInWhicheverTableItIs(header: String, first: String, second: String) throws {
+        let (first, second) = ("\(header)\n\(first)\n", "\(header)\n\(second)\n")
+        for (one, other) in [(first, second), (second, first)] {
+            let importer = try Importer.read(tables: ["orders": orders, "payments_a": one, "payments_b": other])
+            #expect(importer.orderTotals == expected)
+        }
+    }
+
+    @Test func equalPaymentsWithoutAnIdOrADateStopTheImport() {
+        let (first, second) = ("order_id,amount\n1,40.00\n2,30.00\n", "order_id,amount\n2,30.00\n")
+        let refusal = #expect(throws: Refusal.self) {
+            try Importer.read(tables: ["orders": orders, "payments_a": first, "payments_b": second])
+        }
+        #expect(refusal?.message.hasPrefix("payments_a.csv: row 3 equals a row in another table") == true)
+    }
+
+    @Test func paymentsBeatAPriceList() throws {
+        let (products, payments) = ("product_id,price\nP1,22.00\nP2,7.00\n", "order_id,amount\n1,40.00\n2,60.00\n")
+        let flat =
+            "order_id,customer_id,order_date,product_id,quantity\n1,K1,2025-03-14,P1,2\n2,K2,2025-03-15,P1,1\n2,K2,2025-03-15,P2,6\n"
+        #expect(
+            try Importer.read(tables: ["orders": flat, "products": products, "payments": payments]).orderTotals
+                == expected)
+        let items = "order_id,product_id,quantity\n1,P1,2\n2,P1,3\n"
+        let tables: Importer.Tables = ["orders": orders, "items": items, "products": products, "payments": payments]
+        #expect(try Importer.read(tables: tables).orderTotals == expected)
+    }
+
+    @Test func aNoteBesideTheOrdersIsLeftOut() throws {
+        let files = [MemoryFile(sales), MemoryFile("about.txt", Array("These are the orders of 2025\n".utf8))]
+        let importer = try Importer.read(files, currency: "EUR")
+        #expect(importer.orderTotals == expected && importer.report.contains("about.txt"))
+        #expect(FileSelection(["shop/README.txt", "shop/orders.txt"]).tables == ["shop/orders.txt"])
     }
 
     @Test func paymentsWithoutAPartnerAreAccountedFor() throws {
@@ -74,8 +120,8 @@ struct PaymentsAndPricesTests {
             ])
     }
 
-    @Test func aPriceListDoesNotReplaceAnAmountWithAnUnfamiliarName() {
-        let sold = "order_id,customer_id,order_date,product_id,quantity,Erlös\n1,K1,2025-03-14,P1,2,35.50\n"
+    @Test(arguments: ["35.50", "35.00"]) func aPriceListDoesNotReplaceAnAmountWithAnUnfamiliarName(sum: String) {
+        let sold = "order_id,customer_id,order_date,product_id,quantity,Erlös\n1,K1,2025-03-14,P1,2,\(sum)\n"
         let refusal = #expect(throws: Refusal.self) {
             try Importer.read(tables: ["orders": sold, "products": "product_id,price\nP1,20.00\n"])
         }

@@ -82,6 +82,7 @@ struct RefundTableTests {
         ("退货", "订单 ID,退回\n2,是\n1,否\n"), ("export", "Order ID,Returned\n2,Yes\n1,No\n"), ("Returns", "Order ID\n2\n"),
         ("Returns", "Order ID,Return date\n1,\n2,2025-03-29\n"), ("Devoluciones", "Pedido,Devuelto\n2,Sí\n1,No\n"),
         ("export", "Return ID,Order ID,Return date\n1,2,2025-03-29\n"),
+        ("Returns", "Order ID,Return status\n2,Returned\n1,Kept\n"),
         ("export", "Order ID,Return reason\n2,too small\n2,wrong colour\n"),
     ])
     func aReturnWithoutAnAmountRefundsItsOrder(name: String, returns: String) throws {
@@ -112,6 +113,9 @@ struct RefundTableTests {
         let importer = try Importer([MemoryFile("refunds.csv", Array(refunds.utf8))], ImportChoices(), environment)
         #expect(importer.orderTotals == ["K2 60.00 -\(refunds.contains("amount") ? 15 : 60).00"])
         #expect(importer.ledger.reconciliation.difference.isEmpty)
+        let cents = MemoryFile("refunds.csv", Array("Order ID,Date,Amount\n2,2025-03-29,1500\n".utf8))
+        let refusal = #expect(throws: Refusal.self) { try Importer([cents], ImportChoices(), environment) }
+        #expect(refusal?.questions.first?.choices.first?.name == "refunds-in-cents")
     }
 
     @Test func eachRefundKeepsItsDate() throws {
@@ -190,6 +194,12 @@ struct RefundTableTests {
         ("cancellations", "Order ID,Cancelled at\n2,2025-03-29\n", ["refunds"], " -60.00"),
         ("payments", "Order ID,Amount\n1,40.00\n2,60.00\n2,-15.00\n", ["refunds"], " -15.00"),
         ("payments", "Order ID,Type,Amount\n1,payment,40.00\n2,refund,15.00\n", ["refunds"], " -15.00"),
+        ("Returns", "Order ID,Amount\n2,1500\n", ["refunds-in-cents"], " -15.00"),
+        ("Returns", "Order ID,Amount,Refund %\n2,15.00,25\n", ["Amount"], " -15.00"),
+        ("Returns", "Order ID,Refund %\n2,25\n", ["none"], ""),
+        ("Returns", "Order ID,Order value,Compensation\n2,60.00,15.00\n", ["Compensation"], " -15.00"),
+        ("退款", "订单号,退款金额,交易状态\n2,15.00,交易关闭\n", ["none"], " -15.00"),
+        ("Stornos", "Order ID,Customer ID,Date,Amount\n2,K2,2025-03-29,15.00\n", ["refunds"], " -15.00"),
         ("shipments", "Order ID,Status\n1,Delivered\n2,Returned\n", ["none"], ""),
     ])
     func anUnclearTableLeadsToAQuestion(name: String, table: String, answers: [String], refund: String) throws {
@@ -206,18 +216,90 @@ struct RefundTableTests {
         #expect(importer.orderTotals == reduced)
     }
 
-    @Test(arguments: ["Returns", "acme refunds"])
+    @Test(arguments: ["Returns", "acme refunds", "exchanges and returns", "refunds with orders"])
     func aTableOfRefundsAloneBecomesOrdersOnlyOnRequest(name: String) throws {
         #expect(try Importer.read(tables: [name: orders], answering: ["orders"]).orderTotals == untouched)
     }
 
     @Test(arguments: [
         ("with refunds", "Refunded", "0", "15.00"), ("rentals", "Return date", "2025-03-20", "2025-03-21"),
-        ("trips", "Return flight no", "LH401", "LH402"),
+        ("trips", "Return flight no", "LH401", "LH402"), ("export", "Return code", "RC1", "RC2"),
+        ("export", "Retourenschein-Nr", "77001", "77002"), ("orders_and_returns", "Note", "a", "b"),
+        ("sales_excl_refunds", "Note", "a", "b"), ("export ohne Retouren", "Note", "a", "b"),
+        ("Return customers", "Note", "a", "b"), ("销售和退货", "Note", "a", "b"), ("uncancelled orders", "Note", "a", "b"),
     ])
     func ordersThatMentionReturnsStayOrders(name: String, column: String, first: String, second: String) throws {
         let table =
             "Order ID,Customer ID,Order date,Total,\(column)\n1,K1,2025-03-14,40.00,\(first)\n2,K2,2025-03-15,60.00,\(second)\n"
         #expect(try Importer.read(tables: [name: table]).orderTotals == (first == "0" ? reduced : untouched))
+    }
+
+    @Test func aReportOfAllOrdersWithTheirRefundsIsReadAsOrders() throws {
+        let table =
+            "Order ID,Customer ID,Order date,Total,Refunded\n1,K1,2025-03-14,40.00,0\n2,K2,2025-03-15,60.00,15.00\n3,K3,2025-03-16,9.00,0\n"
+        #expect(try Importer.read(tables: ["order_refund_report": table]).orderTotals == reduced + ["K3 9.00"])
+    }
+
+    @Test func aMonthlyExportOfRefundsMayGainAColumn() throws {
+        let importer = try Importer.read(tables: [
+            "orders": orders, "refunds_march": "Order ID,Date,Refund amount\n2,2025-03-20,10.00\n",
+            "refunds_april": "Order ID,Date,Refund amount,Reason\n2,2025-03-20,10.00,late\n2,2025-04-20,5.00,late\n",
+        ])
+        #expect(importer.orderTotals == reduced)
+    }
+
+    @Test(arguments: [
+        ("Order ID,Amount\n2,7.50\n", "Order ID,Amount\n2,7.50\n", "7.50"),
+        ("Order ID,Amount\n2,10.00\n", "Order,Date,Refund\n2,2025-04-20,5.00\n", "10.00"),
+        ("Order ID,Date,Amount\n2,2025-03-20,7.50\n", "Order,Refund date,Refund\n2,2025-04-20,7.50\n", "7.50"),
+    ])
+    func refundsThatMayBeTheSameLeadToAQuestion(one: String, other: String, larger: String) throws {
+        // The orders show a part of the refunds themselves, and a list of returns names the order too.
+        let orders =
+            "Order ID,Customer ID,Order date,Total,Refunded\n1,K1,2025-03-14,40.00,0\n2,K2,2025-03-15,60.00,6.00\n"
+        let tables: Importer.Tables = [
+            "orders": orders, "refunds": one, "credit notes": other, "returns": "Order ID,Returned\n2,Yes\n",
+        ]
+        #expect(try Importer.read(tables: tables, answering: ["extra-refunds"]).orderTotals == reduced)
+        #expect(
+            try Importer.read(tables: tables, answering: ["repeated-refunds"]).orderTotals == [
+                "K1 40.00", "K2 60.00 -\(larger)",
+            ])
+    }
+
+    @Test(arguments: [
+        ("Current total\n1,K1,2025-03-14,40.00\n2,K2,2025-03-15,45.00", "Refund\n2,15.00", "45.00"),
+        ("Subtotal,Total\n1,K1,2025-03-14,40.00,40.00\n2,K2,2025-03-15,60.00,45.00", "Refund\n2,15.00", "45.00"),
+        ("Total\n1,K1,2025-03-14,40.00\n2,K2,2025-03-15,45.00", "Order total,Refund\n2,60.00,15.00", "45.00"),
+        ("Total\n1,K1,2025-03-14,40.00\n2,K2,2025-03-15,5.00", "Refund\n2,55.00", "5.00"),
+    ])
+    func refundsThatSeemDeductedLeadToAQuestion(orders: String, refunds: String, left: String) throws {
+        let tables: Importer.Tables = [
+            "orders": "Order ID,Customer ID,Order date,\(orders)\n", "refunds": "Order ID,\(refunds)\n",
+        ]
+        #expect(try Importer.read(tables: tables, answering: ["none"]).orderTotals == ["K1 40.00", "K2 \(left)"])
+        #expect(
+            try Importer.read(tables: tables, answering: ["refunds"]).doubts.contains {
+                $0.contains("already deducted")
+            })
+    }
+
+    @Test(arguments: ["cancelled_orders", "Stornierte Bestellungen", "已取消订单"])
+    func aListOfCancelledOrdersTakesThemOut(name: String) throws {
+        let cancelled = "Order ID,Customer ID,Order date,Total\n1,K1,2025-03-14,40.00\n7,K3,2025-03-13,9.00\n"
+        #expect(try Importer.read(tables: ["orders": orders, name: cancelled]).orderTotals == ["K2 60.00"])
+        #expect(try Importer.read(tables: [name: cancelled, "orders": orders]).orderTotals == ["K2 60.00"])
+    }
+
+    @Test(arguments: [
+        "refund_id,return_id,refund_date,amount\n2,1,2025-03-21,15.00\n",
+        "return_date,customer_id,product_id,quantity\n2025-03-29,K2,P2,2\n",
+    ])
+    func refundsWithoutAWayToTheirOrderAreToldWhatTheyLack(refunds: String) {
+        let refusal = #expect(throws: Refusal.self) {
+            try Importer.read(tables: ["orders": orders, "refunds": refunds])
+        }
+        #expect(refusal?.message.contains("add a column with that number") == true)
+        #expect(refusal?.questions.first?.choices.map(\.name) == ["none"])
     }
 }

@@ -49,7 +49,7 @@ package enum OptionTable {
         Option("sheet", "NAME", help: "the sheets to read, separated by commas, or 'all'"),
         Option(
             "table", "NAME=ROLE",
-            help: "what a file or a sheet contains: orders, refunds, full-refunds, payments, payments-in-cents or none"),
+            help: "what a file or a sheet contains: orders, refunds, payments, none, or a role that a question offers"),
         Option("order", "COLUMN", help: "the order id column, or 'none' if each row is a separate order"),
         Option("buyer", "COLUMN", help: "the column that identifies the customer"),
         Option("time", "COLUMN", help: "the column with the order date and time"),

@@ -1,5 +1,5 @@
-// Prepares the tables of refunds for reading, and makes sure that none of them is left out unnoticed. They are read
-// after the orders, whose numbers show which column refers to an order.
+// Reads the tables of refunds. They are read after the orders, whose numbers show which column refers to an order, and
+// whose items give the value of a returned item.
 import Codec
 import Model
 
@@ -12,98 +12,136 @@ extension Importer {
         let currencies = Set(ledger.orders.lazy.map(\.currency)).filter { $0 >= 0 }
         if currencies.count == 1 { inherited.currency = currencies.first.map { ledger.currencies[Int($0)].code } }
         for table in refundTables {
-            let layout = refundTables.firstIndex { $0.hasSameColumns(table) } ?? 0
-            let evidence = refusals.attempt { () throws(Refusal) in try prepare(refunds: table, layout, orders) }
+            let evidence = refusals.attempt { () throws(Refusal) in try prepare(refunds: table, beside: orders) }
             guard let evidence else { continue }
             inherited.dateOrder = choices.dateOrder ?? ([evidence] + orders).compactMap(\.dates.order).first
             try read(evidence, isBesideShop: false, inherited)
         }
     }
 
-    /// Appends the columns that are looked up by item, and a blank one for the roles that the table lacks.
-    private func prepare(refunds table: Table, _ layout: Int, _ orders: [TableEvidence]) throws(Refusal)
-        -> TableEvidence
-    {
+    /// Finds the order number and the amount of a refund. If the table lacks either, appends it as a computed column.
+    private func prepare(refunds table: Table, beside orders: [TableEvidence]) throws(Refusal) -> TableEvidence {
         let finder = ColumnFinder(table: table, choices: choices, refusals: refusals)
-        let key = orderReference(in: finder)
-        let amount = try finder.refundAmount(key: key)
+        var key = orderReference(in: finder)
+        var amount = try finder.refundAmount(key: key)
         let count = finder.returnedQuantity
-        let needsPrices =
+        let listsItems =
             amount == nil && choices.role(of: table) != .fullRefunds && (count != nil || !finder.itemReferences.isEmpty)
-        let (items, item) = key == nil || needsPrices ? try soldItems(finder, key, orders) : (SoldItems(), nil)
-        let findsOrders = key == nil && !items.isEmpty
-        if key == nil && !findsOrders && (amount == nil || finder.customers().isEmpty) {
-            var question = Question.column(.order, in: table)
-            question.choices.removeLast()
-            throw choices.refusal(
-                table, "it lists refunds, but no column was found for the number of the refunded order", or: [.ignored],
-                columns: question)
+        let soldItem = key == nil || listsItems ? try soldItemLookup(for: finder, key: key) : nil
+
+        var extended = table
+        func appendColumn(_ name: String, isNumber: Bool = false, _ cell: @escaping (Row) -> String?) throws(Refusal)
+            -> Int
+        {
+            extended = try extended.appending([name]) { $1.appendCell(cell($0) ?? "", isNumber: isNumber) }
+            return extended.columns.count - 1
         }
-        if needsPrices && items.isEmpty {
-            throw choices.refusal(
-                table,
-                "it lists returned items without amounts, and no other table has their prices. Add the table of "
-                    + "the orders' items, or a column with the refunded amount", or: [.fullRefunds, .ignored])
+        let blank = try appendColumn("") { _ in nil }
+        if key == nil, let soldItem { key = try appendColumn("(order of the item)") { soldItem($0)?.order } }
+        if key == nil && (amount == nil || finder.customers().isEmpty) { throw missingOrderNumber(in: finder) }
+        if listsItems {
+            guard let soldItem else { throw missingPrices(in: table) }
+            let price = try appendColumn("(price of the item)", isNumber: true) { [ledger] row in
+                guard let item = soldItem(row), let value = item.value(of: count.flatMap(row.count)) else { return nil }
+                let text = ByteBuffer()
+                Decimal.append(value, exponent: ledger.exponent(of: item.currency), to: text)
+                return String(decoding: text.bytes, as: UTF8.self)
+            }
+            amount = .column(price)
+        } else if let column = amount?.columns[0], isInCents(column, of: table) {
+            amount = Columns.Amount(try appendColumn("refund (cents)") { $0.text(column) }, times: amount?.quantity)
         }
-        // A database that keeps its payments in cents does the same with its refunds.
-        let cents = amount?.columns.first.flatMap { column in
-            choices.tableRoles.values.contains(.paymentsInCents) && table.sample.allSatisfy { Int($0[column]) != nil }
-                ? column : nil
-        }
-        let computed = needsPrices ? ["(price of the item)"] : cents == nil ? [] : ["refund (cents)"]
-        let added = [""] + (findsOrders ? ["(order of the item)"] : []) + computed
-        let price = ByteBuffer()
-        let extended = try table.appending(added) { [ledger] row, extended in
-            extended.appendCell("")
-            let sold = items[key.map(row.text) ?? "", item.map(row.text) ?? ""]
-            if findsOrders { extended.appendCell(sold?.order ?? "") }
-            if let cents { extended.appendCell(row.text(cents)) }
-            guard needsPrices, let sold, let value = sold.value(of: count.flatMap(row.count)) else { return }
-            Decimal.append(value, exponent: ledger.exponent(of: sold.currency), to: price)
-            extended.appendCell(String(decoding: price.bytes, as: UTF8.self), isNumber: true)
-            price.removeAll()
-        }
-        let blank = table.columns.count
-        var columns = ColumnFinder(table: extended, choices: choices, refusals: refusals).refundColumns(
-            key: findsOrders ? blank + 1 : key, amount: computed.isEmpty ? amount : .column(extended.columns.count - 1),
-            blank: blank)
-        columns.refundTable?.layout = Int32(amount == nil && !needsPrices ? 1 << 30 + layout : layout)
+
+        var columns = ColumnFinder(table: extended, choices: choices, refusals: refusals)
+            .refundColumns(key: key, amount: amount, blank: blank)
+        let layout = layout(of: extended, columns)
+        columns.refundTable?.layout = layout
         columns.listsPayments = !orders.isEmpty && orders.allSatisfy(\.columns.listsPayments)
-        if needsPrices { columns.quantity = count }
+        if listsItems { columns.quantity = count }
         return try TableEvidence(extended, columns, environment.progress)
+    }
+
+    private func isInCents(_ column: Int, of table: Table) -> Bool {
+        // A database that keeps its payments in cents does the same with its refunds.
+        choices.role(of: table) == .refundsInCents
+            || choices.tableRoles.values.contains(.paymentsInCents) && table.hasOnlyWholeNumbers(in: column)
+    }
+
+    /// Tables share a layout if they are exports of one list, such as `refunds_march` and `refunds_april`. A later export
+    /// may have gained a column that is not read.
+    private func layout(of table: Table, _ columns: Columns) -> Columns.RefundTable.Layout {
+        if choices.role(of: table) == .extraRefunds { return .extra }
+        func outline(_ table: Table, _ columns: Columns) -> [String] {
+            Table.distinctiveWords(of: table.ownName)
+                + [columns.orderKey, columns.times[0], columns.amounts[0]].map {
+                    $0.map { table.columns[$0].text } ?? ""
+                }
+        }
+        let twin = tables.firstIndex {
+            $0.table.hasSameColumns(table) || outline($0.table, $0.columns) == outline(table, columns)
+        }
+        let number = Int32(twin ?? tables.count)
+        return columns.refundTable?.listsWholeOrders == true ? .wholeOrders(number) : .amounts(number)
+    }
+
+    private func missingOrderNumber(in finder: ColumnFinder) -> Refusal {
+        let table = finder.table
+        let candidates = table.columns.indices.filter {
+            table.profiles[$0].example.hasNonzeroDigit && !table.profiles[$0].isTime && !table.holdsMoney($0)
+                && !table.columns[$0].mentionsReturn && !table.columns[$0].hasAny([.customer, .item, .quantity])
+        }
+        var question = Question.column(.order, in: table, among: candidates)
+        question.choices.removeLast()
+        let remedy = finder.customers().isEmpty ? "that number" : "that number or with the refunded amount"
+        return choices.refusal(
+            table,
+            "it lists refunds, but no column was found for the number of the refunded order. If it has none, add a "
+                + "column with \(remedy)", or: [.ignored], columns: question)
+    }
+
+    private func missingPrices(in table: Table) -> Refusal {
+        choices.refusal(
+            table,
+            "it lists returned items without amounts, and no other table has their prices. Add the table of "
+                + "the orders' items, or a column with the refunded amount", or: [.fullRefunds, .ignored])
+    }
+
+    // MARK: The refunded order
+
+    /// Returns the ledger index of the order whose number is in a cell.
+    func order(namedIn cell: String) -> Int? { ledger.order(named: ledger.spelling(ofNumber: IDSpelling.number(cell))) }
+
+    /// How strongly a column's name says that it holds the number of the refunded order, weakest first.
+    private enum ReferenceRank: Comparable {
+        case mentionsReturn, other, chosenByUser, namesOrder, namesOriginal
     }
 
     /// Returns the column that holds the number of the refunded order. A refund's own number may equal an order's by
     /// chance, so the names rank the columns that match any order.
     private func orderReference(in finder: ColumnFinder) -> Int? {
-        let (table, names) = (finder.table, finder.names)
-        let namesakes = tables.compactMap { parsed in
-            parsed.columns.orderKey.flatMap { table.column(named: parsed.table.columns[$0].text) }
-        }
-        let chosen = finder.userColumn(for: .order)
-        func rank(_ column: Int) -> Int {
-            if names[column].has(.original) { return 4 }
-            if names[column].mentionsReturn { return 0 }
-            return names[column].has(.order) ? 3 : column == chosen ? 2 : 1
+        let (table, chosen) = (finder.table, finder.userColumn(for: .order))
+        func rank(_ column: Int) -> ReferenceRank {
+            let name = table.columns[column]
+            if name.has(.original) { return .namesOriginal }
+            if name.mentionsReturn { return .mentionsReturn }
+            return name.has(.order) ? .namesOrder : column == chosen ? .chosenByUser : .other
         }
         func matches(_ column: Int) -> Int {
-            table.sample.count { row in
-                let number = ledger.spelling(ofNumber: IDSpelling.number(row[column]))
-                return ledger.order(named: number).map { !ledger.orders[$0].isReturn } == true
-            }
+            table.sample.compactMap { order(namedIn: $0[column]) }.count { !ledger.orders[$0].isReturn }
         }
-        let candidates =
-            (finder.orderReferences.filter { rank($0) > 0 || names[$0].has(.order) && !names[$0].has(.returned) }
-            + finder.orderReferences.filter {
-                names[$0].normalised.hasPrefix("returned") || names[$0].text.contains("订单")
-            }
-            + namesakes.filter { names[$0].normalised != "id" } + [chosen].compactMap(\.self))
-            .map { (column: $0, rank: rank($0), matches: matches($0)) }
-        // In a table with the orders' own columns, the order number is that of the credit note.
+        let named = finder.orderReferences.filter { rank($0) > .mentionsReturn || table.columns[$0].namesReturnedOrder }
+        let namesakes = tables.compactMap { parsed in
+            parsed.columns.orderKey.flatMap { table.column(named: parsed.table.columns[$0].text) }
+        }.filter { table.columns[$0].normalised != "id" }
+        let payments = paymentReferences(in: table)
+        // A column that matches no order needs a clear name, unless no customer offers another way to the order. In a
+        // table with the orders' own columns, the order number is that of the credit note.
         let hasOwnNumbers = tables.contains { $0.table.hasSameColumns(table) }
-        let (isAnonymous, payments) = (finder.customers().isEmpty, paymentReferences(in: table))
-        return candidates.filter { $0.matches > 0 || $0.rank >= (isAnonymous ? 1 : hasOwnNumbers ? 4 : 3) }
-            .filter { !payments.contains($0.column) }
+        let rankWithoutMatch: ReferenceRank =
+            finder.customers().isEmpty ? .other : hasOwnNumbers ? .namesOriginal : .namesOrder
+        return (named + namesakes + [chosen].compactMap(\.self))
+            .map { (column: $0, rank: rank($0), matches: matches($0)) }
+            .filter { !payments.contains($0.column) && ($0.matches > 0 || $0.rank >= rankWithoutMatch) }
             .max { (min($0.matches, 1), $0.rank, $0.matches) < (min($1.matches, 1), $1.rank, $1.matches) }?.column
     }
 
@@ -116,77 +154,54 @@ extension Importer {
         }
     }
 
-    /// Reads the sold items from every table that names them as the table of refunds does, in the returned column.
-    private func soldItems(_ refunds: ColumnFinder, _ key: Int?, _ orders: [TableEvidence]) throws(Refusal)
-        -> (SoldItems, item: Int?)
-    {
-        var sources = tables.filter { $0.columns.refundTable == nil }.map { ($0.table, $0.columns) }
-        for table in skippedTables.map(\.table) {
-            let finder = ColumnFinder(table: table, choices: choices, refusals: Refusals())
-            if let columns = finder.itemColumns { sources.insert((table, columns), at: 0) }
+    // MARK: The returned item
+
+    /// Returns a function that finds the sold item for a row of `refunds`, or nil if no table has such items.
+    private func soldItemLookup(for refunds: ColumnFinder, key: Int?) throws(Refusal) -> ((Row) -> SoldItems.Item?)? {
+        var references: [Int?] = refunds.itemReferences
+        if key == nil {
+            // Without an order number, a product leads to no order, whereas the id of an order's item or payment does.
+            references =
+                refunds.itemReferences.filter { refunds.names[$0].has(.order) || refunds.customers().isEmpty }
+                + paymentReferences(in: refunds.table)
+        } else if references.isEmpty {
+            // A bare quantity counts pieces of the order's only product.
+            references = [nil]
         }
+        for item in references {
+            let items = try soldItems(identifiedBy: item.map { refunds.names[$0] }, isByOrder: key != nil)
+            if !items.isEmpty { return { items[key.map($0.text) ?? "", item.map($0.text) ?? ""] } }
+        }
+        return nil
+    }
+
+    /// Reads the sold items from every table that has a counterpart of the column `name`, or a quantity if that is nil.
+    private func soldItems(identifiedBy name: ColumnName?, isByOrder: Bool) throws(Refusal) -> SoldItems {
+        let unjoined = skippedTables.reversed().compactMap { skipped in
+            ColumnFinder(table: skipped.table, choices: choices, refusals: Refusals()).itemColumns.map {
+                (skipped.table, $0)
+            }
+        }
+        let imported = tables.filter { $0.columns.refundTable == nil }.map { ($0.table, $0.columns) }
         var items = SoldItems()
-        // Without an order number, a product leads to no order, whereas the id of an order's item does.
-        let references =
-            refunds.itemReferences.filter {
-                key != nil || refunds.names[$0].has(.order) || refunds.customers().isEmpty
-            } + (key == nil ? paymentReferences(in: refunds.table) : [])
-        for item in key != nil && references.isEmpty ? [nil] : references.map(Optional.some) {
-            for case (let table, var columns) in sources {
-                let counterpart = item.flatMap { table.counterpart(of: refunds.names[$0]) }
-                guard let orderKey = columns.orderKey, item == nil ? columns.quantity != nil : counterpart != nil
-                else { continue }
-                if case .column(let amount) = columns.amount, table.repeatsTotals(in: amount, by: orderKey) {
-                    guard let price = columns.price else { continue }
-                    columns.amount = Columns.Amount(price, times: columns.quantity)
-                }
-                let reader = makeReader(try TableEvidence(table, columns, environment.progress), choices).reader
-                try items.add(reader, key: orderKey, item: counterpart, isByOrder: key != nil)
+        for case (let table, var columns) in unjoined + imported {
+            let item = name.flatMap(table.counterpart)
+            guard let key = columns.orderKey, name == nil ? columns.quantity != nil : item != nil else { continue }
+            if case .column(let amount) = columns.amount, table.repeatsTotals(in: amount, by: key) {
+                guard let price = columns.price else { continue }
+                columns.amount = Columns.Amount(price, times: columns.quantity)
             }
-            if !items.isEmpty { return (items, item) }
+            let reader = makeReader(try TableEvidence(table, columns, environment.progress), choices).reader
+            try items.add(reader, key: key, item: item, isByOrder: isByOrder)
         }
-        return (items, nil)
+        return items
     }
+}
 
-    /// The number of rows of a refund table that should have been subtracted, but were not.
-    private func missedRefunds(in index: Int) -> Int {
-        guard tables[index].columns.refundTable != nil else { return 0 }
-        let reasons: [ExclusionReason] = [.orphanRefund, .noNumber, .noCustomer, .noAmount, .otherCurrency]
-        return reasons.reduce(0) { $0 + ledger.reconciliation.exclusion($1, table: index).tally.rows }
-    }
-
-    /// Throws if no row of a refund table has reached an order, although some should have.
-    func refuseUnmatchedRefunds() throws(Refusal) {
-        for (index, parsed) in tables.enumerated() where missedRefunds(in: index) > 0 {
-            let idle = [.total, .notRefunded].map { ledger.reconciliation.exclusion($0, table: index).tally.rows }
-            guard missedRefunds(in: index) + idle.reduce(0, +) == parsed.rows else { continue }
-            let column = parsed.columns.originalOrderNumber ?? parsed.columns.customers[0]
-            throw choices.refusal(
-                parsed.table,
-                "none of its refunds can be subtracted from an order in the files, going by '\(parsed.table.columns[column].text)', "
-                    + "such as '\(parsed.table.profiles[column].example)'. Add the export that has these orders, or leave the table out",
-                or: [.ignored])
-        }
-    }
-
-    /// Throws if a file that could not be read is named like a table of refunds.
-    package func refuseUnreadRefunds() throws(Refusal) {
-        for part in unreadParts {
-            let names = part.split(separator: ": ").compactMap { $0.split(separator: "/").last.map(String.init) }
-            for name in names where choices.tableRoles[name.lowercased()] == nil {
-                guard let dot = name.lastIndex(of: "."), Table.meansRefunds(String(name[..<dot])) else { continue }
-                let question = choices.question(about: name, labelled: name, among: [.ignored])
-                throw Refusal(
-                    "\(part). It seems to list refunds. To leave it out, pass \(question.advice)", asking: [question])
-            }
-        }
-    }
-
-    var refundDoubts: [String] {
-        tables.indices.filter { missedRefunds(in: $0) > 0 }.map {
-            "\(missedRefunds(in: $0).counted("refund")) in \(tables[$0].table.name) could not be subtracted from any order. "
-                + "If their orders are in an earlier export, import that export together with this table."
-        }
+extension ColumnName {
+    /// Whether a name that mentions a return still means the sale, as `Returned order` does and `Refund invoice` does not.
+    fileprivate var namesReturnedOrder: Bool {
+        has(.order) && !has(.returned) || normalised.hasPrefix("returned") || text.contains("订单")
     }
 }
 

@@ -148,14 +148,14 @@ package final class Importer {
         if !keepsSalesApart {
             for index in tablesOfNamedPayments { tables[index].columns.listsPayments = true }
         }
-        // All sheets of a file belong to one export, so they share the latest export time.
         for index in tables.indices {
             tables[index].exportTime =
-                tables.filter { $0.table.file === tables[index].table.file }.map(\.exportTime).max()
+                tables.filter { tables[index].table.sharesExportTime(with: $0.table) }.map(\.exportTime).max()
                 ?? tables[index].exportTime
         }
         resolveAliases()
-        ledger.resolveDuplicates(tables.map(\.exportTime), layouts)
+        // A list of cancelled orders supersedes every table that has the same orders.
+        ledger.resolveDuplicates(tables.map { $0.table.listsCancellations ? .max : $0.exportTime }, layouts)
         var earlier = EarlierOrders()
         if let lookup = environment.earlierOrders {
             earlier = try EarlierOrders(ledger, tables, environment.prefixes, lookup)
@@ -175,7 +175,7 @@ package final class Importer {
         // Stop if there has been a refusal. The import has continued with guessed values since then, so the remaining
         // checks would report false errors.
         try refusals.throwIfAny()
-        try refuseUnmatchedRefunds()
+        try refuseUnclearRefunds()
         try refuseUnreadableRows()
         try refuseIfMostlyRefunds()
         for index in skippedTables.indices where skippedTables[index].kind == .customers && knownCustomers.file.isEmpty
@@ -317,6 +317,7 @@ package final class Importer {
         }
         if links.identity != nil { reader.links = links }
         reader.isBesideShop = isBesideShop
+        if let orders = table.paidOrders { ledger.paidOrders[reader.tableIndex] = ObjectIdentifier(orders) }
         try reader.read { environment.progress(table.name, $0) }
         let fileZone = zone ?? ZoneTable(name: "", transitions: [], offsets: [reader.utcOffset])
         let exportTime = exportTime(
@@ -381,5 +382,13 @@ package final class Importer {
             !codes.isEmpty && codes.allSatisfy { Currencies.exponent($0) == 0 }
         }
         return !haveNoMinorUnits(codes) && !haveNoMinorUnits(symbolCodes)
+    }
+}
+
+extension Table {
+    /// The sheets of a file belong to one export, and so do the payments of the same orders. A list of cancelled orders
+    /// must not seem older than the orders that it cancels.
+    fileprivate func sharesExportTime(with other: Table) -> Bool {
+        file === other.file || listsCancellations || paidOrders != nil && paidOrders === other.paidOrders
     }
 }

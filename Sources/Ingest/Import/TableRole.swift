@@ -3,16 +3,25 @@
 enum TableRole: String, CaseIterable {
     case orders, refunds, payments
     case fullRefunds = "full-refunds"
+    case refundsInCents = "refunds-in-cents"
+    case extraRefunds = "extra-refunds"
+    case repeatedRefunds = "repeated-refunds"
     case paymentsInCents = "payments-in-cents"
     case ignored = "none"
+
+    var listsRefunds: Bool {
+        [.refunds, .fullRefunds, .refundsInCents, .extraRefunds, .repeatedRefunds].contains(self)
+    }
 
     var detail: String {
         switch self {
         case .orders: "its rows are sales"
         case .refunds: "its rows are subtracted from the orders"
         case .fullRefunds: "each order that it lists was refunded in full"
+        case .extraRefunds: "its refunds come on top of those in the other tables"
+        case .repeatedRefunds: "it repeats refunds of another table"
         case .payments: "its amounts are in whole units, such as euros"
-        case .paymentsInCents: "its amounts are in cents"
+        case .paymentsInCents, .refundsInCents: "its amounts are in cents"
         case .ignored: "leave the table out"
         }
     }

@@ -6,28 +6,32 @@ extension ColumnFinder {
     /// tables that have different columns.
     func listsRefunds(beside others: [Table]) throws(Refusal) -> Bool {
         if table.sample.isEmpty || table.isQuotationOrCartTable { return false }
-        if let role = choices.role(of: table) { return role == .refunds || role == .fullRefunds }
-        if Table.meansRefunds(table.ownName) { return true }
-        let isHinted =
-            ColumnName(table.ownName).mentionsReturn || Table.meansRefunds(table.file.ownName)
-            || table.file.folders.last.map { Table.meansRefunds(String($0)) } == true
-                && others.contains { $0.file.folders != table.file.folders }
-            || ColumnName(table.ownName).mentions(ColumnName.reversalWords) && !orderReferences.isEmpty
-                && !others.isEmpty
+        if let role = choices.role(of: table) { return role.listsRefunds }
+        let isDated = hasCustomerAndTime
+        let isComplete = isDated && hasAmount
+        if Table.meansRefunds(table.ownName) { return !(isComplete && others.isEmpty && listsSalesWithFewRefunds) }
+        let isHinted = nameSuggestsRefunds(beside: others) && !(isComplete && ColumnName(table.ownName).qualifiesSales)
         let chosen = userColumn(for: .refunded).flatMap { column in
             others.allSatisfy { $0.column(named: names[column].text) == nil } ? column : nil
         }
         let filled = names.indices.filter { (names[$0].mentionsReturn || $0 == chosen) && describesEveryRow($0) }
-        let isDated = hasCustomerAndTime
+        let time = (try? orderTimes())?.first
         // A rented item has a date of return too, beside that of its order.
-        let facts = filled.filter { !profiles[$0].isTime || !isDated || (try? orderTimes())?.first == $0 }
-        if isDated && hasAmount {
+        let facts = filled.filter { !profiles[$0].isTime || !isDated || $0 == time }
+        if isComplete {
             let amount = (try? amount())?.columns[0]
-            if facts.contains(where: { $0 == amount || profiles[$0].isTime || isRefundID($0) }) { return true }
+            if facts.contains(where: { $0 == amount || $0 == time }) { return true }
+            // A shop may give every order a code for returns. A table's own id comes before its amount.
+            let seemsOrders =
+                others.isEmpty || ColumnName(table.ownName).namesSales || time.map { names[$0].has(.order) } == true
+            if facts.contains(where: { isRefundID($0) && (isHinted || !seemsOrders || $0 < amount ?? 0) }) {
+                return true
+            }
             let isNegative = amount.map { table.parsed.values($0).allSatisfy { $0 < 0 } } == true
             let isRefundType = refundStatuses.contains { meanings(in: $0) == [.refund] }
             // The few orders below a new header may all have had a refund.
-            let hasRefundInEveryRow = !table.isContinuation && facts.contains { profiles[$0].isAmount }
+            let hasRefundInEveryRow =
+                !table.isContinuation && facts.contains { profiles[$0].isAmount && !isRefundID($0) }
             if !others.isEmpty, isNegative || isRefundType || hasRefundInEveryRow { return true }
             // An export of orders may be named after the refunds that it includes.
             let showsRefunds = amount.map { table.parsed.values($0).contains { $0 < 0 } } == true || mentionsRefunds
@@ -41,6 +45,42 @@ extension ColumnFinder {
         throw choices.refusal(
             table, "its name suggests refunds, but its columns do not show whether every row is one",
             or: [.refunds, .orders, .ignored])
+    }
+
+    private func nameSuggestsRefunds(beside others: [Table]) -> Bool {
+        let name = ColumnName(table.ownName)
+        if name.mentionsReturn || Table.meansRefunds(table.file.ownName) { return true }
+        if name.mentions(ColumnName.reversalWords) && !orderReferences.isEmpty && !others.isEmpty { return true }
+        return table.file.folders.last.map { Table.meansRefunds(String($0)) } == true
+            && others.contains { $0.file.folders != table.file.folders }
+    }
+
+    /// Whether a table such as `order_refund_report` has all the sales, of which fewer than half were refunded.
+    private var listsSalesWithFewRefunds: Bool {
+        guard ColumnName(table.ownName).namesSales, let amount = (try? amount())?.columns[0] else { return false }
+        let refunded = names.indices.filter { names[$0].has(.returned) && table.mayHoldMoney($0) }
+        let negative = table.parsed.values(amount).count { $0 < 0 }
+        let count = refunded.map { column in table.parsed.values(column).count { $0 != 0 } }.max() ?? negative
+        return count > 0 && count * 2 < table.sample.count
+    }
+
+    /// Returns whether a table that could be read as orders is one such as `cancelled_orders`. Throws if its name says
+    /// only that something was cancelled, or if its rows cannot take the place of the orders.
+    func listsCancellations(isAlone: Bool) throws(Refusal) -> Bool {
+        let name = ColumnName(table.ownName)
+        guard choices.role(of: table) == nil, Table.meansCancellations(table.ownName), hasCustomerAndTime else {
+            return false
+        }
+        // A column such as `Cancellation status` or `Cancellation fee` shows that an order may still count.
+        let isWhole = !names.contains { $0.has(.cancelled) && $0.hasAny([.status, .money, .otherAmount]) }
+        let isNegative = (try? amount()).map { table.parsed.values($0.columns[0]).contains { $0 < 0 } } == true
+        if name.has(.order) && hasAmount && isWhole && orderNumbers(time: nil).key != nil { return true }
+        if isAlone || isNegative || refundStatuses.contains(where: { meanings(in: $0).contains(.gone) }) {
+            return false
+        }
+        throw choices.refusal(
+            table, "its name suggests cancellations, but its columns do not show what they take off the orders",
+            or: [.fullRefunds, .refunds, .orders, .ignored])
     }
 
     /// Whether some rows state a refund, by a column of their own or by their status.
@@ -134,6 +174,12 @@ extension ColumnFinder {
         return returned ?? quantity
     }
 
+    private func isRefundedShare(_ column: Int) -> Bool {
+        isRate(column) && profiles[column].nonzeroRows > 0
+            && !names[column].hasAny([.tax, .discount, .currency, .otherAmount])
+            && (names[column].mentionsReturn || !hasAmount)
+    }
+
     /// Returns the amount of a row, or nil if the row stands for a returned item or a whole order.
     func refundAmount(key: Int?) throws(Refusal) -> Columns.Amount? {
         if choices.role(of: table) == .fullRefunds { return nil }
@@ -157,8 +203,16 @@ extension ColumnFinder {
         var candidates = totals.isEmpty ? named : totals
         if let chosen = userColumn(for: .amount), named.contains(chosen) { return reading(chosen) }
         let otherSums = numbers.filter {
-            table.holdsMoney($0) && !names[$0].hasAny([.tax, .shipping, .discount, .converted, .net, .price])
+            table.mayHoldMoney($0) && !names[$0].hasAny([.tax, .shipping, .discount, .converted, .net, .price])
                 && (!names[$0].has(.otherAmount) || names[$0].normalised.contains("credit"))
+        }
+        if candidates.isEmpty, let rate = names.indices.first(where: isRefundedShare) {
+            var question = Question.column(.refunded, in: table, among: otherSums)
+            question.choices.removeLast()
+            throw choices.refusal(
+                table,
+                "'\(names[rate].text)' gives the refunds as percentages. If no column has the refunded amount, add one",
+                or: [.ignored], columns: question)
         }
         if let first = candidates.first {
             // Whole numbers under a bare `Return` may be the returns' own numbers.
@@ -223,11 +277,29 @@ extension ColumnFinder {
 
 extension Table {
     /// Returns whether the name of a file or a sheet is one such as `Retouren 2025`, `order_item_refunds` or `退货明细`.
-    static func meansRefunds(_ name: String) -> Bool {
+    static func meansRefunds(_ name: String) -> Bool { subjects(of: name)?.allSatisfy(\.mentionsReturn) == true }
+
+    /// Returns whether the name is one such as `cancelled_orders`, `Stornos` or `已取消订单`.
+    fileprivate static func meansCancellations(_ name: String) -> Bool {
+        guard let words = subjects(of: name)?.filter({ $0.has(.cancelled) || !$0.has(.order) }) else { return false }
+        return !words.isEmpty
+            && words.allSatisfy { word in
+                word.has(.cancelled) && !["un", "no"].contains(where: word.normalised.hasPrefix)
+            }
+    }
+
+    /// Returns the words that say what a table lists, or nil if there are none or they may be negated.
+    private static func subjects(of name: String) -> [ColumnName]? {
         let words = distinctiveWords(of: name).filter { !neutralWords.contains($0) }
         // Chinese and Japanese names have no spaces, so look for "and", "with" and "without" inside the word.
-        return !words.isEmpty && words.allSatisfy { ColumnName($0).mentionsReturn }
-            && !name.contains { "含及和与與无無未不と".contains($0) }
+        return words.isEmpty || name.contains { "含及和与與无無未不と".contains($0) } ? nil : words.map(ColumnName.init)
+    }
+
+    /// Unlike `holdsMoney`, this accepts round sums such as `15.00` under an unfamiliar name.
+    func mayHoldMoney(_ column: Int) -> Bool {
+        holdsMoney(column)
+            || profiles[column].isAmount
+                && profiles[column].variety.contains { $0.hasSuffix(".00") || $0.hasSuffix(",00") }
     }
 
     private static let neutralWords: Set<String> = [
@@ -240,6 +312,20 @@ extension ColumnName {
     /// Whether the name is about a return. That includes words which are too vague to mark a refund among orders.
     var mentionsReturn: Bool {
         (has(.returned) || mentions(ColumnName.returnWords)) && !isHypothetical && !mentions(ColumnName.otherReturns)
+    }
+
+    fileprivate var namesSales: Bool { hasAny([.order, .invoice, .transaction]) || mentions(ColumnName.salesWords) }
+
+    /// Whether a table's name mentions refunds only to say what its sales include, as `orders_and_returns` does.
+    fileprivate var qualifiesSales: Bool {
+        let bytes = Array(normalised.utf8)
+        func subject(before words: [Vocabulary.Stem]) -> ColumnName? {
+            let end = words.compactMap { $0.firstIndex(in: bytes) }.min()
+            let subject = end.map { ColumnName(String(decoding: bytes[..<$0], as: UTF8.self)) }
+            return subject?.mentionsReturn == false ? subject : nil
+        }
+        return subject(before: ColumnName.prepositions) != nil
+            || subject(before: ColumnName.conjunctions)?.namesSales == true
     }
 
     /// A credit note is no note.
@@ -256,7 +342,15 @@ extension ColumnName {
         """)
     /// Words for the terms of a return, and for other meanings of the word.
     private static let otherReturns = Vocabulary.stems(
-        "deadline, window, =by, eligib, 无理由, label, flight, =trip, tax return, 电话")
+        "deadline, window, =by, eligib, 无理由, label, retourenschein, rucksendeschein, etikett, flight, =trip, tax return, return customer, 电话"
+    )
+    private static let salesWords = Vocabulary.stems("revenue, umsatz, 销售, 銷售, 売上")
+    private static let conjunctions = Vocabulary.stems("=and, =und, =et, =y, =e, =en, 及, 和, 与, 與, と")
+    private static let prepositions = Vocabulary.stems(
+        """
+        =with, =without, =incl, including, =excl, =ex, excluding, =no, =net of, =less, =minus, =after, =before, \
+        =mit, =ohne, =inkl, =exkl, =avec, =sans, =hors, =con, =sin, =senza, =sem, 含, 无, 無, 扣除
+        """)
     private static let repaymentWords = Vocabulary.stems("refund, erstatt, rembours, reembols, rimbors, 退款, 返金, 환불")
     fileprivate static let reversalWords = Vocabulary.stems("=credits, revers, disput, adjustment")
     private static let reasonWords = Vocabulary.stems("reason, grund, motif, motivo, reden, powod, причин, 原因, 理由, 사유")

@@ -26,14 +26,23 @@ struct Columns {
 
     /// How to read a table in which every row is a refund. Its `orderKey` is the refund's own number.
     struct RefundTable {
+        /// The list that a table is an export of. The lists are subtracted in this order.
+        enum Layout: Comparable {
+            /// Stands for the returns in the tables of orders.
+            case amongOrders
+            /// The user says that no other table of refunds has these refunds.
+            case extra
+            case amounts(Int32)
+            case wholeOrders(Int32)
+        }
+
         /// The yes/no columns, of which one must say yes.
         var flags: [Int]
         /// True if the rows have no amounts, so that each one refunds its whole order.
         var listsWholeOrders: Bool
         /// True for a table of payments, in which only a minus sign or a status marks a row as a refund.
         var hasPayments: Bool
-        /// The same for all tables with these columns. Tables with amounts have lower numbers than those without.
-        var layout: Int32 = 0
+        var layout = Layout.amounts(0)
     }
 
     var refundTable: RefundTable?

@@ -23,6 +23,7 @@ package struct FileSelection {
             let file = name.split(separator: "/").last?.lowercased() ?? ""
             // A name such as `~$orders.xlsx` is the lock file of an open workbook.
             if file.hasPrefix(".") || file.hasPrefix("~$") { continue }
+            if ["readme.txt", "license.txt", "licence.txt"].contains(file) { continue }
             let isTable = Self.readable.contains { file.hasSuffix($0) || file.hasSuffix($0 + ".gz") }
             if isTable || suffixes.contains(where: file.hasSuffix) {
                 tables.append(name)

@@ -11,12 +11,19 @@ final class OrderRows {
     private(set) var indexes: [String: Int] = [:]
     /// Whether any item table has an item for each of `rows`.
     var hasItems: [Bool] = []
+    /// The cells that identify each payment of these orders. They are collected only from several tables of payments.
+    var payments: Set<[String]> = []
 
     var name: String { tables.map(\.name).joined(separator: " and ") }
 
-    init(_ tables: [Table], key: Int) throws(Refusal) {
+    /// With `mayHaveLines`, an order may have a row for each of its products, of which the first is kept.
+    init(_ tables: [Table], key: Int, mayHaveLines: Bool) throws(Refusal) {
         self.tables = tables
         self.key = key
+        let (names, first) = (tables[0].columns, Row())
+        let orderColumns = names.indices.filter {
+            !names[$0].hasAny([.item, .quantity]) && names[$0].normalised != "id"
+        }
         for table in tables {
             try table.rewind()
             while let row = try table.rows.next() {
@@ -24,6 +31,8 @@ final class OrderRows {
                 let (number, copy) = (IDSpelling.number(row.text(key)), row.copy)
                 if let earlier = indexes[number] {
                     if rows[earlier].bytes == copy.bytes { continue }
+                    first.begin(0, from: rows[earlier], width: names.count)
+                    if mayHaveLines && orderColumns.allSatisfy({ first[$0].elementsEqual(row[$0]) }) { continue }
                     throw Refusal(
                         "\(table.name), row \(row.number): an earlier row also has the order number '\(number)', so its items cannot be "
                             + "assigned. Keep one row per order, or put each export with its items in a folder of its own"
@@ -40,11 +49,21 @@ final class OrderRows {
 /// Yields the header, each item with its order's cells in front, and then the orders that have no items. A row has the
 /// row number of its item, if there is one.
 final class JoinedRows: RowSource {
+    /// What is special about items that are payments.
+    struct Payments {
+        /// A column whose amounts are in minor units.
+        var cents: Int?
+        /// The numbers of the rows that another table has too.
+        var repeatedRows: Set<Int> = []
+    }
+
     let orders: OrderRows
     let header: [String]
     private let items: Table
     private let key: Int
-    private let listsPayments: Bool
+    private let payments: Payments?
+    /// Whether each order's own amounts have counted in another table of payments.
+    private let isOrderSeenElsewhere: [Bool]
     private let itemColumns: [Int]
     /// Only one of the item tables that share `orders` yields the orders without items.
     private let listsEmptyOrders: Bool
@@ -54,9 +73,12 @@ final class JoinedRows: RowSource {
     /// The orders that remain to be checked for items, once all items have been read.
     private var remaining: Range<Int>?
 
-    /// `cents` is a column whose amounts are in minor units.
-    init(_ items: Table, key: Int, _ orders: OrderRows, listsPayments: Bool, cents: Int?) throws(Refusal) {
-        (self.items, self.key, self.orders, self.listsPayments) = (items, key, orders, listsPayments)
+    var listsPayments: Bool { payments != nil }
+
+    init(_ items: Table, key: Int, _ orders: OrderRows, payments: Payments?) throws(Refusal) {
+        (self.items, self.key, self.orders, self.payments) = (items, key, orders, payments)
+        let listsPayments = payments != nil
+        isOrderSeenElsewhere = orders.hasItems.map { $0 && listsPayments }
         listsEmptyOrders = !orders.hasItems.contains(true)
         // The order's date decides. An item's own date matters only if it is that of a return or a cancellation.
         itemColumns = items.columns.indices.filter {
@@ -72,7 +94,7 @@ final class JoinedRows: RowSource {
                 // A payment's `kind` tells a sale from a refund, and is known as a status only by its full name.
                 if listsPayments && name.normalised == "kind" { return "transaction \(name.text)" }
                 let prefix = !taken.contains(name.normalised) ? "" : listsPayments ? "payment " : "item "
-                return prefix + name.text + (column == cents ? " (cents)" : "")
+                return prefix + name.text + (column == payments?.cents ? " (cents)" : "")
             }
         var hasMatch = false
         try items.rewind()
@@ -93,7 +115,7 @@ final class JoinedRows: RowSource {
     func rewind() throws(Refusal) {
         try items.rewind()
         (isAtHeader, remaining) = (true, nil)
-        isOrderSeen = Array(repeating: false, count: orders.rows.count)
+        isOrderSeen = isOrderSeenElsewhere
     }
 
     func next() throws(Refusal) -> Row? {
@@ -126,6 +148,7 @@ final class JoinedRows: RowSource {
             item.number, from: index.map { orders.rows[$0] }, width: header.count - itemColumns.count,
             isRepeat: isRepeat)
         if index == nil { row.exclusion = items.isDecoration(item) ? .total : listsPayments ? .strayPayment : .noOrder }
+        if payments?.repeatedRows.contains(item.number) == true { row.exclusion = .duplicate }
         for column in itemColumns {
             row.append(item[column])
             row.endCell(

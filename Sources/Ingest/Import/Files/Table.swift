@@ -54,6 +54,8 @@ final class Table {
     var lentColumn: String?
     /// Whether every row is a refund or a return. `TableSelection` decides this.
     var listsRefunds = false
+    /// Whether every row is a cancelled order. `TableSelection` decides this.
+    var listsCancellations = false
     private(set) var parsed = ParsedSample([])
 
     /// The number of rows that are sampled evenly. A very wide table has fewer, to save memory.
@@ -132,6 +134,9 @@ final class Table {
     /// The order tables that this table of items or payments is joined with.
     var orderTables: [Table] { (rows as? JoinedRows)?.orders.tables ?? [] }
 
+    /// The orders that this table is joined with, if it lists their payments.
+    var paidOrders: OrderRows? { (rows as? JoinedRows).flatMap { $0.listsPayments ? $0.orders : nil } }
+
     /// Returns whether both tables are parts of one sheet.
     func isInSameSheet(as other: Table) -> Bool { file === other.file && sheet == other.sheet }
 
@@ -153,12 +158,16 @@ final class Table {
         }
     }
 
-    private static let fileExtensions: Set<String> = ["csv", "tsv", "txt", "xlsx", "xlsm", "xls", "gz"]
+    private static let fileExtensions: Set<String> = ["csv", "tsv", "txt", "xlsx", "xlsm", "xls", "gz", "zip"]
     private static let quoteNames: Set<String> = [
         "angebote", "quotes", "quotations", "devis", "presupuestos", "preventivi", "orcamentos", "offertes", "見積", "报价",
     ]
 
     func column(named requested: String) -> Int? { columns.index(named: requested) }
+
+    func hasOnlyWholeNumbers(in column: Int) -> Bool {
+        sample.allSatisfy { $0[column].isEmpty || Int($0[column]) != nil }
+    }
 
     /// Returns whether both tables have the same columns, and so come from the same kind of export.
     func hasSameColumns(_ other: Table) -> Bool { columns.map(\.text) == other.columns.map(\.text) }

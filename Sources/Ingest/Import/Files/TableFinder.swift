@@ -74,8 +74,11 @@ struct TableFinder {
             try file.firstBytes(4_096).contains(UInt8(ascii: "@")) && mayListCustomers
             || Table.meansRefunds(source.ownName)
         guard let dialect = try Dialect.detect(text) ?? (mayBeList ? Dialect(separator: 0x2C) : nil) else {
-            // An archive may have a note beside its tables.
-            if file is ZipEntry { return Contents(unread: ["\(source.name): no columns were found"]) }
+            // An archive or a folder may have a note beside its tables.
+            let isOneLine = try file.firstBytes(4_096).split { $0 == 0x0A || $0 == 0x0D }.count == 1
+            if file is ZipEntry || isOneLine && source.name.lowercased().hasSuffix(".txt") {
+                return Contents(unread: ["\(source.name): no columns were found"], lacksDates: true)
+            }
             throw Refusal(
                 "\(source.name): no columns were found: the file must have commas, semicolons or tabs between its "
                     + "cells, or be an Excel workbook")

@@ -6,7 +6,7 @@ extension TableSelection {
         for sales in finders where !sales.hasAmount && (sales.hasCustomerAndTime || sales.namedOrderKey != nil) {
             // A sum under an unfamiliar name may be what was really charged, so the user must decide about it.
             if sales.table.plausibleAmounts.contains(where: {
-                sales.profiles[$0].isMoney && !sales.names[$0].isCost && !sales.names[$0].has(.otherAmount)
+                sales.table.mayHoldMoney($0) && !sales.names[$0].isCost && !sales.names[$0].has(.otherAmount)
             }) {
                 continue
             }

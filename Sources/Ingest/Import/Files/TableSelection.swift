@@ -8,7 +8,7 @@ struct TableSelection {
     /// The sheets that are left out, each with the reason.
     private(set) var unread: [String] = []
     let choices: ImportChoices
-    private let currency: String?
+    let currency: String?
 
     /// The tables that may describe sales.
     var saleTables: [Table] { files.joined().filter { !$0.listsRefunds && !$0.isQuotationOrCartTable } }
@@ -29,11 +29,15 @@ struct TableSelection {
             let others = self.files.joined().filter { !$0.hasSameColumns(table) }
             table.listsRefunds = try finder(table).listsRefunds(beside: others)
         }
-        guard self.files.joined().count > 1 else { return }
+        let isAlone = self.files.joined().count == 1
+        for table in saleTables { table.listsCancellations = try finder(table).listsCancellations(isAlone: isAlone) }
+        if isAlone { return }
         for table in saleTables { try addLastingIDs(from: finder(table)) }
-        try addPrices()
+        // What was charged or paid beats a price list, which knows neither discounts nor earlier prices.
         try join { $0.listsItems && $0.hasAmount }
         try join(asPayments: true) { $0.listsPayments }
+        try addPrices()
+        try join { $0.listsItems && $0.hasAmount }
         // These items may have a price under an unfamiliar name, which the user can choose in the joined table.
         try join { $0.listsItems }
         if choices.sheet != nil { return }
@@ -47,6 +51,7 @@ struct TableSelection {
 
     mutating func replace(_ table: Table, with other: Table?) {
         other?.listsRefunds = table.listsRefunds
+        other?.listsCancellations = table.listsCancellations
         files = files.map { $0.compactMap { $0 === table ? other : $0 } }
     }
 
@@ -79,7 +84,8 @@ struct TableSelection {
         let finders = saleTables.filter(\.orderTables.isEmpty).map(finder)
         let orderTables = finders.filter { $0.hasCustomerAndTime && !$0.hasAmount }
         var joins: [(items: Table, rows: JoinedRows)] = []
-        for items in finders where !orderTables.isEmpty && isPart(items) {
+        let parts = orderTables.isEmpty ? [] : finders.filter(isPart)
+        for items in asPayments ? newestFirst(parts) : parts {
             let all = orderTables.compactMap { orders in
                 items.sharedKey(with: orders).map { (table: orders.table, key: $0) }
             }
@@ -88,12 +94,17 @@ struct TableSelection {
             let tables = found.map(\.table)
             let earlier = joins.first { $0.rows.orders.tables.contains { $0 === tables[0] } }
             try refuseRivals(tables, as: "the orders of \(items.table.name)")
-            let parts = "the \(asPayments ? "payments" : "items") of \(tables[0].name)"
-            try refuseRivals([earlier?.items ?? items.table, items.table], as: parts)
-            let orders = if let earlier { earlier.rows.orders } else { try OrderRows(tables, key: key.orders) }
-            let cents = asPayments ? try centsColumn(of: items) : nil
-            let rows = try JoinedRows(items.table, key: key.items, orders, listsPayments: asPayments, cents: cents)
-            joins.append((items.table, rows))
+            let subject = "the \(asPayments ? "payments" : "items") of \(tables[0].name)"
+            try refuseRivals([earlier?.items ?? items.table, items.table], as: subject)
+            let orders =
+                if let earlier { earlier.rows.orders } else {
+                    try OrderRows(tables, key: key.orders, mayHaveLines: asPayments)
+                }
+            var payments = asPayments ? JoinedRows.Payments(cents: try centsColumn(of: items)) : nil
+            if asPayments && parts.count > 1 {
+                payments?.repeatedRows = try repeatedRows(of: items, key: key.items, orders)
+            }
+            joins.append((items.table, try JoinedRows(items.table, key: key.items, orders, payments: payments)))
         }
         for (items, rows) in joins {
             let joined = try Table(
@@ -103,22 +114,6 @@ struct TableSelection {
             replace(items, with: joined)
             for table in rows.orders.tables { replace(table, with: nil) }
         }
-    }
-
-    /// Returns the amount column if the user says that it is in cents. Throws if it may be, because databases often
-    /// keep payments as whole numbers of cents.
-    private func centsColumn(of payments: ColumnFinder) throws(Refusal) -> Int? {
-        guard let column = (try? payments.amount())?.columns[0] else { return nil }
-        let table = payments.table
-        if let role = choices.role(of: table) { return role == .paymentsInCents ? column : nil }
-        let amounts = table.sample.map { $0[column] }.filter { !$0.isEmpty }.map { Int($0) }
-        guard !amounts.contains(nil), amounts.mostly({ $0 ?? 0 >= 500 }), currency.flatMap(Currencies.exponent) != 0,
-            !MoneyParser.mentionsUnit(table.columns[column].text)
-        else { return nil }
-        throw choices.refusal(
-            table,
-            "'\(table.columns[column].text)' has only whole numbers, such as \(table.profiles[column].example), which may be cents",
-            or: [.paymentsInCents, .payments])
     }
 
     private func refuseRivals(_ tables: [Table], as subject: String) throws(Refusal) {

@@ -362,7 +362,7 @@ struct FinalOrders {
             ledger.orders[Int(refund.order)].isReturn && !ledger.orders[Int(refund.order)].isReplaced
         }.map { index, refund in
             (
-                index: index, layout: refund.listLayout ?? -1, time: refund.time ?? .max,
+                index: index, layout: refund.listLayout ?? .amongOrders, time: refund.time ?? .max,
                 namesSale: !refund.original.isEmpty && (refund.isOriginalCertain || haveOriginalNumbers)
             )
         }.sorted {

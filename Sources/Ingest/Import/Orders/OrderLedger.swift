@@ -109,7 +109,7 @@ struct Return {
     var product: Int32
     var row: Int32
     /// The layout of the row's table, if that is a table of refunds.
-    var listLayout: Int32?
+    var listLayout: Columns.RefundTable.Layout?
     /// Whether the row has no amount, and refunds all that is left of its order.
     var isWhole = false
 
@@ -147,6 +147,8 @@ final class OrderLedger {
     var soldLines: [SoldLine] = []
     /// The value of the lines that were left out of each order because they were returned.
     var returnedItems: [Int: Int64] = [:]
+    /// The orders that each table of payments is joined with. Tables that pay the same orders add up, as if they were one.
+    var paidOrders: [Int32: ObjectIdentifier] = [:]
     /// The number of reversed refunds for each order and amount.
     private(set) var reversals: [RefundReversal: Int] = [:]
     /// Pairs of duplicate orders whose amounts differ between tables. Only `kept` counts.
@@ -226,6 +228,7 @@ final class OrderLedger {
     func order(_ key: String, table: Int32, row: Int) -> Int {
         let known = orderIndexes[key]
         if let known, orders[Int(known)].table == table { return Int(known) }
+        if let known, let paid = paidOrders[table], paidOrders[orders[Int(known)].table] == paid { return Int(known) }
         var order = Order(id: key, table: table, row: Int32(row))
         order.duplicateOf = known ?? -1
         orderIndexes[key] = Int32(orders.count)

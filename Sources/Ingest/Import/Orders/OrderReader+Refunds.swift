@@ -40,6 +40,8 @@ extension OrderReader {
         if StatusWords.statusOfUnfulfilledReturn("\(text) refund") != nil { return .gone }
         // A type such as `Transfer` or `Cancellation` says how or why the money went back.
         if columns.typeColumns.contains(column) { return .refund }
+        // A sale is closed once it is refunded in full, but a refund is closed when it is turned down.
+        if text == "交易关闭" { return nonSaleStatuses.isEmpty ? nil : .refund }
         if name.mentions(OrderReader.unrefundedWords) { return .gone }
         switch StatusWords.meaning(text) {
         case .open, .gone, .refundReversed: return .gone
@@ -54,7 +56,7 @@ extension OrderReader {
     /// Words for a return that is under way or was turned down.
     private static let unrefundedWords = Vocabulary.stems(
         """
-        processing, in transit, in progress, in bearbeitung, expired, \
+        processing, in transit, in progress, in bearbeitung, expired, =kept, \
         拒绝, 拒絕, 驳回, 撤销, 取消, 关闭, 失败, 待, 却下, 拒否, 거절, 거부, отклон, afgewezen, odrzuc, recusad
         """)
 
@@ -95,7 +97,8 @@ extension OrderReader {
         }
         // The same key in another table marks the same refund: in an overlapping export, or among the orders.
         let isAmongOrders = ledger.order(named: ownID).map { ledger.orders[$0].isReturn } == true
-        let key = "\(ownID)\n\(number.isEmpty ? customer ?? "" : number)\n\(time ?? (ownID.isEmpty ? amount : 0))"
+        var key = "\(ownID)\n\(number.isEmpty ? customer ?? "" : number)\n\(time ?? (ownID.isEmpty ? amount : 0))"
+        if refunds.layout == .extra { key += "\n\(tableIndex)" }
         let index = ledger.order(isAmongOrders ? ownID : key, table: tableIndex, row: row.number)
         guard shareCurrency(&values, with: index) else { return .otherCurrency }
         // Each line of a credit note may repeat its total.

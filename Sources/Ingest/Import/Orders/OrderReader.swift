@@ -332,6 +332,7 @@ final class OrderReader {
             ledger.orders[index].isCancelled = true
         }
         if let cancelled = columns.cancelledAt, !row[cancelled].isEmpty { ledger.orders[index].isCancelled = true }
+        if table.listsCancellations { ledger.orders[index].isCancelled = true }
     }
 
     /// Turns an entry that has only returns into a sale. If the newest rows come first, a return precedes its sale.

@@ -5,9 +5,11 @@ struct ShownRefunds {
     private let ledger: OrderLedger
     private let sales: SaleMatcher
     private let earlier: EarlierOrders
-    private var layout: Int32?
+    private var layout: Columns.RefundTable.Layout?
     /// What other tables have refunded and no row of `layout` has matched so far, by index into the final orders.
     private var shown: [Int64] = []
+    /// The sum of each order's extra refunds, which the later layouts do not repeat.
+    private var extra: [Int: Int64] = [:]
 
     init(_ ledger: OrderLedger, _ sales: SaleMatcher, _ earlier: EarlierOrders) {
         (self.ledger, self.sales, self.earlier) = (ledger, sales, earlier)
@@ -19,12 +21,12 @@ struct ShownRefunds {
         if refund.listLayout == nil { return refund.minorUnits }
         if refund.listLayout != layout {
             layout = refund.listLayout
-            shown = orders.map { order in
+            shown = orders.enumerated().map { sale, order in
                 let index = Int(order.ledgerIndex)
                 // `KnownRefunds` recognises the dated refunds of an earlier import by their time.
                 let dated = ledger.orders[index].isEarlier ? earlier.refunds[order.ledgerIndex] ?? [] : []
-                return max(
-                    0, dated.reduce(order.returned &+ ledger.returnedItems[index, default: 0]) { $0 - $1.amount })
+                let returned = order.returned &+ ledger.returnedItems[index, default: 0] &- extra[sale, default: 0]
+                return max(0, dated.reduce(returned) { $0 - $1.amount })
             }
         }
         let entry = ledger.orders[Int(refund.order)]
@@ -41,8 +43,9 @@ struct ShownRefunds {
             return nil
         }
         guard sales.mayReduce(orders[sale], by: refund) else { return refund.minorUnits }
+        if layout == .extra { extra[sale, default: 0] &+= refund.minorUnits }
         // A return without an amount means a full refund only if no other table gives the amount.
-        if refund.isWhole && shown[sale] == 0 {
+        if refund.isWhole && shown[sale] == 0 && extra[sale] == nil {
             let currency = ledger.orders[Int(orders[sale].ledgerIndex)].currency
             ledger.orders[Int(refund.order)].currency = currency
             ledger.reconciliation.adjust(.refunds, by: -orders[sale].remaining, in: currency)

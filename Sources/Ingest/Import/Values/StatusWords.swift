@@ -140,7 +140,8 @@ package enum StatusWords {
         "recibido": .sale,
         "posted": .sale, "uncollectible": .gone, "confirmado": .sale, "confirmada": .sale, "rascunho": .open,
         "borrador": .open,
-        "abierta": .open, "general authorization": .open, "re authorization": .open, "archivada": .sale, "已收清": .sale,
+        "abierta": .open, "authorization": .open, "general authorization": .open, "re authorization": .open,
+        "capture": .sale, "archivada": .sale, "已收清": .sale,
         "已结清": .sale, "部分收款": .sale, "交易": .sale, "交易付款": .sale, "交易收款": .sale, "在线支付": .sale, "已收钱": .sale,
         "已存入零钱": .sale, "已到账": .sale, "已入账": .sale, "revoked": .gone, "已撤销": .gone,
     ]
