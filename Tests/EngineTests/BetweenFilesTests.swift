@@ -197,7 +197,9 @@ private final class FileShop {
     @Test func aRestoreWithOtherPartitionsKeepsTheTime() throws {
         let (shop, other) = (try FileShop(), try FileShop())
         try shop.upload(firstWeek, on: 20)
+        shop.engine.beginImport(isAnnounced: true)
         try shop.engine.divide(among: 0..<1, by: { _ in 0 }, { try other.engine.adopt($2, from: $1) })
+        #expect(!other.engine.imports.isAnnouncing)
         #expect(CustomerReader(other.engine).features(0).recency == 6)
     }
 }

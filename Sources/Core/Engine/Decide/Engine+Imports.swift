@@ -50,9 +50,8 @@ extension ImportState {
         if let time, let knownUntil, Entry.canRepresent(time), Entry.canRepresent(knownUntil), knownUntil <= time {
             standstill = Standstill(time: time, knownUntil: knownUntil)
         }
-        guard standsStill || time ?? knownUntil == nil, flag <= 1, self != ImportState() else {
-            throw .init(offset: reader.offset)
-        }
+        let followsClock = time == nil && knownUntil == nil
+        guard standsStill || followsClock, flag <= 1, self != ImportState() else { throw .init(offset: reader.offset) }
     }
 }
 

@@ -66,7 +66,10 @@ extension Engine {
     /// Adds a chunk from `divide`, and overwrites it. Its customers must belong to the current rules. No limit applies.
     package func adopt(_ chunk: ByteBuffer, from origin: ChunkOrigin) throws(CorruptState) {
         retention.add(origin.retention)
-        if origin.imports.standstill?.knownUntil ?? .min > ordersKnownUntil ?? .min { imports = origin.imports }
+        // An import that has begun is not adopted, because the mark of its end does not reach the new shards.
+        if let other = origin.imports.standstill, other.knownUntil > ordersKnownUntil ?? .min {
+            imports = ImportState(standstill: other, silentAt: origin.imports.silentAt)
+        }
         if let time = origin.clock { clock = max(clock ?? time, time) }
         suspensions.merge(origin.suspensions) { $1 }
         if let part = origin.recount {
