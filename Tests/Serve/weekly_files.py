@@ -190,6 +190,34 @@ def test_an_older_week_that_is_exported_again_keeps_later_credit_notes(shop: Sho
     await_totals(shop, {"6": (1, 500), "7": (1, 1000), "8": (1, 3000), "9": (1, 500)})
 
 
+def test_a_discount_in_an_overlapping_file_keeps_the_refunds_of_other_files(shop: Shop) -> None:
+    shop.start(dimensions=["product"])
+    sale = "501,7,2025-03-13 10:00,Cup,4,5.00\n"
+    run(shop, ITEMS + sale)
+    run(shop, ITEMS + "C502,7,2025-03-14 10:00,Cup,-1,5.00\n")
+    run(shop, ITEMS + sale + "503,8,2025-03-18 10:00,Tray,1,25.00\n503,8,2025-03-18 10:00,Discount,-1,5.00\n")
+    await_totals(shop, {"7": (1, 1500), "8": (1, 2000)})
+
+
+def test_a_new_return_passes_over_an_order_that_other_files_have_refunded(shop: Shop) -> None:
+    shop.start()
+    header, refunds = "Order ID,Customer ID,Order date,Total\n", "Customer ID,Refund date,Refund amount\n"
+    (shop.folder / "orders.csv").write_text(header + "1,7,2025-03-03 10:00,50.00\n2,7,2025-03-04 10:00,50.00\n")
+    for day in 5, 12:
+        (shop.folder / "refunds.csv").write_text(f"{refunds}7,2025-03-{day:02} 10:00,50.00\n")
+        shop.rfmd(f"import {shop.folder}/orders.csv {shop.folder}/refunds.csv --send --exported 2025-03-{day:02}T12:00:00Z")
+    await_totals(shop, {"7": (0, 0)})
+
+
+def test_serve_continues_an_import_that_the_stopped_shop_has_not_read(shop: Shop) -> None:
+    shop.start(dimensions=["product"])
+    shop.stop()
+    run(shop, ITEMS + "501,7,2025-03-13 10:00,Cup,4,5.00\n", "--send")
+    (shop.folder / "next.csv").write_text(ITEMS + "C502,7,2025-03-14 10:00,Cup,-1,5.00\n")
+    shop.launch("next.csv")
+    await_totals(shop, {"7": (1, 1500)})
+
+
 def test_credit_notes_of_one_day_are_told_apart_by_their_numbers(shop: Shop) -> None:
     shop.start(dimensions=["product"])
     rows = [

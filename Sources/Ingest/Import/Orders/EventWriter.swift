@@ -122,8 +122,8 @@ extension Importer {
             to: buffer)
         if !isCancelled && (parsed.reportsRefunds || state.returned > 0) {
             buffer.append(contentsOf: ",\"returned\":")
-            let returned = state.returned + finalOrders.unlistedRefunds[state.ledgerIndex, default: 0]
-            buffer.appendMoney(min(returned, max(state.returned, state.amount)), exponent: currency?.exponent ?? 2)
+            let returned = state.returned + min(state.unlistedRefunds, max(0, state.remaining))
+            buffer.appendMoney(returned, exponent: currency?.exponent ?? 2)
         }
         if let currency {
             buffer.append(contentsOf: ",\"currency\":")

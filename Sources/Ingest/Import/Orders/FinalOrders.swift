@@ -13,8 +13,12 @@ struct FinalOrder {
     var returned: Int64
     /// The time at which the order had this state. `returned` includes all refunds up to that time.
     var updatedAt: Int64
+    /// What earlier imports have refunded, and these files do not list. It is not included in `returned`.
+    var unlistedRefunds: Int64 = 0
 
     var remaining: Int64 { amount - returned }
+    /// What a further return can take from the order.
+    var refundable: Int64 { max(0, remaining - unlistedRefunds) }
 }
 
 /// A refund with a known date. Its amount is already included in its order's `returned`.
@@ -43,8 +47,6 @@ struct FinalOrders {
     private(set) var amended: [(order: FinalOrder, refunds: [FinalRefund])] = []
     /// The time of the latest return that belongs to an order of an earlier import, even if rfmd has had it.
     private(set) var latestEarlierRefund: Int64?
-    /// What other files have refunded of these files' orders, by ledger index. It is not included in `returned`.
-    private(set) var unlistedRefunds: [Int32: Int64] = [:]
     /// Indexes into `returns`, keyed by the refunded order and by the ledger entry or cell that the refund came from,
     /// and then by time.
     private var returnIndexes: [Int64: [Int64: Int]] = [:]
@@ -351,7 +353,7 @@ struct FinalOrders {
         }
         let sales = SaleMatcher(ledger, orders, finalIndexes, now: now)
         var known = KnownRefunds(earlier, ledger, orders, tables)
-        unlistedRefunds = known.unlisted
+        for (sale, amount) in known.unlisted { orders[sale].unlistedRefunds = amount }
         let repeated = repeatedReturns(tables)
         // If some return rows carry the number of their original sale, assume that the others do too.
         let haveOriginalNumbers = ledger.returns.contains {
@@ -409,7 +411,7 @@ struct FinalOrders {
             for (sale, amount) in known.claim(&rest, of: refund, by: customer, named: named) {
                 // An earlier import's order comes with its refunds subtracted.
                 let isEarlier = ledger.orders[Int(orders[sale].ledgerIndex)].isEarlier
-                let part = isEarlier ? amount : min(amount, orders[sale].remaining)
+                let part = isEarlier ? amount : min(amount, orders[sale].refundable)
                 rest += amount - part
                 if !isEarlier { orders[sale].returned += part }
                 account(for: part, of: refund, sale)
@@ -417,7 +419,7 @@ struct FinalOrders {
         }
         /// Subtracts `rest` from a final order, up to the order's remaining amount.
         func subtract(from sale: Int) {
-            let part = min(rest, orders[sale].remaining)
+            let part = min(rest, orders[sale].refundable)
             rest -= part
             orders[sale].returned += part
             add(part, at: refund.time, to: sale, source: refund.order, id: known.eventID(creditNote.id, for: sale))

@@ -11,22 +11,23 @@ struct KnownRefunds {
     /// The amounts that no return of the files has claimed so far. `sale` is an index into the final orders.
     private var unclaimed: [Moment: [(sale: Int, refund: EarlierOrder.Refund, isNumbered: Bool)]] = [:]
     private var counts: [Int: Int] = [:]
-    /// For the files' own orders by ledger index, the sum of the refunds on days whose returns the files do not list.
-    private(set) var unlisted: [Int32: Int64] = [:]
+    /// For each of the files' own sales, the sum of the refunds on days whose returns the files do not list.
+    private(set) var unlisted: [Int: Int64] = [:]
 
     init(_ earlier: EarlierOrders, _ ledger: OrderLedger, _ orders: [FinalOrder], _ tables: [ParsedTable]) {
         self.ledger = ledger
         if earlier.refunds.isEmpty { return }
-        let listed = Self.periodOfReturns(ledger)
+        let listed = Self.periodsOfReturns(ledger)
         for (sale, order) in orders.enumerated() {
             let entry = ledger.orders[Int(order.ledgerIndex)]
             guard let refunds = earlier.refunds[order.ledgerIndex], !refunds.isEmpty else { continue }
             counts[sale] = refunds.count
             let columns = tables[Int(entry.table)].columns
-            // A column of refunds has each order's whole total.
-            if !entry.isEarlier && columns.refunded == nil && columns.refundList == nil {
-                let others = refunds.filter { listed?.contains($0.time) != true }
-                unlisted[order.ledgerIndex] = others.reduce(0) { $0 + $1.amount }
+            // Each of these columns shows an order's whole refund.
+            let totals = [columns.refunded, columns.refundList, columns.remaining, columns.returnedQuantity]
+            if !entry.isEarlier && totals.allSatisfy({ $0 == nil }) {
+                let others = refunds.filter { refund in !listed.contains { $0.contains(refund.time) } }
+                unlisted[sale] = others.reduce(0) { $0 + $1.amount }
             }
             // The refunds that an order's own rows state are no separate returns.
             if !entry.isEarlier && order.returned > 0 { continue }
@@ -38,13 +39,19 @@ struct KnownRefunds {
         }
     }
 
-    /// Returns the period that is covered by the tables which have returns.
-    private static func periodOfReturns(_ ledger: OrderLedger) -> ClosedRange<Int64>? {
-        let tables = Set(ledger.returns.map { ledger.orders[Int($0.order)].table })
-        let entries = ledger.orders.lazy.filter { !$0.isEarlier && tables.contains($0.table) }
-        let times = entries.compactMap(\.time) + ledger.returns.compactMap(\.time)
-        guard let first = times.min(), let last = times.max() else { return nil }
-        return first...last
+    /// Returns the period of each table that has returns. A discount within a sale is no return.
+    private static func periodsOfReturns(_ ledger: OrderLedger) -> [ClosedRange<Int64>] {
+        var times: [Int32: [Int64?]] = [:]
+        for refund in ledger.returns {
+            let entry = ledger.orders[Int(refund.order)]
+            if entry.isReturn || entry.deductionIsRefund { times[entry.table, default: []].append(refund.time) }
+        }
+        for entry in ledger.orders where !entry.isEarlier { times[entry.table]?.append(entry.time) }
+        return times.values.compactMap { all in
+            let known = all.compactMap(\.self)
+            guard let first = known.min(), let last = known.max() else { return nil }
+            return first...last
+        }
     }
 
     /// Takes the known part off `rest`, and returns the sales that have had it. `named` is the sale that the return

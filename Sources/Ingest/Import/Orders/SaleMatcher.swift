@@ -75,7 +75,7 @@ struct SaleMatcher {
     func earlierSale(for minorUnits: Int64, of refund: Return, _ orders: [FinalOrder]) -> Int? {
         let customer = ledger.orders[Int(refund.order)].customer
         func isCandidate(_ index: Int) -> Bool {
-            orders[index].remaining > 0 && orders[index].time <= refund.time ?? .max
+            orders[index].refundable > 0 && orders[index].time <= refund.time ?? .max
                 && haveSameCurrency(refund, orders[index]) && mayReduce(orders[index], by: refund)
         }
         // If the sale were in the files, a return with its number would be one of its rows.
@@ -85,8 +85,8 @@ struct SaleMatcher {
             return own
         }
         func best(of candidates: [Int]) -> Int? {
-            candidates.last { orders[$0].remaining == minorUnits }
-                ?? candidates.last { orders[$0].remaining > minorUnits }
+            candidates.last { orders[$0].refundable == minorUnits }
+                ?? candidates.last { orders[$0].refundable > minorUnits }
         }
         if refund.product >= 0 {
             let sold = lines[..<endOfLines(of: customer, refund.product)].reversed()

@@ -48,8 +48,8 @@ struct ShownRefunds {
         if refund.isWhole && shown[sale] == 0 && extra[sale] == nil {
             let currency = ledger.orders[Int(orders[sale].ledgerIndex)].currency
             ledger.orders[Int(refund.order)].currency = currency
-            ledger.reconciliation.adjust(.refunds, by: -orders[sale].remaining, in: currency)
-            return orders[sale].remaining
+            ledger.reconciliation.adjust(.refunds, by: -orders[sale].refundable, in: currency)
+            return orders[sale].refundable
         }
         let part = min(refund.minorUnits, shown[sale])
         shown[sale] -= part
