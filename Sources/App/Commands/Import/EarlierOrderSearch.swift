@@ -29,6 +29,13 @@ struct EarlierOrderSearch {
         }
     }
 
+    /// Returns true if the intake has yet to pass on an earlier import, so that a search would fail.
+    static func needsDaemon(_ configuration: Configuration) -> Bool {
+        guard configuration.settings.routesCustomers, let live = try? LiveTopics(configuration) else { return false }
+        defer { live.close() }
+        return (try? live.awaitIntake(in: live.outputs.requests)) == false
+    }
+
     private func find(customers: Set<String>, orders: Set<String>) throws(TextFailure) -> [EarlierOrder] {
         if customers.isEmpty && orders.isEmpty { return [] }
         let live = try LiveTopics(configuration)

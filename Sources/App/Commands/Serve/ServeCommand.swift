@@ -20,7 +20,7 @@ import Worker
 enum ServeCommand {
     /// Exports that have been read, and wait for the daemon. Only the thread that takes them uses them.
     private struct PendingImport: @unchecked Sendable {
-        let files: ImportedFiles
+        let read: () throws -> ImportedFiles
     }
 
     static func run(_ given: Invocation) throws -> Int32 {
@@ -39,12 +39,18 @@ enum ServeCommand {
             unfinished.put(
                 "the files were not imported in full: run the same command again, which counts nothing twice")
             invocation.flags.formUnion(["send", "fit"])
-            let files =
-                try imported.take()
-                ?? ImportedFiles.read(
-                    exports.files, unread: exports.unread, invocation, configuration, asking: Prompt())
-            try check(files.importer, configuration)
-            pending.put(PendingImport(files: files))
+            let read = { [invocation] (terminal: Prompt?) in
+                let files =
+                    try imported.take()
+                    ?? ImportedFiles.read(
+                        exports.files, unread: exports.unread, invocation, configuration, asking: terminal)
+                try check(files.importer, configuration)
+                return files
+            }
+            // Whatever is wrong with the files shows before any service starts, unless they continue an import that the
+            // daemon has yet to take in.
+            let early = !isNewShop && EarlierOrderSearch.needsDaemon(configuration) ? nil : try read(Prompt())
+            pending.put(PendingImport { try early ?? read(nil) })
         } else {
             try requireOptionsToMatch(configuration, given)
         }
@@ -53,7 +59,7 @@ enum ServeCommand {
             findRepair: { [invocation] in RepairChoice.finder($0, invocation) },
             pageCommands: { [invocation] in invocation.serverCommands($0) },
             afterStart: { [invocation] failures in
-                if let files = pending.take()?.files, send(files, invocation, configuration, failures) {
+                if let files = pending.take().flatMap({ send($0, invocation, configuration, failures) }) {
                     _ = unfinished.take()
                     awaitImportedOrders(configuration)
                     explainOldOrders(files.importer, configuration)
@@ -96,19 +102,19 @@ enum ServeCommand {
 
     // MARK: Importing
 
-    /// Whatever is wrong with the files shows before any service starts.
     private static func check(_ importer: Importer, _ configuration: Configuration) throws {
         printOut(importer.summary)
         try ImportCommand.requireProfileTime(importer)
         try ImportCommand.requireSendable(importer, configuration)
     }
 
-    /// Returns false after printing a failure. The services go on.
+    /// Returns the files, or nil after printing a failure. The services go on.
     private static func send(
-        _ files: ImportedFiles, _ invocation: Invocation, _ configuration: Configuration, _ failures: [String: String]
-    ) -> Bool {
-        do throws(TextFailure) {
+        _ pending: PendingImport, _ invocation: Invocation, _ configuration: Configuration, _ failures: [String: String]
+    ) -> ImportedFiles? {
+        do {
             if failures["daemon"] != nil { throw TextFailure(text: "the daemon is not running") }
+            let files = try pending.read()
             let sender = try ImportSender(configuration.withEdits(), invocation)
             let destination = try sender.prepare(files.importer, report: printOut)
             defer { destination.live.close() }
@@ -117,10 +123,10 @@ enum ServeCommand {
                 ? try? ImportComparison(files.importer, configuration, destination.live, invocation) : nil
             _ = try sender.send(files.importer, to: destination, report: printOut)
             if let comparison { logAsUpload(files, comparison, configuration.settings) }
-            return true
+            return files
         } catch {
-            printError("rfmd serve: the files were not imported: \(error.text)\n")
-            return false
+            printError("rfmd serve: the files were not imported: \(failureText(error))\n")
+            return nil
         }
     }
 
