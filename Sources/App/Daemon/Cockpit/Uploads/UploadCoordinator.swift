@@ -173,7 +173,8 @@ final class UploadCoordinator: UploadService {
         if exchange(&job.wantsRememberedAnswers, with: false),
             let earlier = records.first(where: { $0.layout == job.layout }), !earlier.answers.isEmpty
         {
-            (job.upload.answers, job.upload.hasRememberedAnswers) = (earlier.answers, true)
+            job.upload.answers = earlier.answers(for: job.upload.files.map(\.name))
+            job.upload.hasRememberedAnswers = true
             return startImport(&job)
         }
         if job.upload.state == .sending, let refusal = result.refusal {
@@ -215,7 +216,11 @@ final class UploadCoordinator: UploadService {
             else { return }
             let hasEnded = job.upload.state.isFinal
             job.upload.result = nil
-            end(&job, as: .failed, UploadFailure(.expired, "nobody continued the upload: upload the files again"))
+            let failure =
+                job.record == nil
+                ? UploadFailure(.expired, "nobody continued the upload: upload the files again")
+                : UploadFailure(.incomplete, Self.repeatAdvice)
+            end(&job, as: .failed, failure)
             stored = hasEnded ? nil : job
         }
     }
@@ -230,9 +235,11 @@ final class UploadCoordinator: UploadService {
         if job.upload.state.isFinal { return }
         job.running.take()?.terminate()
         folder.delete()
+        // If a sending was refused and not repeated, its failure says more than the present one.
+        let reason = reason ?? job.upload.failure?.detail ?? failure?.code.rawValue
         (job.upload.state, job.upload.failure, job.upload.progress) = (state, failure, nil)
         job.changedAt = TrustedClock.monotonic()
-        let cause = (reason ?? failure?.code.rawValue).map { [("reason", $0)] } ?? []
+        let cause = reason.map { [("reason", $0)] } ?? []
         logger.notice(.uploadEnded, "upload ended", Self.fields(job.upload) + [("state", state.rawValue)] + cause)
     }
 
@@ -260,5 +267,21 @@ final class UploadCoordinator: UploadService {
             logger.warning(.uploadNotRecorded, "uploads and their answers are not remembered", [("reason", error.text)])
             return nil
         }
+    }
+}
+
+extension UploadRecord {
+    /// An answer about a table names its file, and next week's file may have another date in its name.
+    fileprivate func answers(for newFiles: [String]) -> [String] {
+        func byPattern(_ names: [String]) -> [String: [String]] {
+            Dictionary(grouping: names.map { $0.lowercased() }) { $0.filter { !$0.isNumber } }
+        }
+        let successors = byPattern(newFiles)
+        var answers = answers
+        for (pattern, old) in byPattern(files) {
+            guard let new = successors[pattern], old.count == 1, new.count == 1 else { continue }
+            answers = answers.map { $0.hasPrefix("table=") ? $0.replacing("\(old[0])=", with: "\(new[0])=") : $0 }
+        }
+        return answers
     }
 }
