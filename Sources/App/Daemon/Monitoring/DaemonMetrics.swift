@@ -189,7 +189,7 @@ struct DaemonMetrics {
         }
         add(
             "rfmd_orders_known_until_timestamp_seconds",
-            "Time of the files' latest order; absent unless the shop lives on files.", to: &metrics
+            "Time at which the files end; absent unless the shop lives on files.", to: &metrics
         ) { $0.ordersKnownUntil.map { Double($0) / 1_000 } }
     }
 

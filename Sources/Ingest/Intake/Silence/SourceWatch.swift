@@ -49,7 +49,7 @@ package final class SourceWatch {
     private var nextJudgement = Int64.min
     /// True while the brokers may have been away, so that orders may still be in a spool.
     private var awaitsSpool = false
-    /// The time of the files' latest order, while the shop lives on files.
+    /// The time at which the files end, while the shop lives on files.
     private var filesUntil: Int64?
     private var isFilesUntilUnsaved = false
 

@@ -75,7 +75,7 @@ package struct FollowerStatus: Sendable, Equatable {
         /// Every batch that was committed before this wall-clock time has been applied. Unlike the durations above,
         /// this stays true if the follower stalls and the status grows old.
         package var confirmedAt: Int64?
-        /// The time of the files' latest order, or nil unless the shop lives on files.
+        /// The time at which the files end, or nil unless the shop lives on files.
         package var ordersKnownUntil: Int64?
 
         package init(

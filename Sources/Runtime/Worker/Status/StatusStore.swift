@@ -56,7 +56,7 @@ package struct WorkerStatus: Sendable, Equatable {
         package var droppedVisits: UInt64 = 0
         /// True from a restore until the shard emits events as usual again.
         package var isCatchingUp = false
-        /// The time of the files' latest order in ms, or nil unless the shop lives on files.
+        /// The time at which the files end in ms, or nil unless the shop lives on files.
         package var ordersKnownUntil: Int64?
     }
 

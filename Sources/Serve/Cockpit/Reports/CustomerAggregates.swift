@@ -30,7 +30,7 @@ struct CustomerAggregates: Sendable {
     let rules: Ruleset
     /// The day of the scan in the rules' time zone, or the day of `ordersKnownUntil`.
     let today: Int64
-    /// The time of the files' latest order, or nil unless the shop lives on files.
+    /// The time at which the files end, or nil unless the shop lives on files.
     var ordersKnownUntil: Int64?
     /// In a shop that lives on files, the time of day of the latest order on each recent day, in milliseconds.
     var latestOrderByDay: [Int64: Int64] = [:]
