@@ -205,7 +205,8 @@ def test_a_new_return_passes_over_an_order_that_other_files_have_refunded(shop: 
     (shop.folder / "orders.csv").write_text(header + "1,7,2025-03-03 10:00,50.00\n2,7,2025-03-04 10:00,50.00\n")
     for day in 5, 12:
         (shop.folder / "refunds.csv").write_text(f"{refunds}7,2025-03-{day:02} 10:00,50.00\n")
-        shop.rfmd(f"import {shop.folder}/orders.csv {shop.folder}/refunds.csv --send --exported 2025-03-{day:02}T12:00:00Z")
+        files = f"{shop.folder}/orders.csv {shop.folder}/refunds.csv"
+        shop.rfmd(f"import {files} --send --exported 2025-03-{day:02}T12:00:00Z")
     await_totals(shop, {"7": (0, 0)})
 
 
