@@ -22,6 +22,42 @@ import Testing
     /// The cells of the columns `Order ID`, `Customer ID` and `Order date`.
     static func order(_ index: Int) -> String { "\(100_000 + index),C\(index % 700),2025-03-\(10 + index % 19)" }
 
+    @Test(
+        arguments: [
+            ("Amount,Grand total", "10.00,", "10.00,10.00"), ("Price,Unit price,Quantity", "5.00,,2", "5.00,5.00,2"),
+            ("Price,Quantity,Line total", "5.00,2,", "5.00,2,10.00"),
+            ("Total,Order created at", "10.00,", "10.00,2025-03-28"),
+        ], [(early: 200, late: 3), (early: 5_000, late: 6_000)])
+    func aColumnThatBeginsLateGivesWay(
+        cells: (header: String, early: String, late: String), rows: (early: Int, late: Int)
+    ) throws {
+        let count = rows.early + rows.late
+        let lines = (0..<count).map { "\(Self.order($0)),\($0 < rows.early ? cells.early : cells.late)\n" }
+        let orders = try ImportResults.orders("Order ID,Customer ID,Order date,\(cells.header)\n" + lines.joined())
+        #expect(orders.count { $0.hasSuffix(" 10.00") } == count)
+    }
+
+    private func tableWithLateProducts(_ products: [String], separator: String) -> String {
+        let rows = (Array(repeating: "Mug", count: 1_200) + products + ["Cup", "Cup"]).enumerated().map {
+            "\(Self.order($0).replacing(",", with: separator))\(separator)\($1)\(separator)10.00\n"
+        }
+        return "Order,Customer,Date,Product,Total\n".replacing(",", with: separator) + rows.joined()
+    }
+
+    @Test(arguments: [
+        ["\"Best\" mug", "Pot", "Pan 12\""], ["\"Best mug", "Pot", "Pan 12\""], ["\"Best\" mug", "Pot", "Pan"],
+        ["\"Mug\tand\nsaucer\"", "Pot", "Théière"],
+    ])
+    func aLateQuoteBetweenTabsLosesNoRow(products: [String]) throws {
+        #expect(try ImportResults.orders(tableWithLateProducts(products, separator: "\t")).count == 1_205)
+    }
+
+    @Test func aStrayQuoteBetweenCommasIsRefused() throws {
+        let stray = tableWithLateProducts(["\"Best\" mug", "Pot", "Pan 12\""], separator: ",")
+        #expect(ImportResults.refusal(stray).contains("line 1202: a quote (\") is not closed"))
+        #expect(try ImportResults.orders(tableWithLateProducts(["\"a, b, c,\nd, e\""], separator: ",")).count == 1_203)
+    }
+
     struct Case: CustomTestStringConvertible, Sendable {
         let testDescription: String
         let ordinary: String

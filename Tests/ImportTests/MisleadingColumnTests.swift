@@ -79,6 +79,15 @@ import Testing
         #expect(ImportResults.refusal(unknown).contains("--buyer 'Customer ID' or --buyer 'Xyzzy'"))
     }
 
+    @Test func aHundredOrdersOfOneCustomerNeedAnAnswerOrAnAddress() throws {
+        func table(_ buyer: String) -> String {
+            "Order,Date,Total,Customer\n" + (1...100).map { "\($0),2025-03-14,1.00,\(buyer)\n" }.joined()
+        }
+        #expect(ImportResults.refusal(table("Maple Tea")).hasSuffix("pass --buyer 'Customer'"))
+        #expect(try ImportResults.events(table("Maple Tea")) { $0.columns[.buyer] = "Customer" }.count == 100)
+        #expect(try ImportResults.orders(table("ann@example.com")).count == 100)
+    }
+
     // MARK: Amounts and ids
 
     @Test(arguments: [
@@ -99,6 +108,22 @@ import Testing
         #expect(ImportResults.refusal(table).contains("pass --order none"))
         let events = try ImportResults.events(table) { $0.columns[.order] = "none" }
         #expect(ImportResults.orders(events) == ["ann 20.00", "bo 48.00"])
+    }
+
+    @Test(arguments: [
+        ",bo,,Xyzzy,55.00", ",bo,,Total,50.00", ",,,Average,27.50", ",,,Balance,46.22\n,,,VAT,8.78",
+    ])
+    func aFooterIsNoItem(footer: String) throws {
+        let table = """
+            Order,Customer,Date,Product,Amount
+            1,ann,2025-03-14,Mug,10.00
+            ,,,Cup,5.00
+            ,,,Pan,15.00
+            2,bo,2025-03-15,Pot,20.00
+            ,,,Balance board,5.00
+            \(footer)
+            """
+        #expect(try ImportResults.orders(table) == ["ann 30.00", "bo 25.00"])
     }
 
     @Test(arguments: ["Id", "Xyzzy"])

@@ -143,6 +143,28 @@ import Testing
         #expect(importer.report.contains("two people with the same masked id count as one customer"))
     }
 
+    @Test(arguments: ["话费充值", "停车收费"]) func aShopMaySellTopUps(kind: String) throws {
+        let table =
+            "支付宝交易号,商户订单号,创建时间,对方账户,业务类型,订单金额(元),交易状态\n"
+            + "201,S1,2025-03-10 10:00:00,ann,\(kind),20.00,交易成功\n202,S2,2025-03-11 10:00:00,bo,交易,48.00,交易成功\n"
+        #expect(try orders(MemoryFile(table)) == ["ann 20.00", "bo 48.00"])
+    }
+
+    @Test(arguments: [
+        ("交易状态", "TRADE_SUCCESS", "TRADE_CLOSED"), ("交易状态", "SUCCESS", "CLOSED"), ("交易状态", "SUCCESS", "NOTPAY"),
+        ("交易状态", "TRADE_SUCCESS", "WAIT_BUYER_PAY"), ("交易结果", "交易成功", "交易关闭"), ("状态", "已完成", "订单关闭"),
+    ])
+    func aClosedOrUnpaidTradeIsNoSale(header: String, paid: String, closed: String) throws {
+        let table = "订单号,客户,日期,金额,\(header)\n1,ann,2025-03-10,20.00,\(paid)\n2,bo,2025-03-11,48.00,\(closed)\n"
+        #expect(try orders(MemoryFile(table)) == ["ann 20.00"])
+    }
+
+    @Test func aRefundThatClosedItsTradeIsSubtracted() throws {
+        let sales = MemoryFile("订单号,客户,日期,金额\n1,ann,2025-03-10,20.00\n2,bo,2025-03-11,48.00\n")
+        let refunds = MemoryFile("退款.csv", Array("订单号,日期,退款金额,交易状态\n2,2025-03-12,48.00,交易关闭\n".utf8))
+        #expect(try orders(sales, refunds) == ["ann 20.00", "bo 48.00 -48.00"])
+    }
+
     @Test func alipaysAccountBillHasFeesAndWithdrawals() throws {
         let header = "账务流水号,业务流水号,商户订单号,商品名称,发生时间,对方账号,收入金额（+元）,支出金额（-元）,账户余额（元）,交易渠道,业务类型,备注"
         let rows = [

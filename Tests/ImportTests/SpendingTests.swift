@@ -17,7 +17,9 @@ import Testing
         ("Category", "Haircut", "Office expense"), ("Type", "", "Expense"), ("Art", "Einnahme", "Ausgabe"),
         ("Xyzzy", "Ingreso", "Gasto"), ("区分", "入金", "出金"), ("Тип", "Приход", "Расход"),
         ("Type", "Money in", "Money out"), ("Direction", "Inbound", "Outbound"), ("Type", "Sale", "Purchase"),
-        ("收付", "收款", "付款"), ("资金流向", "转入", "转出"),
+        ("收付", "收款", "付款"), ("资金流向", "转入", "转出"), ("In/Out", "Received", "Paid"), ("E/A", "E", "A"),
+        ("Type", "Income", "Purchase"), ("Tipo", "Venta", "Compra"), ("区分", "売上", "仕入"), ("单据类型", "销售单", "采购单"),
+        ("Type", "ACCREC", "ACCPAY"),
     ])
     func aColumnGivesTheDirection(header: String, income: String, spending: String) throws {
         for amount in ["900.00", "-900.00"] {
@@ -48,6 +50,34 @@ import Testing
         }
     }
 
+    @Test(arguments: [
+        ("Type", "In", "Out"), ("Type", "Received", "Paid"), ("Type", "C", "D"), ("I/E", "I", "E"), ("收/支", "收入", "其他"),
+    ])
+    func vagueOrUnknownDirectionsNeedAnAnswer(header: String, income: String, other: String) throws {
+        let table = book("\(header),Amount", ["\(income),20.00", "\(other),900.00", "\(income),48.00"])
+        #expect(ImportResults.refusal(table).contains("--sales '\(income)'"))
+        #expect(ImportResults.orders(try ImportResults.events(table) { $0.saleStatuses = [income] }) == sales)
+        #expect(try ImportResults.events(table) { $0.saleStatuses = [income, other] }.count == 3)
+    }
+
+    @Test(arguments: [("Flow", "Money in", "Money out"), ("Type", "Income", "Expense")])
+    func aThirdValueDoesNotHideTheSpending(header: String, income: String, spending: String) throws {
+        func table(_ third: String) -> String {
+            book("\(header),Amount", ["\(income),20.00", "\(spending),900.00", "\(income),48.00"])
+                + "2025-03-17,bank,\(third),50.00\n"
+        }
+        #expect(try ImportResults.orders(table("Internal")) == sales)
+        #expect(ImportResults.refusal(table("Loan")).contains("--sales '\(income)'"))
+        #expect(ImportResults.orders(try ImportResults.events(table("Loan")) { $0.saleStatuses = [income] }) == sales)
+        #expect(
+            ImportResults.orders(try ImportResults.events(table("Loan")) { $0.nonSaleStatuses = ["Loan"] }) == sales)
+    }
+
+    @Test func anOrderOnBothSidesShowsALedger() {
+        let table = "Order,Customer,Date,Type,Amount\n1,ann,2025-03-14,Debit,20.00\n1,ann,2025-03-20,Credit,20.00\n"
+        #expect(ImportResults.refusal(table).contains("--sales 'Credit' or --sales 'Debit'"))
+    }
+
     @Test func goodsThatGoOutMayBeTheSales() throws {
         let table = book("In/Out,Quantity,Total", ["Out,1,20.00", "In,50,900.00", "Out,2,48.00"])
         #expect(ImportResults.refusal(table).contains("--sales 'In' or --sales 'Out'"))
@@ -59,6 +89,17 @@ import Testing
         ("Debit,Credit,Total", ["20.00,,20.00", ",9.00,9.00", "48.00,,48.00"]),
         ("Revenue,Expenses", ["20.00,5.00", "9.00,2.00", "48.00,7.00"]),
         ("Tipo de pago,Total", ["Crédito,20.00", "Débito,9.00", "Crédito,48.00"]),
+        ("Status,Total", ["Received,20.00", "Sent,9.00", "Received,48.00"]),
+        ("Eat in/out,Total", ["In,20.00", "Out,9.00", "In,48.00"]),
+        ("A/C,Total", ["Cash,20.00", "Bank,9.00", "Cash,48.00"]),
+        (
+            "Order,Status,Payment status,Total",
+            ["1,Closed,Success,20.00", "2,Closed,Success,9.00", "3,Closed,Success,48.00"]
+        ),
+        ("Category,Total", ["C,20.00", "D,9.00", "C,48.00"]),
+        ("Order,Type,Total", ["1,In,20.00", "2,Out,9.00", "3,In,48.00"]),
+        ("Order,Type,Total", ["1,Credit,20.00", "2,Debit,9.00", "3,Credit,48.00"]),
+        ("Order,Type,Total", ["1,S,20.00", "2,H,9.00", "3,S,48.00"]),
         ("Total,Received,Sent", ["20.00,1,0", "9.00,0,1", "48.00,1,0"]),
     ])
     func similarColumnsMarkNoSpending(header: String, cells: [String]) throws {
@@ -83,6 +124,38 @@ import Testing
             """
         let events = try ImportResults.events(table, currency: "CNY") { $0.zone = "Asia/Shanghai" }
         #expect(ImportResults.orders(events) == ["安 20.00", "波 48.00 -8.00"])
+    }
+
+    @Test func aWalletsPartialRefundLeavesTheRestOfTheSale() throws {
+        let table = """
+            交易时间,交易类型,交易对方,收/支,金额(元),当前状态,交易单号
+            2025-03-14 10:00:00,二维码收款,安,收入,¥20.00,已收钱,1001
+            2025-03-15 10:00:00,二维码收款,波,收入,¥48.00,已退款(￥8.00),1002
+            2025-03-16 10:00:00,二维码收款-退款,波,支出,¥8.00,已退款￥8.00,1003
+            2025-03-17 10:00:00,商户消费,超市,支出,¥90.00,已退款(￥5.00),1004
+            2025-03-18 10:00:00,超市-退款,超市,收入,¥5.00,已退款￥5.00,1005
+            """
+        let events = try ImportResults.events(table, currency: "CNY") { $0.zone = "Asia/Shanghai" }
+        #expect(ImportResults.orders(events) == ["安 20.00", "波 48.00 -8.00"])
+    }
+
+    @Test func aLedgersReceiptsAndReturnsAreNoSales() throws {
+        let vouchers = book("Vch Type,Amount", ["Sales,20.00", "Purchase,900.00", "Receipt,20.00"])
+        #expect(ImportResults.refusal(vouchers).contains("--sales 'Receipt' or --sales 'Sales'"))
+        let table = "单据编号,日期,客户,单据类型,金额\nXS1,2025-03-14,ann,销售单,20.00\nTH1,2025-03-15,ann,销售退货单,5.00\n"
+        #expect(try ImportResults.orders(table) == ["ann 20.00 -5.00"])
+    }
+
+    @Test func aMembersTopUpIsNotCountedBesideWhatItPaysFor() {
+        let table = "单号,日期,会员,类型,金额\n1,2025-03-14,ann,充值,500.00\n2,2025-03-15,ann,消费,20.00\n"
+        withKnownIssue("Both the top-up and the purchase count as sales.") {
+            #expect((try? ImportResults.orders(table)) != ["ann 500.00", "ann 20.00"])
+        }
+    }
+
+    @Test func aTillsReceiptsMayBeInOrOut() throws {
+        let table = "Receipt no,Customer,Date,Type,Total\n1,ann,2025-03-14,In,20.00\n2,bo,2025-03-16,Out,48.00\n"
+        #expect(try ImportResults.orders(table) == sales)
     }
 
     @Test func aSlashIsNobodysAccount() throws {

@@ -43,6 +43,22 @@ extension Importer {
         }
     }
 
+    /// The first table, if five or more orders all have one customer in a column that the user did not name.
+    var tableOfSingleCustomer: ParsedTable? {
+        finalOrders.orders.count >= 5 && choices.columns[.buyer] == nil && buyers.count == 1 ? tables.first : nil
+    }
+
+    /// Throws if a hundred orders all have one customer, who is then likely to be the shop itself or its counter. Fewer
+    /// may be the export of one buyer, and so may rows with an email address or with a bill's layout.
+    func refuseSingleCustomer() throws(Refusal) {
+        guard finalOrders.orders.count >= 100, let parsed = tableOfSingleCustomer,
+            PaymentBill(parsed.table.columns) == nil,
+            !parsed.columns.buyerColumns.contains(where: { parsed.table.profiles[$0].isEmail })
+        else { return }
+        let finder = ColumnFinder(table: parsed.table, choices: choices, refusals: Refusals())
+        throw finder.refusal(ofCustomer: parsed.columns.customers[0], "is the same in every order")
+    }
+
     /// Describes the rows that are left out for the given reasons. Returns a description only if those rows make up
     /// most of the table.
     private func describeMajority(leftOutAs reasons: [ExclusionReason], _ index: Int, atLeast minimum: Int) -> String? {

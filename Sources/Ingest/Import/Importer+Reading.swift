@@ -46,11 +46,8 @@ extension Importer {
             + (isSuspect && (lent == nil || lent != choices.columns[.buyer]) ? [warning] : [])
     }
 
-    /// A small file may well have one buyer. In a longer one, the column is more likely to name the shop itself.
     private var singleCustomerWarning: String? {
-        guard finalOrders.orders.count >= 5, buyers.count == 1, choices.columns[.buyer] == nil,
-            let parsed = tables.first
-        else { return nil }
+        guard let parsed = tableOfSingleCustomer else { return nil }
         let name = parsed.table.columns[parsed.columns.customers[0]].text
         return
             "All orders have the same customer in '\(name)'. If that is not the buyer, name another column with --buyer."

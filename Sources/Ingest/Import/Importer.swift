@@ -178,6 +178,7 @@ package final class Importer {
         try refuseUnclearRefunds()
         try refuseUnreadableRows()
         try refuseIfMostlyRefunds()
+        try refuseSingleCustomer()
         for index in skippedTables.indices where skippedTables[index].kind == .customers && knownCustomers.file.isEmpty
         {
             let names = try KnownCustomers(skippedTables[index].table)

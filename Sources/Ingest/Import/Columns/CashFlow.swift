@@ -30,47 +30,46 @@ struct CashFlow {
     private mutating func findDirection(in table: Table, _ choices: ImportChoices) {
         let listsGoods = table.columns.contains { $0.hasAny([.quantity, .order, .invoice]) }
         let candidates = table.columns.indices.compactMap { column -> (column: Int, words: [String: Word])? in
-            let (name, values) = (table.columns[column], table.profiles[column].valueCounts.keys)
+            let values = table.profiles[column].valueCounts.keys
             guard values.count <= 50, table.profiles[column].nonzeroRows == 0 else { return nil }
             let words = Dictionary(
                 uniqueKeysWithValues: values.compactMap { value in Word(value: value).map { (value, $0) } })
-            let (found, isNamed) = (Set(words.values), CashFlow.mayGiveDirection(name))
-            // Among invoices to customers, a category such as `Travel expenses` is something that they are charged for.
-            let isCharged =
-                listsGoods && table.columns.contains { $0.has(.customer) } && words.count < values.count
-                && found == [.expense]
-            let isExplicit = found.contains(.expense) && (isNamed && !isCharged || found.contains(.income))
-            let isPair =
-                isNamed && words.count == values.count
-                && (found.isSuperset(of: [.inward, .outward])
-                    || found.isSuperset(of: [.debit, .credit]) && !name.has(.paid))
-            let hasNeutral = isNamed && found == [.income, .neutral]
-            return isExplicit || isPair || hasNeutral ? (column, words) : nil
+            return CashFlow.givesDirection(column, words, in: table, listsGoods: listsGoods) ? (column, words) : nil
         }
         func rows(_ candidate: (column: Int, words: [String: Word])) -> Int {
             candidate.words.keys.reduce(0) { $0 + table.profiles[candidate.column].valueCounts[$1, default: 0] }
         }
         guard let (column, words) = candidates.max(by: { rows($0) < rows($1) }) else { return }
+        let (name, all) = (table.columns[column], table.profiles[column].valueCounts.keys)
         func values(among listed: [String]) -> Set<String> {
-            Set(words.keys.filter { listed.map(ColumnName.normalised).contains(ColumnName.normalised($0)) })
+            Set(all.filter { listed.map(ColumnName.normalised).contains(ColumnName.normalised($0)) })
         }
         let (sales, nonSales) = (values(among: choices.saleStatuses), values(among: choices.nonSaleStatuses))
-        let isUnclear = words.values.contains(.debit) || words.values.contains(.outward) && listsGoods
+        // A status such as `Refund` is read later. Any other value beside the income, such as `Loan`, may be no sale.
+        let unknown = all.filter { words[$0] == nil && [nil, .sale].contains(StatusWords.meaning($0)) }
+        let isUnclear =
+            words.values.contains(.debit)
+            || words.values.contains(.outward)
+                && (listsGoods || !CashFlow.namesDirection(name) && words.keys.contains(where: Word.isVague))
+        // Of `Sales` and `Receipt`, one may pay for the other.
+        let hasDoubt =
+            isUnclear || words.values.count { $0 == .inward } > 1
+            || !unknown.isEmpty && words.values.contains(where: \.isIncoming)
+            || CashFlow.namesBothSides(name) && !words.values.contains(where: \.isOutgoing)
+                && words.values.count(where: \.isIncoming) + unknown.count > 1
         var spending = nonSales.union(words.filter { $1 == .neutral || !isUnclear && $1.isOutgoing }.keys)
         if !sales.isEmpty { spending = Set(words.keys).subtracting(sales) }
-        if isUnclear && sales.isEmpty && nonSales.isEmpty {
-            let sides = words.filter { $1 != .neutral }.keys.sorted()
+        if hasDoubt && sales.isEmpty && nonSales.isEmpty {
+            let sides = (words.keys + unknown).filter { !spending.contains($0) }.sorted()
             let question = Question.values(
-                "sales", "Which rows of \(table.name) are sales, according to '\(table.columns[column].text)'?",
+                "sales", "Which rows of \(table.name) are sales, according to '\(name.text)'?",
                 sides.map { ($0, "") } + [(sides.joined(separator: ","), "all of them")])
             doubt = Refusal(
-                "\(table.name): '\(table.columns[column].text)' may tell sales from the shop's own spending: choose the sales with \(question.advice)",
+                "\(table.name): '\(name.text)' may tell sales from the shop's own spending: choose the sales with \(question.advice)",
                 asking: [question])
         }
         // If every other row has a direction, a row without one moves money between the shop's own accounts.
-        if words.count == table.profiles[column].valueCounts.count, words.values.contains(.income) {
-            spending.insert("")
-        }
+        if words.count == all.count, words.values.contains(.income) { spending.insert("") }
         if !spending.isEmpty { direction = (column, spending) }
     }
 
@@ -101,21 +100,62 @@ struct CashFlow {
             asking: [question])
     }
 
-    /// Returns true for `Direction`, `Type` and `In/Out`, but not for `Card type`, which may be debit or credit too.
-    private static func mayGiveDirection(_ name: ColumnName) -> Bool {
-        if ["card", "karte", "funding", "tender", "method", "payment type"].contains(where: name.normalised.contains) {
-            return false
-        }
-        return name.has(.status) || name.mentions(directionHeaders)
-            || name.normalised.split(separator: " ").count { Word(String($0)) != nil } >= 2
+    /// Returns whether a column tells income from spending. `words` are those of its values that name a direction.
+    private static func givesDirection(_ column: Int, _ words: [String: Word], in table: Table, listsGoods: Bool)
+        -> Bool
+    {
+        let (name, count, found) = (table.columns[column], table.profiles[column].valueCounts.count, Set(words.values))
+        if found.isSuperset(of: [.income, .expense]) || namesBothSides(name) && count > 1 { return true }
+        // A card may be debit or credit too.
+        guard
+            !["card", "karte", "funding", "tender", "method", "payment type"].contains(where: name.normalised.contains),
+            namesDirection(name) || name.has(.status) || name.mentions(typeHeaders + categoryHeaders)
+        else { return false }
+        // Among invoices to customers, a category such as `Travel expenses` is something that they are charged for.
+        let isCharged =
+            listsGoods && table.columns.contains { $0.has(.customer) } && words.count < count && found == [.expense]
+        if found.contains(.expense) && !isCharged || found == [.income, .neutral] { return true }
+        guard Word.hasOpposites(found), !found.contains(.debit) || !name.has(.paid) else { return false }
+        if namesDirection(name) || !words.keys.contains(where: Word.isVague) { return true }
+        // In a list of orders, `In` and `Out` say where the guests ate, and `Debit` and `Credit` name their cards.
+        return words.count == count && !listsOrders(table, onOneSideOf: column)
+            && name.mentions(found.contains(.debit) ? typeHeaders : typeHeaders + categoryHeaders)
+    }
+
+    /// Returns whether every row has an order number, and no order has two values in the column, as a sale and its
+    /// payment would in a ledger.
+    private static func listsOrders(_ table: Table, onOneSideOf column: Int) -> Bool {
+        let finder = ColumnFinder(table: table, choices: ImportChoices(), refusals: Refusals())
+        guard let key = finder.orderNumbers(time: nil).key else { return false }
+        // A cash book has receipt numbers too, but no column of customers.
+        let isTill =
+            table.columns[key].normalised.hasPrefix("receipt")
+            && table.columns.contains { $0.normalised.hasPrefix("customer") }
+        return (table.columns[key].has(.order) || isTill) && table.profiles[key].filledRows == table.profiles[key].rows
+            && finder.isDetermined(column, by: key)
+    }
+
+    /// Returns true for a header that consists of the two directions, such as `In/Out`, `E/A` or `收/支`.
+    private static func namesBothSides(_ name: ColumnName) -> Bool {
+        let sides = name.text.split(separator: "/").map { Word(value: String($0)) }
+        return sides.count == 2 && Word.hasOpposites(Set(sides.compactMap(\.self)))
+            || ["收支", "in out", "i e"].contains(name.normalised)
+    }
+
+    /// Returns true for `Direction` and `Debit credit flag`, but not for `Type` or `Eat in/out`.
+    private static func namesDirection(_ name: ColumnName) -> Bool {
+        let words = name.normalised.split(separator: " ").filter { $0 != "in" }.compactMap { Word(String($0)) }
+        return namesBothSides(name) || name.mentions(directionHeaders) || Word.hasOpposites(Set(words))
     }
 
     private static let directionHeaders = Vocabulary.stems(
         """
-        direction, richtung, =sens, sentido, direccion, direzione, =flow, categor, kategor, =kind, =art, buchungsart, \
-        movimiento, movimento, =segno, indicator, =тип, =вид, =tur, jenis, =loai, 收支, 収支, 收付, 借贷, 方向, 流向, 类型, 类别, 分类, 区分, \
-        種別, 구분
+        direction, richtung, =sens, sentido, direccion, direzione, =flow, buchungsart, movimiento, movimento, =segno, \
+        indicator, 收支, 収支, 收付, 借贷, 方向, 流向
         """)
+    private static let typeHeaders = Vocabulary.stems(
+        "typ, =tipo, =soort, =kind, =art, =тип, =вид, =tur, jenis, =loai, 类型, 区分, 種別, 구분")
+    private static let categoryHeaders = Vocabulary.stems("categor, kategor, 类别, 分类")
 
     /// What a value or a header says about the direction of money.
     private enum Word {
@@ -126,7 +166,19 @@ struct CashFlow {
         /// A movement between the shop's own accounts.
         case neutral
 
+        var isIncoming: Bool { self == .income || self == .inward }
         var isOutgoing: Bool { self == .expense || self == .outward }
+
+        static func hasOpposites(_ words: Set<Word>) -> Bool {
+            words.contains(where: \.isIncoming) && words.contains(where: \.isOutgoing)
+                || words.isSuperset(of: [.debit, .credit])
+        }
+
+        /// Returns true for a word that a till or a shop also uses in another sense.
+        static func isVague(_ value: String) -> Bool {
+            ["in", "out", "i", "o", "e", "a", "received", "sent", "paid", "deposit"].contains(value.lowercased())
+                || [.credit, .debit].contains(Word(value))
+        }
 
         init?(_ text: String) {
             let words = ColumnName.normalised(String(text.prefix { !"(（".contains($0) })).replacing("金额", with: "")
@@ -149,17 +201,33 @@ struct CashFlow {
             self = word
         }
 
-        private static let valueMeanings: [(Word, Set<String>)] = [
-            (.inward, ["inbound", "sale", "sales", "verkauf", "cobro", "encaissement", "收款", "转入"]),
-            (.outward, ["outbound", "purchase", "purchases", "einkauf", "pago", "decaissement", "付款", "付", "转出"]),
-        ]
+        private static let valueMeanings = parse([
+            (
+                .inward,
+                """
+                i, e, inbound, sale, sales, sales receipt, accrec, verkauf, ausgangsrechnung, vente, encaissement, venta, \
+                cobro, vendita, venda, 收款, 转入, 销售, 销售单, 売上, 매출
+                """
+            ),
+            (
+                .outward,
+                """
+                o, a, paid, outbound, purchase, purchases, bill, accpay, einkauf, eingangsrechnung, achat, decaissement, \
+                compra, pago, acquisto, 付款, 付, 转出, 采购, 采购单, 进货, 仕入, 매입
+                """
+            ),
+        ])
+
+        private static func parse(_ lists: [(Word, String)]) -> [(Word, Set<String>)] {
+            lists.map { ($0, Set($1.split(separator: ", ").map(String.init))) }
+        }
 
         private static let fillers: Set<Substring> = [
             "money", "cash", "paid", "amount", "total", "betrag", "montant", "importe", "importo", "valor", "eur",
             "usd", "gbp",
         ]
 
-        private static let meanings: [(Word, Set<String>)] = [
+        private static let meanings = parse([
             (
                 .income,
                 """
@@ -192,7 +260,7 @@ struct CashFlow {
             ),
             (.credit, "credit, credits, cr, c, crdt, haben, h, credito, haber, avere, кредит, 贷, 贷方, 貸方"),
             (.debit, "debit, debits, dr, d, dbit, soll, s, debito, debe, dare, дебет, 借, 借方"),
-            (.neutral, "不计收支, 中性交易, 资金转移, /, transfer, neutral, umbuchung"),
-        ].map { ($0, Set($1.split(separator: ", ").map(String.init))) }
+            (.neutral, "不计收支, 中性交易, 资金转移, /, transfer, internal, neutral, umbuchung"),
+        ])
     }
 }

@@ -15,6 +15,8 @@ final class ColumnCounter {
     /// The number of rows of each form, and the first value that had it. A column has few forms.
     private(set) var forms: [(form: CellForm, rows: Int, example: String)] = []
     private(set) var repeated = 0
+    /// The number of the first row that has a value.
+    private(set) var firstRow = 0
     private(set) var hasPercentFormat = false
     /// The cell that was classified last.
     private(set) var cell = Cell()
@@ -42,6 +44,7 @@ final class ColumnCounter {
     func count(_ row: Row, _ column: Int) -> Bool {
         if row[column].isEmpty { return false }
         if cell.index == nil, values.count < ColumnProfile.maxDistinctValues {
+            if values.isEmpty { firstRow = row.number }
             cell.index = values.count
             cellsByHash[cell.hash] = cell
             values.append((row.text(column), 0))

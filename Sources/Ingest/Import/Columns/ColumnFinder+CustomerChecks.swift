@@ -11,12 +11,15 @@ extension ColumnFinder {
                 "\(table.name): the customer column is unclear: \(reason). Choose one with --buyer \(buyerArgument(selected).shellQuoted) or --buyer \(buyerArgument(rival).shellQuoted)",
                 asking: [buyerQuestion(preferring: [selected, rival])])
         }
-        if let reason = reasonToDoubt(selected, columns) {
-            throw Refusal(
-                "\(table.name): the customer column is unclear: '\(names[selected].text)', such as '\(profiles[selected].example)', \(reason). If it does identify the customer, pass "
-                    + "--buyer \(quoted(selected))",
-                asking: [buyerQuestion(preferring: [selected])])
-        }
+        if let reason = reasonToDoubt(selected, columns) { throw refusal(ofCustomer: selected, reason) }
+    }
+
+    /// Asks the user to confirm a doubtful customer column, or to name another.
+    func refusal(ofCustomer column: Int, _ reason: String) -> Refusal {
+        Refusal(
+            "\(table.name): the customer column is unclear: '\(names[column].text)', such as '\(profiles[column].example)', \(reason). If it does identify the customer, pass "
+                + "--buyer \(buyerArgument(column).shellQuoted)",
+            asking: [buyerQuestion(preferring: [column])])
     }
 
     /// Returns the `--buyer` argument for a column. A first or last name is joined with the other half of the name.

@@ -27,7 +27,7 @@ extension ColumnFinder {
                 .laterEvent, .zone, .dueOrBirthDate,
             ]
             guard profile.isAmount, profile.nonzeroRows > 0, !isFlag(column), !name.hasAny(excludedConcepts),
-                name.hasAny([.amount, .total, .paid]),
+                name.hasAny([.amount, .total, .paid]), !beginsLate(column),
                 !isOwed(column) || name.normalised.contains("total a pa")
             else {
                 return 0
@@ -195,13 +195,15 @@ extension ColumnFinder {
 
     var itemTotals: [Int] {
         nonzeroColumns(.total, except: [.tax, .discount, .shipping, .quantity, .returned, .lifetime])
-            .filter { names[$0].has(.item) }
+            .filter { names[$0].has(.item) && !beginsLate($0) }
     }
 
     /// The columns that are most likely to hold the unit price.
     var priceCandidates: [Int] {
         func score(_ column: Int) -> Int {
-            guard profiles[column].isAmount, names[column].has(.price) || names[column].hasAll([.unit, .amount]) else {
+            guard profiles[column].isAmount, !beginsLate(column),
+                names[column].has(.price) || names[column].hasAll([.unit, .amount])
+            else {
                 return 0
             }
             // A discounted price is what the customer paid, unless it is given only for the items on offer.

@@ -134,6 +134,8 @@ extension ColumnFinder {
         let all = names.indices.filter { column in
             let (name, profile) = (names[column], profiles[column])
             if profile.isYesOrNo && name.isApproval { return true }
+            // These are states of the sale, which a full refund closes.
+            if !name.mentionsReturn, Set(profile.valueCounts.keys).isSubset(of: ["交易成功", "交易关闭"]) { return false }
             let others: ColumnName.Concepts = name.mentionsReturn ? [] : [.order, .item, .customer, .laterEvent]
             return name.has(.status) && profile.filledRows > 0 && !profile.isTime && !name.isReason
                 && !name.hasAny(others.union([.shipping, .otherParty])) && !name.isIncidental

@@ -44,6 +44,10 @@ extension ColumnFinder {
             if names[column].has(.item) && !isItemStatus(column) || names[column].normalised.contains("fulfil") {
                 continue
             }
+            // If a bill has a status beside its kinds of row, these may be anything that the shop sells.
+            if names[column].normalised == "业务类型", names.index(named: "交易状态") != nil, PaymentBill(names) != nil {
+                continue
+            }
             if isRegion(column) || isCustomerType(column) || isPaymentMethod(column) { continue }
             let values = profiles[column].valueCounts.filter { !StatusWords.isPlaceholder($0.key) }
             let isNumeric = profiles[column].isAmount

@@ -7,6 +7,8 @@ struct ColumnProfile {
     let rows: Int
     /// The number of rows that have a value.
     let filledRows: Int
+    /// The number of the first row that has a value, or 0.
+    let firstRow: Int
     /// The number of values that are a date, with or without a time of day.
     let times: Int
     /// The count of numbers that may be spreadsheet serial dates or Unix timestamps.
@@ -55,7 +57,7 @@ struct ColumnProfile {
         func count(_ form: CellForm) -> Int {
             counter.forms.reduce(0) { $0 + ($1.form.contains(form) ? $1.rows : 0) }
         }
-        (self.rows, filledRows) = (rows, count([]))
+        (self.rows, filledRows, firstRow) = (rows, count([]), counter.firstRow)
         (times, serialTimes, timesOfDay) = (count(.time), count(.serialTime), count(.timeOfDay))
         (amounts, nonzeroRows, amountsWithCents) = (count(.amount), count(.nonzero), count(.cents))
         (emails, masked, freeTexts) = (count(.email), count(.masked), count(.freeText))

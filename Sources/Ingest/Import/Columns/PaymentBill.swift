@@ -38,9 +38,13 @@ struct PaymentBill {
     }
 
     /// Returns whether the row is a fee, a top-up, a withdrawal, a deposit, a loan or a share for a partner.
-    func isOtherMovement(_ row: Row) -> Bool { PaymentBill.otherKinds.contains(where: row.text(kind).contains) }
+    func isOtherMovement(_ row: Row) -> Bool {
+        let text = row.text(kind)
+        // With a further word, a fee or a top-up is something that the shop sells, such as `停车收费` or `话费充值`.
+        return ["收费", "充值"].contains(text) || PaymentBill.otherKinds.contains(where: text.contains)
+    }
 
-    private static let otherKinds = ["收费", "退费", "充值", "提现", "保证金", "理财", "贷款", "分账"]
+    private static let otherKinds = ["退费", "账户充值", "余额充值", "提现", "保证金", "理财", "贷款", "分账"]
 
     /// Returns whether the table is the summary that Alipay packs with each bill. It only repeats the bill's totals.
     static func isSummary(_ table: Table) -> Bool {

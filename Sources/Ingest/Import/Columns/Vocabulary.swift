@@ -55,6 +55,17 @@ enum Vocabulary {
             }
     }
 
+    /// Returns true if the text in a product cell labels a figure of the whole table, rather than a product.
+    static func isFooterLabel(_ text: String) -> Bool {
+        isTotal(text) || footerLabels.contains(ColumnName.normalised(text))
+    }
+
+    private static let footerLabels: Set<String> = [
+        "balance", "closing balance", "balance due", "amount due", "average", "count", "net sales", "gross sales",
+        "total sales", "net total", "revenue", "saldo", "solde", "durchschnitt", "umsatz", "netto", "brutto", "余额",
+        "结余",
+        "平均", "累计", "共计",
+    ]
     private static let totalLabels: Set<String> = [
         "total", "totals", "grand", "subtotal", "sum", "carried", "summe", "gesamt", "gesamtsumme", "zwischensumme",
         "monatssumme",

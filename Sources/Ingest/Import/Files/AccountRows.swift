@@ -59,6 +59,8 @@ final class AccountRows: RowSource {
     /// Returns whether a row of spending pays a customer back. A status such as `已全额退款` or `Refunded` instead describes a
     /// payment that has been refunded, so deducting its row would deduct that refund twice.
     private func isRefund(_ row: Row) -> Bool {
+        // In WeChat's wallet, this is the status of a partial refund's own row. The payment has the sum in brackets.
+        if statuses.contains(where: { ["已退款￥", "已退款¥"].contains(where: row.text($0).hasPrefix) }) { return true }
         let mentions = row.texts.map { Array(ColumnName.normalised($0).utf8) }.filter { text in
             AccountRows.refundWords.contains { $0.occurs(in: text) }
         }

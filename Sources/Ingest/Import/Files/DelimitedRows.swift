@@ -27,6 +27,8 @@ final class DelimitedRows: RowSource {
     private var cursor = 0
     private var line = 1
     private var isAtEnd = false
+    /// The number of cells in the previous row.
+    private var width = 0
     /// A lookup table of the bytes that end an unquoted cell.
     private let isTerminator: [Bool]
 
@@ -43,6 +45,7 @@ final class DelimitedRows: RowSource {
 
     func next() throws(Refusal) -> Row? {
         guard try peek() != nil else { return nil }
+        width = line > 1 ? row.count : 0
         row.begin(line)
         while true {
             if dialect.allowsQuotes, try peek() == 0x22 { try readQuoted() }
@@ -97,12 +100,14 @@ final class DelimitedRows: RowSource {
     /// or a line break follows it. An example is `"say "hi" to her"`.
     private func readQuoted() throws(Refusal) {
         let startLine = line
+        var (separators, hasLoneQuote) = (0, false)
         cursor += 1
         while let first = try peek() {
             if first != 0x22 {
                 let start = cursor
                 while cursor < chunk.count, chunk[cursor] != 0x22 {
                     if chunk[cursor] == 0x0A { line += 1 }
+                    if chunk[cursor] == dialect.separator { separators += 1 }
                     cursor += 1
                 }
                 row.append(UnsafeRawBufferPointer(rebasing: chunk[start..<cursor]))
@@ -112,15 +117,22 @@ final class DelimitedRows: RowSource {
                 continue
             }
             cursor += 1
-            guard let nextByte = try peek() else { return }
+            let nextByte = try peek() ?? 0x0A
             if nextByte == 0x22 {
                 cursor += 1
                 row.append(0x22)
             } else if nextByte == dialect.separator || nextByte == 0x0A || nextByte == 0x0D
                 || nextByte == 0x20 && row.pendingByteCount == 0
             {
+                // A stray quote, as in `"Best" mug`, may seem to be closed by a later one, as in `Pan 12"`. The cell
+                // then has the separators of the rows in between. An address may have as many commas, but no lone quote.
+                let hasRows = line > startLine && width > 2 && separators >= (line - startLine) * (width - 1)
+                if hasRows && (hasLoneQuote || dialect.separator == 0x09) {
+                    throw unclosedQuote(in: startLine, "in its row")
+                }
                 return
             } else {
+                hasLoneQuote = true
                 row.append(0x22)
             }
         }

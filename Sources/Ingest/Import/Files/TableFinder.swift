@@ -84,8 +84,17 @@ struct TableFinder {
                     + "cells, or be an Excel workbook")
         }
         let format = "\(encoding.name), \(dialect.name) between columns"
-        return try contents(
-            file: source, sheet: nil, rows: DelimitedRows(text, dialect, name: source.name), format: format)
+        func read(_ dialect: Dialect) throws(Refusal) -> Contents {
+            try contents(
+                file: source, sheet: nil, rows: DelimitedRows(text, dialect, name: source.name), format: format)
+        }
+        do {
+            return try read(dialect)
+        } catch {
+            // The first quote may come after the rows from which the dialect was detected. Only such a file is read again.
+            guard dialect == Dialect(separator: 0x09), try !file.firstBytes(4_096).contains(0x22) else { throw error }
+            return try read(Dialect(separator: 0x09, allowsQuotes: false))
+        }
     }
 
     private func contents(_ sheets: [(name: String, rows: any RowSource)], in source: TableFile, format: String)

@@ -27,6 +27,8 @@ final class OrderReader {
     private var rowsAbove: (count: Int, sum: Int64) = (0, 0)
     /// The sum of all amounts in the table so far.
     private var runningTotal: Int64 = 0
+    /// Whether there has been a footer since the last row with a time or an order number.
+    private var isInFooter = false
     /// The index of the previous row's order.
     var lastOrder: Int?
     var lastKey = ""
@@ -83,9 +85,12 @@ final class OrderReader {
         lastIdentifiers = table.columns.map { _ in ("", nil) }
         (self.table, self.tableIndex, self.columns, self.ledger) = (table, Int32(tableIndex), columns, ledger)
         (self.timeParser, self.moneyParser) = (timeParser, moneyParser)
-        // If the shop also uses "complete", then "closed" means that an order was not completed.
+        // If the shop also uses "complete", then "closed" means that an order was not completed. WeChat Pay uses `SUCCESS`.
         let statusValues = columns.statuses.flatMap { table.profiles[$0].valueCounts.keys }
-        closedStatus = statusValues.contains { ColumnName.normalised($0).contains("complete") } ? .gone : .sale
+        let hasComplete =
+            statusValues.contains { ColumnName.normalised($0).contains("complete") }
+            || columns.statuses.contains { table.profiles[$0].variety.isSuperset(of: ["SUCCESS", "CLOSED"]) }
+        closedStatus = hasComplete ? .gone : .sale
         statusesAreStates =
             statusValues.contains { StatusWords.meaning($0) == .sale }
             && !statusValues.contains(where: StatusWords.isDocumentType)
@@ -144,7 +149,7 @@ final class OrderReader {
     /// inherits the order's currency.
     private func record(_ row: Row, _ values: inout RowValues) -> ExclusionReason? {
         if let refunds = columns.refundTable { return recordRefund(row, &values, refunds) }
-        if isSubtotal(row, values.amount) { return .total }
+        if isFooter(row, values) || isSubtotal(row, values.amount) { return .total }
         remember(customerOf: row, values)
         let index: Int
         switch orderIndex(row, &values) {
@@ -285,15 +290,31 @@ final class OrderReader {
         return table.columns.indices.count { !row[$0].isEmpty && row.text($0) == table.columns[$0].text } > 1
     }
 
+    /// Returns whether the row is a footer with its label in the product column, where it would pass for a further item.
+    /// Either the label or the sum shows that. The rows below it, such as the tax, belong to the footer too.
+    private func isFooter(_ row: Row, _ values: RowValues) -> Bool {
+        guard values.time == nil, let product = columns.product, columns.orderKey.map({ row[$0].isEmpty }) ?? true
+        else {
+            isInFooter = false
+            return false
+        }
+        // An item may by chance cost as much as the first few rows together.
+        let isSum =
+            values.amount == runningTotal
+            && (rowsAbove.count >= 10 || ledger.orders.count > 1 && row.number == table.sampleRowNumbers.last)
+        isInFooter = isInFooter || isSum || Vocabulary.isFooterLabel(row.text(product))
+        return isInFooter
+    }
+
     /// Returns whether the row is a total, such as `2025-09-30, Total September, 70.00`. A row qualifies if its
     /// customer cell is a label such as `Total`. If the cell merely contains such a word, the row qualifies only if the
     /// rows above add up to the row's amount.
     private func isSubtotal(_ row: Row, _ amount: Int64?) -> Bool {
         guard let amount else { return false }
         // A row with an order number is an order, whatever its customer is called.
-        if let key = columns.orderKey, !row[key].isEmpty { return false }
-        if columns.customers.contains(where: { Vocabulary.isTotal(row.text($0)) }) { return true }
-        let isSum = rowsAbove.count > 1 && (amount == rowsAbove.sum || amount == runningTotal)
+        let lacksNumber = columns.orderKey.map { row[$0].isEmpty } ?? true
+        if lacksNumber, columns.customers.contains(where: { Vocabulary.isTotal(row.text($0)) }) { return true }
+        let isSum = lacksNumber && rowsAbove.count > 1 && (amount == rowsAbove.sum || amount == runningTotal)
         if isSum, columns.customers.contains(where: { Vocabulary.mentionsTotal(row.text($0)) }) {
             rowsAbove = (0, 0)
             return true

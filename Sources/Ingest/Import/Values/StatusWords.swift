@@ -73,6 +73,8 @@ package enum StatusWords {
         let words = normalised.split(separator: " ")
         if words.isEmpty { return nil }
         if let known = exactMatches[normalised] { return known }
+        // WeChat's wallet adds the sum to a payment that was refunded in part.
+        if ["已退款(￥", "已退款(¥"].contains(where: text.hasPrefix) { return .partlyReturned }
         // A status that starts with a word for "paid" is a sale, unless a later word reverses the payment. Examples are
         // `Paid by bank transfer` and `Bezahlt (Anzahlung)`.
         if isPaid(text), !words.dropFirst().contains(where: reversalWords.match) { return .sale }
@@ -143,7 +145,8 @@ package enum StatusWords {
         "abierta": .open, "authorization": .open, "general authorization": .open, "re authorization": .open,
         "capture": .sale, "archivada": .sale, "已收清": .sale,
         "已结清": .sale, "部分收款": .sale, "交易": .sale, "交易付款": .sale, "交易收款": .sale, "在线支付": .sale, "已收钱": .sale,
-        "已存入零钱": .sale, "已到账": .sale, "已入账": .sale, "revoked": .gone, "已撤销": .gone,
+        "已存入零钱": .sale, "已到账": .sale, "已入账": .sale, "revoked": .gone, "已撤销": .gone, "关闭": .gone, "notpay": .open,
+        "userpaying": .open, "wait buyer pay": .open, "销售单": .sale, "销售退货单": .refund,
     ]
     private static let paidWords: Set<String> = [
         "paid", "bezahlt", "paye", "payee", "pagado", "pagada", "pagato", "pagata", "pago", "paga", "betaald", "betald",
@@ -233,7 +236,7 @@ package enum StatusWords {
     private static let cancellationWords = stems(
         """
         cancel, storni, storno, annul, anul, 取消, キャンセル, 취소, отмен, скасован, zrusen, peruttu, peruutet, avbrut, kanseller, makuler, \
-        torolve, torolt, iptal, batal
+        torolve, torolt, iptal, batal, 交易关闭
         """)
 
     private static func stems(_ text: String) -> [Vocabulary.Stem] { Vocabulary.stems(text) }
@@ -286,7 +289,7 @@ package enum StatusWords {
             .gone,
             stems(
                 """
-                cancel, storni, annul, anul, void, 取消, 交易关闭, 已关闭, キャンセル, 취소, отмен, скасован, zrusen, peruttu, peruutet, avbrut, \
+                cancel, storni, annul, anul, void, 取消, 交易关闭, 交易關閉, 订单关闭, 已关闭, trade closed, キャンセル, 취소, отмен, скасован, zrusen, peruttu, peruutet, avbrut, \
                 kanseller, makuler, torolve, torolt, iptal, batal, 删除, 作废, 作廢, 无效, 不成立, written off, abgeschrieben, echec, stornat, \
                 fallit, recusad, expirad, odrzuc, nevyzved, reddedil, выкуплен, الإلغاء, stornov, ακυρ, ملغ, בוטל, ยกเลิก, huy, withdraw, transfer, \
                 payout, auszahlung, conversion, deposit, fail, fehlgeschlagen, declin, denied, reject, abgelehnt, refus, rechaz, rifiut, expired, \
