@@ -59,7 +59,7 @@ def write_export(path: pathlib.Path, columns: list[str], count: int) -> None:
 def measure(binary: str, export: pathlib.Path) -> Usage:
     events = export.with_suffix(".ndjson")
     command = [binary, "import", str(export), "--zone", "UTC", "--currency", "EUR", "--output", str(events)]
-    process = subprocess.Popen(command, stdout=subprocess.DEVNULL)
+    process = subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
     _, status, usage = os.wait4(process.pid, 0)
     if status:
         raise SystemExit(f"{binary} has not imported the export")

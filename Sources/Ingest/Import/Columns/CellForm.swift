@@ -33,6 +33,9 @@ struct CellForm: OptionSet, Hashable {
     private static let onlyDayFirst = CellForm(rawValue: 1 << 20)
     private static let onlyMonthFirst = CellForm(rawValue: 1 << 21)
 
+    /// Whether the cell is a date that needs the order of day and month, or shows it.
+    var concernsDateOrder: Bool { contains(.time) && !isDisjoint(with: [.ambiguous, .onlyDayFirst, .onlyMonthFirst]) }
+
     /// A checksum of the currency symbol beside an amount.
     private static func symbol(_ checksum: UInt8) -> CellForm { CellForm(rawValue: UInt32(checksum) << 24) }
 

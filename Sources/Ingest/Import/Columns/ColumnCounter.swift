@@ -20,7 +20,10 @@ final class ColumnCounter {
     private(set) var hasPercentFormat = false
     /// The cell that was classified last.
     private(set) var cell = Cell()
-    private var cellsByHash: [UInt64: Cell] = [:]
+    /// The cells of `values`.
+    private var knownCells: [Cell] = []
+    /// A hash table of indexes into `knownCells`. A dictionary would hash every cell of the table a second time.
+    private var slots = [Int16?](repeating: nil, count: 1_021)
     private var previousHash = StableHash.empty
     private var classifier = CellForm.Classifier()
 
@@ -31,13 +34,20 @@ final class ColumnCounter {
             cell = Cell()
         } else if hash == cell.hash {
             return cell.form
-        } else if let known = cellsByHash[hash] {
-            cell = known
+        } else if let index = slots[slot(of: hash)] {
+            cell = knownCells[Int(index)]
         } else {
             let (form, magnitude) = classifier.classify(row, column)
             cell = Cell(form: form, magnitude: magnitude, hash: hash)
         }
         return cell.form
+    }
+
+    /// Returns the slot that holds the cell with this hash, or else a free one.
+    private func slot(of hash: UInt64) -> Int {
+        var slot = Int(hash % UInt64(slots.count))
+        while let index = slots[slot], knownCells[Int(index)].hash != hash { slot = (slot + 1) % slots.count }
+        return slot
     }
 
     /// Counts the cell that was classified last, and returns whether it repeats the previous value.
@@ -46,11 +56,12 @@ final class ColumnCounter {
         if cell.index == nil, values.count < ColumnProfile.maxDistinctValues {
             if values.isEmpty { firstRow = row.number }
             cell.index = values.count
-            cellsByHash[cell.hash] = cell
+            slots[slot(of: cell.hash)] = Int16(values.count)
+            knownCells.append(cell)
             values.append((row.text(column), 0))
         }
         if let index = cell.index { values[index].rows += 1 }
-        if let index = forms.firstIndex(where: { [form = cell.form] in $0.form == form }) {
+        if let index = forms.indices.first(where: { forms[$0].form == cell.form }) {
             forms[index].rows += 1
         } else {
             forms.append((cell.form, 1, row.text(column)))

@@ -44,6 +44,8 @@ struct ColumnProfile {
     let repeated: Int
     /// Whether a workbook displays any of the numbers as a percentage.
     let hasPercentFormat: Bool
+    /// Whether any date needs the order of day and month, or shows it.
+    let concernsDateOrder: Bool
     /// The first non-empty value.
     let example: String
     /// The number of rows for each distinct value, for the first `maxDistinctValues` values.
@@ -64,6 +66,7 @@ struct ColumnProfile {
         (multiWordNames, textsWithoutDigits) = (count(.multiWordName), count(.textWithoutDigits))
         (uppercaseCodes, valuesEndingInDigit) = (count(.uppercaseCode), count(.endsInDigit))
         (repeated, hasPercentFormat) = (counter.repeated, counter.hasPercentFormat)
+        concernsDateOrder = counter.forms.contains(where: \.form.concernsDateOrder)
         example = counter.values.first?.text ?? ""
         valueCounts = Dictionary(counter.values.map { ($0.text, $0.rows) }, uniquingKeysWith: +)
         variety = Set(valueCounts.keys).union(counter.forms.map(\.example))

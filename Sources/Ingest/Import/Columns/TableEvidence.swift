@@ -24,13 +24,15 @@ struct TableEvidence {
         var detectors = idColumns.map { TruncationDetector($0) }
         let amountColumns = Array(separatorEvidence.keys)
         let signedColumns = columns.amounts.prefix(1) + [columns.quantity].compactMap { $0 }
+        // A workbook's native dates have the year first, but show whether a spreadsheet has swapped days and months.
+        let timeColumns = columns.times.filter { table.profiles[$0].concernsDateOrder || table.format.hasPrefix("XLS") }
         try table.rewind()
         var count = 0
         while let row = try table.rows.next() {
             count += 1
             if count % 10_000 == 0 { progress(table.name, count) }
-            for (index, column) in columns.times.enumerated() {
-                dates.add(row, column, key: index == 0 ? columns.orderKey : nil, isPrimaryTimeColumn: index == 0)
+            for column in timeColumns {
+                dates.add(row, column, key: columns.orderKey, isPrimaryTimeColumn: column == columns.times[0])
             }
             for column in columns.pastTimes { dates.learn(CellTime(row[column])) }
             for column in amountColumns { separatorEvidence[column]?.add(row, column) }

@@ -99,8 +99,8 @@ final class RowSampler {
         even.offer(piece)
         rowCount += 1
         amounts.removeAll(keepingCapacity: true)
-        for column in columns {
-            let (cell, isRepeat) = (counters[column].cell, counters[column].count(row, column))
+        for (column, counter) in zip(columns, counters) {
+            let (cell, isRepeat) = (counter.cell, counter.count(row, column))
             // It matters whether the further rows of an order repeat a cell, as they do with an order's discount.
             let place = !isContinuation ? 0 : isRepeat ? 1 : 2
             offer(piece, as: .form, column, Int(cell.form.rawValue) * 3 + place)

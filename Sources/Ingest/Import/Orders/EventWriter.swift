@@ -113,14 +113,13 @@ extension Importer {
 
     func append(_ state: FinalOrder, isCancelled: Bool = false, hidesContacts: Bool = false, to buffer: ByteBuffer) {
         let order = ledger.orders[Int(state.ledgerIndex)]
-        let parsed = tables[Int(order.table)]
         let currency = order.currency < 0 ? nil : ledger.currencies[Int(order.currency)]
         // The event is the order's state at export time. It supersedes every record about the order up to that time.
         let updatedAt = state.updatedAt
         append(
             "order", "\(orderID(state.ledgerIndex))@\(updatedAt)", of: state.ledgerIndex, state.time, state.amount,
             to: buffer)
-        if !isCancelled && (parsed.reportsRefunds || state.returned > 0) {
+        if !isCancelled && (tables[Int(order.table)].reportsRefunds || state.returned > 0) {
             buffer.append(contentsOf: ",\"returned\":")
             let returned = state.returned + min(state.unlistedRefunds, max(0, state.remaining))
             buffer.appendMoney(returned, exponent: currency?.exponent ?? 2)
@@ -138,7 +137,7 @@ extension Importer {
                 of: ledger.customers[Int(order.customer)], order: state.ledgerIndex, at: state.time, to: buffer)
         }
         // A payment that only adds a refund to the shop's order knows the buyer less well than that order did.
-        if !isCancelled && !(parsed.columns.listsPayments && ledger.names.saleIDs[state.ledgerIndex] != nil) {
+        if !isCancelled && !(isPayment(state.ledgerIndex) && ledger.names.saleIDs[state.ledgerIndex] != nil) {
             portraits.appendValues(ofOrder: state.ledgerIndex, hidesContacts: hidesContacts, to: buffer)
         }
         buffer.append(UInt8(ascii: "}"))

@@ -31,7 +31,9 @@ struct CellTime: Equatable {
         guard text.count >= 6, text.count <= 72 else { return nil }
         // A run of 15 or 16 digits, such as 2000011111111111, is an order number and not a compact date.
         if text.count == 15 || text.count == 16, text.allSatisfy({ $0 &- 0x30 < 10 }) { return nil }
-        if let parsed = TimeText(text) {
+        // Most exports write times like 2025-09-14 10:12:00, which `TimeText` would parse twice.
+        let plain = text.count == 19 ? CivilTime.parse(text, assumingUTC: true).map(TimeText.local) : nil
+        if let parsed = plain ?? TimeText(text) {
             let milliseconds: Int64
             switch parsed {
             case .timestamp(let timestamp):

@@ -9,14 +9,14 @@ enum CustomerText {
         if bytes.isEmpty || bytes.isPlaceholderID || bytes.isSpreadsheetError || bytes.count > Limits.customerIDBytes {
             return nil
         }
-        let text = IDSpelling.customer(String(decoding: bytes, as: UTF8.self), isPhone: isPhone)
+        var text = IDSpelling.customer(String(decoding: bytes, as: UTF8.self), isPhone: isPhone)
         // A spreadsheet may have turned a guest's 0 into 0.0.
         if text == "0" { return nil }
-        if isPlaceholderAddress(text) { return nil }
+        if text.withUTF8({ UnsafeRawBufferPointer.isPlaceholderAddress(UnsafeRawBufferPointer($0)) }) { return nil }
         if bytes.contains(0x40) { return text }
-        // Most ids are numbers, which need no lookup in `anonymousNames`.
-        let isNumber = bytes[0] &- 0x30 < 10
-        return !isNumber && bytes.count <= 32 && anonymousNames.contains(words(of: text)) ? nil : text
+        // Most ids end in a digit, and need no lookup in `anonymousNames`.
+        let endsInDigit = bytes[bytes.count - 1] &- 0x30 < 10
+        return !endsInDigit && bytes.count <= 32 && anonymousNames.contains(words(of: text)) ? nil : text
     }
 
     static func identifier(_ text: String) -> String? {
