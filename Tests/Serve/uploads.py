@@ -259,7 +259,8 @@ def test_a_crash_ends_the_import_and_the_next_start_deletes_its_files(shop: Shop
 def test_an_answer_about_a_file_applies_to_its_dated_successor(shop: Shop) -> None:
     start_with_uploads(shop)
     mei, other = Uploader(shop), "order_id,customer_id,date,amount,till\n9,cy,2026-03-02,7.00,training\n"
-    mei.send(mei.read(mei.store({"week-9.csv": WEEK, "Training-9.csv": other}), ["table=Training-9.csv=none"]))
+    upload = mei.read(mei.store({"week-9.csv": WEEK, "Training-9.csv": other}))
+    mei.send(mei.read(upload, ["table=Training-9.csv=none"]))
     upload = mei.read(mei.store({"week-10.csv": WEEK, "Training-10.csv": other}))
     expect((upload["state"], upload["result"]["orders"]), ("ready", 3))
 

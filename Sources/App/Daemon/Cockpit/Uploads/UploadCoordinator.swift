@@ -280,7 +280,9 @@ extension UploadRecord {
         var answers = answers
         for (pattern, old) in byPattern(files) {
             guard let new = successors[pattern], old.count == 1, new.count == 1 else { continue }
-            answers = answers.map { $0.hasPrefix("table=") ? $0.replacing("\(old[0])=", with: "\(new[0])=") : $0 }
+            answers = answers.map {
+                $0.hasPrefix("table=") ? $0.lowercased().replacing("\(old[0])=", with: "\(new[0])=") : $0
+            }
         }
         return answers
     }
