@@ -35,6 +35,15 @@ import Testing
         }
     }
 
+    @Test(arguments: ["a_second_credit_note_without_a_number", "a_correction_after_a_file_with_a_stray_row"])
+    func weeklyFilesKeepEveryChange(scenario: String) throws {
+        try withKnownIssue("an import takes a change for one that rfmd has had, or for an outdated one") {
+            try run("weekly_files.\(scenario)")
+        } matching: {
+            $0.comments.contains { $0.rawValue.contains("AssertionError: a change is lost") }
+        }
+    }
+
     /// The schedules only wait, so the other scenarios run meanwhile.
     @Test func serveSetsUpAndSupervisesAShop() throws { try run("schedules", "first_start", "supervision", "silence") }
 }
