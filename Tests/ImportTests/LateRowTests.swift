@@ -26,7 +26,7 @@ import Testing
         arguments: [
             ("Amount,Grand total", "10.00,", "10.00,10.00"), ("Price,Unit price,Quantity", "5.00,,2", "5.00,5.00,2"),
             ("Price,Quantity,Line total", "5.00,2,", "5.00,2,10.00"),
-            ("Total,Order created at", "10.00,", "10.00,2025-03-28"),
+            ("Total,Order created at", "10.00,", "10.00,2025-03-28"), ("Unit price,Quantity", "10.00,", "5.00,2"),
         ], [(early: 200, late: 3), (early: 5_000, late: 6_000)])
     func aColumnThatBeginsLateGivesWay(
         cells: (header: String, early: String, late: String), rows: (early: Int, late: Int)
@@ -50,6 +50,17 @@ import Testing
     ])
     func aLateQuoteBetweenTabsLosesNoRow(products: [String]) throws {
         #expect(try ImportResults.orders(tableWithLateProducts(products, separator: "\t")).count == 1_205)
+    }
+
+    @Test func aMalformedCellBetweenCommasIsNotMisread() {
+        let quotes = tableWithLateProducts(["\"Best mug", "Pot", "Pan 12\""], separator: ",")
+        withKnownIssue("Two stray quotes enclose the rows between them.") {
+            #expect(((try? ImportResults.orders(quotes))?.count ?? 1_205) == 1_205)
+        }
+        let comma = tableWithLateProducts([], separator: ",") + "\(Self.order(2_000)),Pot,5,50\n"
+        withKnownIssue("The cents after an unquoted decimal comma are dropped.") {
+            #expect((try? ImportResults.orders(comma))?.contains { $0.hasSuffix(" 5.00") } != true)
+        }
     }
 
     @Test func aStrayQuoteBetweenCommasIsRefused() throws {

@@ -27,7 +27,7 @@ extension ColumnFinder {
                 .laterEvent, .zone, .dueOrBirthDate,
             ]
             guard profile.isAmount, profile.nonzeroRows > 0, !isFlag(column), !name.hasAny(excludedConcepts),
-                name.hasAny([.amount, .total, .paid]), !beginsLate(column),
+                name.hasAny([.amount, .total, .paid]), !table.beginsLate(column),
                 !isOwed(column) || name.normalised.contains("total a pa")
             else {
                 return 0
@@ -195,13 +195,13 @@ extension ColumnFinder {
 
     var itemTotals: [Int] {
         nonzeroColumns(.total, except: [.tax, .discount, .shipping, .quantity, .returned, .lifetime])
-            .filter { names[$0].has(.item) && !beginsLate($0) }
+            .filter { names[$0].has(.item) && !table.beginsLate($0) }
     }
 
     /// The columns that are most likely to hold the unit price.
     var priceCandidates: [Int] {
         func score(_ column: Int) -> Int {
-            guard profiles[column].isAmount, !beginsLate(column),
+            guard profiles[column].isAmount, !table.beginsLate(column),
                 names[column].has(.price) || names[column].hasAll([.unit, .amount])
             else {
                 return 0

@@ -105,7 +105,7 @@ extension ColumnFinder {
             // Numbers count as spreadsheet serial dates only if the name indicates a time and not a price. Prices, such
             // as `Compare at price`, may fall in the same range.
             let isSerial = profile.isSerialTime && name.has(.time) && !name.hasAny([.zone, .price, .total])
-            guard profile.isTime || isSerial, !name.has(.dueOrBirthDate), !beginsLate(column) else { return 0 }
+            guard profile.isTime || isSerial, !name.has(.dueOrBirthDate), !table.beginsLate(column) else { return 0 }
             if name.has(.laterEvent) { return name.has(.created) ? 30 : 5 }
             // In a CRM export, a deal becomes a sale when it is closed.
             if isDealTable && ["close", "closing", "won", "gewonnen"].contains(where: name.normalised.contains) {

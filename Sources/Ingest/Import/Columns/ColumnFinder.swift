@@ -164,15 +164,6 @@ struct ColumnFinder {
         numericColumns(concepts, except: excluded).filter { profiles[$0].nonzeroRows > 0 }
     }
 
-    /// Returns true if the column is empty in the first 5,000 rows, or in the first half of a shorter table. The export
-    /// gained it later, so it cannot give the amount or the time of every order.
-    func beginsLate(_ column: Int) -> Bool {
-        let profile = profiles[column]
-        let emptyRows = min(profile.firstRow - table.headerRow - 1, profile.rows - profile.filledRows)
-        // In a short table, the empty rows may be the items of one order, above its total.
-        return emptyRows >= min(5_000, max(100, profile.rows / 2))
-    }
-
     func quoted(_ column: Int) -> String { names[column].text.shellQuoted }
 
     /// Formats a few candidate columns, each with an example value, for a message that asks the user to choose one.

@@ -116,6 +116,15 @@ final class Table {
         return row.filledCount >= 3 && (0..<row.count).count(where: isName) * 2 > row.filledCount
     }
 
+    /// Returns true if the column is empty in the first 5,000 rows, or in the first half of a shorter table. The export
+    /// gained it later, so it cannot give the amount or the time of every order.
+    func beginsLate(_ column: Int) -> Bool {
+        let profile = profiles[column]
+        let emptyRows = min(profile.firstRow - headerRow - 1, profile.rows - profile.filledRows)
+        // In a short table, the empty rows may be the items of one order, above its total.
+        return emptyRows >= min(5_000, max(100, profile.rows / 2))
+    }
+
     /// Rewinds to the first row below the header.
     func rewind() throws(Refusal) {
         try rows.rewind()

@@ -171,6 +171,10 @@ final class MoneyParser {
     /// Returns price times quantity in minor units. Each line is rounded separately, using round-half-to-even.
     func product(_ row: Row, _ price: Int, _ quantity: Int, _ currency: inout Int16) -> Int64? {
         guard let unitPrice = number(row, price, &currency) else { return nil }
+        // Before the shop began to record quantities, each row was one item.
+        if row[quantity].isEmpty, row.number < table.profiles[quantity].firstRow, table.beginsLate(quantity) {
+            return rounded(unitPrice, currency, price)
+        }
         guard let itemCount = try? AmountText(row[quantity], decimalSeparator: separators[price] ?? 0x2E).number else {
             return nil
         }
