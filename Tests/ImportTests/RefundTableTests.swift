@@ -198,7 +198,7 @@ struct RefundTableTests {
         ("Returns", "Order ID,Amount,Refund %\n2,15.00,25\n", ["Amount"], " -15.00"),
         ("Returns", "Order ID,Refund %\n2,25\n", ["none"], ""),
         ("Returns", "Order ID,Order value,Compensation\n2,60.00,15.00\n", ["Compensation"], " -15.00"),
-        ("退款", "订单号,退款金额,交易状态\n2,15.00,交易关闭\n", ["none"], " -15.00"),
+        ("退款", "订单号,退款金额,退款状态\n2,15.00,交易关闭\n", ["none"], " -15.00"),
         ("Stornos", "Order ID,Customer ID,Date,Amount\n2,K2,2025-03-29,15.00\n", ["refunds"], " -15.00"),
         ("shipments", "Order ID,Status\n1,Delivered\n2,Returned\n", ["none"], ""),
     ])
