@@ -43,9 +43,13 @@ extension Importer {
     }
 
     var refundDoubts: [String] {
+        let advice =
+            environment.earlierOrders == nil
+            ? "If their orders are in an earlier export, import that export together with this table."
+            : "Earlier imports were searched too. The report lists the rows."
         let missed = tables.indices.filter { missedRefunds(in: $0) > 0 }.map {
             "\(missedRefunds(in: $0).counted("refund")) in \(tables[$0].table.name) could not be subtracted from any order. "
-                + "If their orders are in an earlier export, import that export together with this table."
+                + advice
         }
         return missed + refundLists.compactMap { list in misfit(of: list).map { "\(list.parsed.table.name): \($0)." } }
     }
