@@ -4,6 +4,9 @@ import { cellCards, reportCard, totalCard } from './source.js';
 
 /** @typedef {{orders: number, amount: string}} Part Some of the orders, and their sum after refunds. */
 
+// A file is late a week after the end of its last day.
+const LATE_MS = 8 * 86400000;
+
 /** @type {(name: string, value: string, note?: string) => HTMLElement} */
 const fact = (name, value, note) =>
   h('div', { class: 'fact' }, h('dt', {}, name), h('dd', {}, value, note && h('small', {}, note)));
@@ -40,18 +43,22 @@ function comparisonCard(comparison) {
 export function preview(result, choose) {
   const { orders, customers, first_order: first, last_order: last, rows, rows_left_out: leftOut } = result,
     { reading, comparison } = result,
+    continuesFiles = Boolean(comparison.known_until) && comparison.is_announced && comparison.new.orders > 0,
+    isLate = continuesFiles && Date.now() - Date.parse(last) > LATE_MS,
     caution = words => h('p', { class: 'strip warned' }, icon('alert'), words);
   const facts = [
     fact(t('contents.orders'), num(orders)),
     fact(t('people'), num(customers)),
     last && fact(t('contents.last'), dated(last), t('contents.first', { day: dated(first) })),
-    fact(t('contents.left'), num(leftOut), t('contents.left.note', { n: rows })),
+    fact(t('contents.left'), num(leftOut), leftOut ? t('contents.left.note', { n: rows }) : null),
   ];
   return [
     reading.doubts_amount && caution(t('contents.doubt')),
     comparison.has_gap && caution(t('contents.gap', { a: day(comparison.known_until), b: dated(first) })),
+    isLate && caution(t('contents.late')),
     h('section', { class: 'card facts', 'aria-label': t('report.title') }, h('dl', {}, facts)),
-    totalCard(reading, choose),
+    // A file of refunds alone has no total to compare.
+    (orders > 0 || reading.warnings.length > 0) && totalCard(reading, choose),
     comparisonCard(comparison),
   ];
 }

@@ -56,6 +56,7 @@ function questionField(question, index) {
     h('legend', { id: name }, words),
     // The import asks about dates for two reasons, and only its sentence tells them apart.
     option === 'dates' && text.includes('swapped') && h('p', { class: 'warning' }, t('question.swapped')),
+    option === 'buyer' && h('p', { class: 'small' }, t('question.nobody')),
     isList && h('p', { class: 'small' }, t('question.list')),
     choices.length
       ? choices.map((choice, value) => h('label', {}, control(value), h('span', {}, choiceLabel(choice))))
