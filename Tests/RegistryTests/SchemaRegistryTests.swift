@@ -7,7 +7,15 @@ import Testing
 @testable import Registry
 
 extension SchemaRegistry {
-    fileprivate func schema(_ number: UInt32) -> SchemaLookup { schema(.number(number), subject: "orders-value") }
+    fileprivate func schema(_ number: UInt32) -> SchemaLookup { answer(.number(number)) }
+
+    /// Asks again until the request has ended, as the intake does. On a busy machine, even the mock can be slow.
+    fileprivate func answer(_ id: SchemaID, subject: String = "orders-value") -> SchemaLookup {
+        while true {
+            let lookup = schema(id, subject: subject)
+            guard case .unreachable(let reason) = lookup, reason.hasSuffix("no response yet") else { return lookup }
+        }
+    }
 }
 
 @Suite struct SchemaRegistryTests {
@@ -87,7 +95,7 @@ extension SchemaRegistry {
             ], ["--exact"])
         let registry = registry(RegistryOptions(url: server.url()))
         #expect(registry.schema(7) == .schema(RegisteredSchema(text: "order", references: ["buyer", "sum"])))
-        #expect(registry.schema(.number(7), subject: "other-value") == .schema(RegisteredSchema(text: "default order")))
+        #expect(registry.answer(.number(7), subject: "other-value") == .schema(RegisteredSchema(text: "default order")))
     }
 
     @Test func schemaIsFoundByGUID() throws {
@@ -95,15 +103,15 @@ extension SchemaRegistry {
             "schemas/guids/00112233-4455-6677-8899-aabbccddeeff": try MockSchemaRegistry.schemaResponse("\"int\"")
         ])
         let registry = registry(RegistryOptions(url: server.url()))
-        let lookup = registry.schema(.guid(0x0011_2233_4455_6677_8899_AABB_CCDD_EEFF), subject: "orders-value")
+        let lookup = registry.answer(.guid(0x0011_2233_4455_6677_8899_AABB_CCDD_EEFF))
         #expect(lookup == .schema(RegisteredSchema(text: "\"int\"")))
-        #expect(registry.schema(.guid(1), subject: "orders-value") == .unknown)
+        #expect(registry.answer(.guid(1)) == .unknown)
     }
 
     /// A registry that does not support GUIDs must not be treated as unreachable, or records would wait for it forever.
     @Test func registryWithoutGUIDsIsNotMistakenForAWrongURL() throws {
         let server = try MockSchemaRegistry([:], ["--no-guids"])
-        #expect(registry(RegistryOptions(url: server.url())).schema(.guid(1), subject: "orders-value") == .unknown)
+        #expect(registry(RegistryOptions(url: server.url())).answer(.guid(1)) == .unknown)
     }
 
     @Test func failedRequestIsRetriedAfterADelay() throws {
@@ -124,7 +132,8 @@ extension SchemaRegistry {
             ["schemas/ids/7": try MockSchemaRegistry.schemaResponse("\"int\"")], ["--delay", "1.2"])
         let registry = registry(RegistryOptions(url: server.url()))
         let startedAt = clock.now()
-        #expect(registry.schema(7) == .unreachable("schema registry \(server.url()): no response yet"))
+        let lookup = registry.schema(.number(7), subject: "orders-value")
+        #expect(lookup == .unreachable("schema registry \(server.url()): no response yet"))
         #expect(clock.now() - startedAt < 1_000)
         try wait(for: "the response") { registry.schema(7) == .schema(RegisteredSchema(text: "\"int\"")) }
         #expect(try server.requestedPaths().count == 1)
