@@ -49,7 +49,8 @@ extension BrokerTests {
             let (created, path) = try run(fixture, topic, "--create-topic")
             #expect(created.status == 0 && created.outputText.contains("Created the topic"), "\(created.errorText)")
             #expect(try !text(path).contains("\n    intake: true"))
-            #expect(try run(fixture, topic).0.outputText.contains("has no records yet"))
+            let again = try run(fixture, topic).0
+            #expect(again.outputText.contains("has no records yet"), "\(again.outputText)\(again.errorText)")
             #expect(created.errorText.contains("the format is only a guess"))
             let (chosen, file) = try run(fixture, topic, "--format", "shopify")
             #expect(try text(file).contains("format: shopify\n") && !chosen.errorText.contains("guess"))

@@ -102,11 +102,23 @@ struct TopicSample {
                 throw .retriable("timed out reading '\(topic)'")
             }
         }
+        /// The brokers list a new topic before its partitions have leaders.
+        func range(of partition: TopicPartition) throws(TransportFailure) -> (first: Int64, end: Int64) {
+            while TrustedClock.monotonic() < deadline {
+                do { return try reader.range(of: partition) } catch {
+                    switch error {
+                    case .retriable, .missing: usleep(100_000)
+                    default: throw error
+                    }
+                }
+            }
+            return try reader.range(of: partition)
+        }
         do throws(TransportFailure) {
             for index in 0..<partitions {
                 try checkLimits()
                 let partition = TopicPartition(topic: topic, partition: index)
-                let (first, end) = try reader.range(of: partition)
+                let (first, end) = try range(of: partition)
                 try reader.readSkippingDeleted(
                     partition, from: max(first, end - share), end: end, progress: checkLimits
                 ) { record in
