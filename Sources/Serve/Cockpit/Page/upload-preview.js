@@ -1,11 +1,11 @@
 // What an upload's files contain and what they would change, shown before the manager confirms.
-import { h, t, icon, card, table, day, dated, exactMoney, num } from './ui.js';
+import { h, t, icon, card, table, day, dated, exactMoney, num, DAY } from './ui.js';
 import { cellCards, reportCard, totalCard } from './source.js';
 
 /** @typedef {{orders: number, amount: string}} Part Some of the orders, and their sum after refunds. */
 
 // A file is late a week after the end of its last day.
-const LATE_MS = 8 * 86400000;
+const LATE_MS = 8 * DAY;
 
 /** @type {(name: string, value: string, note?: string) => HTMLElement} */
 const fact = (name, value, note) =>
