@@ -95,7 +95,7 @@ let package = Package(
                 "CSodium", "Model", "Rules", "Engine", "Codec", "Intake", "Worker", "HTTPServer", "History", "Assets",
                 "Analysis", "Feed", "Disk",
             ],
-            assets: ["Page", "openapi.json"]),
+            assets: ["openapi.json"]),
         library(
             "Serve/Delivery",
             [

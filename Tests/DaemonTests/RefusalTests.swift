@@ -20,7 +20,7 @@ import Testing
 
     init() throws {
         shop = try EditedShop()
-        phrases = try Repository.text("Sources/Serve/Cockpit/Page/refusals.js").split(separator: "\n")
+        phrases = try Repository.text("Sources/Page/refusals.js").split(separator: "\n")
             .compactMap { $0.wholeMatch(of: #/  (\w+): /(.+)/,/#) }.map { ($0.1, try Regex(String($0.2))) }
     }
 

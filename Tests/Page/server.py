@@ -22,7 +22,7 @@ from campaigns import one_campaign
 from shop import Answer, Query, Refused
 from sources import YEARS, shifted, source
 
-PAGE = pathlib.Path(__file__).parents[2] / "Sources" / "Serve" / "Cockpit" / "Page"
+PAGE = pathlib.Path(__file__).parents[2] / "Sources" / "Page"
 TYPES = {
     ".html": "text/html",
     ".css": "text/css",

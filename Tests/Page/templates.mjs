@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import process from 'node:process';
 import test from 'node:test';
 
-const source = readFileSync(new URL('../../Sources/Serve/Cockpit/Page/templates.js', import.meta.url), 'base64'),
+const source = readFileSync(new URL('../../Sources/Page/templates.js', import.meta.url), 'base64'),
   page = import(`data:text/javascript;base64,${source}`);
 
 /** @typedef {Object<string, [Object[], number[]]>} Story Each customer's events, and the days of their actions. */

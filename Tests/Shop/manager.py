@@ -12,7 +12,7 @@ class Manager(Visit):
     def __init__(self, place: Place, language: str, width: int = 1280) -> None:
         super().__init__(place, language, width=width)
         self.language = language
-        self.catalog = json.loads((ROOT / f"Sources/Serve/Cockpit/Page/{language}.json").read_text())
+        self.catalog = json.loads((ROOT / f"Sources/Page/{language}.json").read_text())
         self.page.set_default_timeout(TIMEOUT * 1000)
         self.dialogs = self.page.locator("dialog[open]")
         self.dialog, self.main = self.dialogs.last, self.page.locator("main")

@@ -9,193 +9,193 @@ static const rfmd_asset assets[] = {
 #embed "../../Serve/Cockpit/openapi.json"
     , 0}},
     {"Page/api.js", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/api.js"
+#embed "../../Page/api.js"
     , 0}},
     {"Page/backtest.js", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/backtest.js"
+#embed "../../Page/backtest.js"
     , 0}},
     {"Page/campaign-status.js", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/campaign-status.js"
+#embed "../../Page/campaign-status.js"
     , 0}},
     {"Page/campaigns.css", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/campaigns.css"
+#embed "../../Page/campaigns.css"
     , 0}},
     {"Page/campaigns.js", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/campaigns.js"
+#embed "../../Page/campaigns.js"
     , 0}},
     {"Page/changes.js", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/changes.js"
+#embed "../../Page/changes.js"
     , 0}},
     {"Page/charts.js", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/charts.js"
+#embed "../../Page/charts.js"
     , 0}},
     {"Page/cockpit.css", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/cockpit.css"
+#embed "../../Page/cockpit.css"
     , 0}},
     {"Page/customer.js", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/customer.js"
+#embed "../../Page/customer.js"
     , 0}},
     {"Page/customers.js", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/customers.js"
+#embed "../../Page/customers.js"
     , 0}},
     {"Page/dialog.js", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/dialog.js"
+#embed "../../Page/dialog.js"
     , 0}},
     {"Page/difference.js", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/difference.js"
+#embed "../../Page/difference.js"
     , 0}},
     {"Page/edits.js", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/edits.js"
+#embed "../../Page/edits.js"
     , 0}},
     {"Page/en.json", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/en.json"
+#embed "../../Page/en.json"
     , 0}},
     {"Page/entry.js", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/entry.js"
+#embed "../../Page/entry.js"
     , 0}},
     {"Page/export.js", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/export.js"
+#embed "../../Page/export.js"
     , 0}},
     {"Page/figures.css", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/figures.css"
+#embed "../../Page/figures.css"
     , 0}},
     {"Page/fit.js", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/fit.js"
+#embed "../../Page/fit.js"
     , 0}},
     {"Page/follow-up.js", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/follow-up.js"
+#embed "../../Page/follow-up.js"
     , 0}},
     {"Page/icon.svg", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/icon.svg"
+#embed "../../Page/icon.svg"
     , 0}},
     {"Page/index.html", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/index.html"
+#embed "../../Page/index.html"
     , 0}},
     {"Page/labels.js", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/labels.js"
+#embed "../../Page/labels.js"
     , 0}},
     {"Page/main.js", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/main.js"
+#embed "../../Page/main.js"
     , 0}},
     {"Page/meaning.js", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/meaning.js"
+#embed "../../Page/meaning.js"
     , 0}},
     {"Page/one-off.js", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/one-off.js"
+#embed "../../Page/one-off.js"
     , 0}},
     {"Page/operations.js", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/operations.js"
+#embed "../../Page/operations.js"
     , 0}},
     {"Page/outcome.js", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/outcome.js"
+#embed "../../Page/outcome.js"
     , 0}},
     {"Page/overview.js", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/overview.js"
+#embed "../../Page/overview.js"
     , 0}},
     {"Page/periods.js", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/periods.js"
+#embed "../../Page/periods.js"
     , 0}},
     {"Page/playbooks.js", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/playbooks.js"
+#embed "../../Page/playbooks.js"
     , 0}},
     {"Page/portrait.js", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/portrait.js"
+#embed "../../Page/portrait.js"
     , 0}},
     {"Page/portraits.css", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/portraits.css"
+#embed "../../Page/portraits.css"
     , 0}},
     {"Page/portraits.js", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/portraits.js"
+#embed "../../Page/portraits.js"
     , 0}},
     {"Page/prospects.js", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/prospects.js"
+#embed "../../Page/prospects.js"
     , 0}},
     {"Page/reconstruction.js", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/reconstruction.js"
+#embed "../../Page/reconstruction.js"
     , 0}},
     {"Page/regions.js", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/regions.js"
+#embed "../../Page/regions.js"
     , 0}},
     {"Page/revenue.js", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/revenue.js"
+#embed "../../Page/revenue.js"
     , 0}},
     {"Page/ring.js", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/ring.js"
+#embed "../../Page/ring.js"
     , 0}},
     {"Page/risk.js", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/risk.js"
+#embed "../../Page/risk.js"
     , 0}},
     {"Page/refusals.js", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/refusals.js"
+#embed "../../Page/refusals.js"
     , 0}},
     {"Page/rule-edits.js", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/rule-edits.js"
+#embed "../../Page/rule-edits.js"
     , 0}},
     {"Page/rules.js", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/rules.js"
+#embed "../../Page/rules.js"
     , 0}},
     {"Page/builder.js", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/builder.js"
+#embed "../../Page/builder.js"
     , 0}},
     {"Page/conditions.js", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/conditions.js"
+#embed "../../Page/conditions.js"
     , 0}},
     {"Page/segments.js", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/segments.js"
+#embed "../../Page/segments.js"
     , 0}},
     {"Page/selection.js", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/selection.js"
+#embed "../../Page/selection.js"
     , 0}},
     {"Page/shift.js", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/shift.js"
+#embed "../../Page/shift.js"
     , 0}},
     {"Page/source.js", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/source.js"
+#embed "../../Page/source.js"
     , 0}},
     {"Page/states.js", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/states.js"
+#embed "../../Page/states.js"
     , 0}},
     {"Page/terms.js", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/terms.js"
+#embed "../../Page/terms.js"
     , 0}},
     {"Page/templates.js", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/templates.js"
+#embed "../../Page/templates.js"
     , 0}},
     {"Page/tiers.js", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/tiers.js"
+#embed "../../Page/tiers.js"
     , 0}},
     {"Page/tiles.js", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/tiles.js"
+#embed "../../Page/tiles.js"
     , 0}},
     {"Page/ui.js", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/ui.js"
+#embed "../../Page/ui.js"
     , 0}},
     {"Page/audience.js", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/audience.js"
+#embed "../../Page/audience.js"
     , 0}},
     {"Page/sentences.js", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/sentences.js"
+#embed "../../Page/sentences.js"
     , 0}},
     {"Page/uplift.js", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/uplift.js"
+#embed "../../Page/uplift.js"
     , 0}},
     {"Page/upload.css", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/upload.css"
+#embed "../../Page/upload.css"
     , 0}},
     {"Page/upload.js", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/upload.js"
+#embed "../../Page/upload.js"
     , 0}},
     {"Page/upload-preview.js", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/upload-preview.js"
+#embed "../../Page/upload-preview.js"
     , 0}},
     {"Page/upload-questions.js", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/upload-questions.js"
+#embed "../../Page/upload-questions.js"
     , 0}},
     {"Page/why.js", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/why.js"
+#embed "../../Page/why.js"
     , 0}},
     {"Page/zh-CN.json", (const unsigned char[]){
-#embed "../../Serve/Cockpit/Page/zh-CN.json"
+#embed "../../Page/zh-CN.json"
     , 0}},
     {"rfmd.schema.json", (const unsigned char[]){
 #embed "../../../Config/rfmd.schema.json"
