@@ -90,10 +90,13 @@ let package = Package(
         library("Serve/Backup", ["Model", "Rules", "Engine", "Codec", "Intake", "Worker", "SnapshotStore", "Feed"]),
         library("Serve/History", ["SQLite", "Disk"]),
         library(
+            "Serve/Reporting",
+            ["Model", "Rules", "Engine", "Codec", "Intake", "Worker", "History", "Assets", "Analysis", "Feed"]),
+        library(
             "Serve/Cockpit",
             [
                 "CSodium", "Model", "Rules", "Engine", "Codec", "Intake", "Worker", "HTTPServer", "History", "Assets",
-                "Analysis", "Feed", "Disk",
+                "Analysis", "Reporting", "Disk",
             ],
             assets: ["openapi.json"]),
         library(
@@ -126,24 +129,23 @@ let package = Package(
         library(
             "App/Offline",
             [
-                "Model", "Rules", "Engine", "Codec", "Intake", "Worker", "SnapshotStore", "Registry",
-                "History", "Cockpit", "Settings", "Analysis", "TextIO", "Config",
+                "Model", "Rules", "Engine", "Codec", "Intake", "Worker", "SnapshotStore", "Registry", "History",
+                "Reporting", "Cockpit", "Settings", "Analysis", "TextIO", "Config",
             ]),
         library(
             "App/Daemon",
             [
                 "CMemory", "Model", "Rules", "Engine", "Codec", "Intake", "Worker", "KafkaTransport", "LocalLog",
-                "SnapshotStore",
-                "Registry", "Telemetry", "HTTPServer", "HTTPClient", "History", "Cockpit", "Settings", "Analysis",
-                "Delivery", "Feed", "TextIO", "Config", "Backup", "Disk",
+                "SnapshotStore", "Registry", "Telemetry", "HTTPServer", "HTTPClient", "History", "Reporting", "Cockpit",
+                "Settings", "Analysis", "Delivery", "Feed", "TextIO", "Config", "Backup", "Disk",
             ]),
         library(
             "App/Commands",
             [
                 "Model", "Rules", "Engine", "Codec", "Intake", "Import", "Worker", "KafkaTransport", "LocalLog",
-                "SnapshotStore",
-                "Telemetry", "HTTPServer", "HTTPClient", "History", "Cockpit", "Settings", "Options", "Demo", "Bench",
-                "Analysis", "Delivery", "Feed", "TextIO", "Config", "Offline", "Daemon", "Backup", "Disk",
+                "SnapshotStore", "Telemetry", "HTTPServer", "HTTPClient", "History", "Reporting", "Cockpit", "Settings",
+                "Options", "Demo", "Bench", "Analysis", "Delivery", "Feed", "TextIO", "Config", "Offline", "Daemon",
+                "Backup", "Disk",
             ]),
         executable("App/rfmd", ["Commands"]),
 
@@ -152,8 +154,8 @@ let package = Package(
             "Tools/Bench",
             [
                 "CCurl", "CMemory", "CRDKafka", "Model", "Rules", "Engine", "Codec", "Worker", "KafkaTransport",
-                "SnapshotStore", "HTTPServer", "HTTPClient", "Cockpit", "Analysis", "History", "Delivery", "Feed",
-                "Intake",
+                "SnapshotStore", "HTTPServer", "HTTPClient", "Reporting", "Cockpit", "Analysis", "History", "Delivery",
+                "Feed", "Intake",
             ]),
         library(
             "Tools/Simulator",
@@ -201,8 +203,8 @@ let package = Package(
             name: "Fuzzing",
             dependencies: [
                 "Config", "Commands", "Model", "Rules", "Engine", "Codec", "Intake", "Import", "Worker",
-                "SnapshotStore", "Settings", "Options", "Analysis", "Delivery", "HTTPClient", "Cockpit", "History",
-                "KafkaTransport", "Backup", "SlowRules", "TestSupport",
+                "SnapshotStore", "Settings", "Options", "Analysis", "Delivery", "HTTPClient", "Reporting", "Cockpit",
+                "History", "KafkaTransport", "Backup", "SlowRules", "TestSupport",
             ], path: "Tests/Fuzzing", swiftSettings: strict),
         .target(name: "CFuzzer", path: "Tests/CFuzzer"),
         .executableTarget(
@@ -221,8 +223,8 @@ let package = Package(
         tests(
             "CockpitTests",
             [
-                "Analysis", "Cockpit", "Codec", "Engine", "History", "HTTPServer", "Intake", "Model", "Rules",
-                "TestSupport", "Worker", "Feed",
+                "Analysis", "Reporting", "Cockpit", "Codec", "Engine", "History", "HTTPServer", "Intake", "Model",
+                "Rules", "TestSupport", "Worker", "Feed",
             ]),
         tests("SystemdTests", ["TestSupport"]),
         tests("DemoTests", ["Demo", "LocalLog", "Worker", "TestSupport"]),
@@ -252,9 +254,9 @@ let package = Package(
         tests(
             "DaemonTests",
             [
-                "TextIO", "Config", "Offline", "Daemon", "Commands", "Analysis", "Cockpit", "Codec", "HTTPServer",
-                "KafkaTransport", "Model", "Options", "Rules", "Settings", "Telemetry", "Worker", "Delivery",
-                "History", "Intake", "LocalLog", "TestSupport",
+                "TextIO", "Config", "Offline", "Daemon", "Commands", "Analysis", "Reporting", "Cockpit", "Codec",
+                "HTTPServer", "KafkaTransport", "Model", "Options", "Rules", "Settings", "Telemetry", "Worker",
+                "Delivery", "History", "Intake", "LocalLog", "TestSupport",
             ]),
         tests(
             "DeliveryTests",
@@ -276,7 +278,7 @@ let package = Package(
             "BrokerTests",
             [
                 "CRDKafka", "Model", "Rules", "Engine", "Codec", "Intake", "Worker", "KafkaTransport", "SnapshotStore",
-                "Bench", "Config", "Settings", "Cockpit", "PortContract", "TestSupport", "LocalLog",
+                "Bench", "Config", "Settings", "Reporting", "Cockpit", "PortContract", "TestSupport", "LocalLog",
             ]),
     ],
     cxxLanguageStandard: .cxx17

@@ -5,6 +5,7 @@ import TestSupport
 import Testing
 
 @testable import Cockpit
+@testable import Reporting
 
 /// Every value that must stay hidden contains this word, and no request does.
 private let secret = "canarysecret"

@@ -8,6 +8,7 @@ import TestSupport
 import Testing
 
 @testable import Cockpit
+@testable import Reporting
 
 @Suite struct AlertDecisionTests {
     /// Returns a reading for the alert that counts the customers who left the best rung (segment). A value above 30 is

@@ -2,6 +2,7 @@
 import Testing
 
 @testable import Cockpit
+@testable import Reporting
 
 @Suite struct AlertsTests {
     @Test(arguments: [

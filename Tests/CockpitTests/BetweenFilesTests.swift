@@ -10,6 +10,7 @@ import TestSupport
 import Testing
 
 @testable import Cockpit
+@testable import Reporting
 
 private let day = TestShop.day
 

@@ -9,6 +9,7 @@ import Testing
 import Worker
 
 @testable import Cockpit
+@testable import Reporting
 
 @Suite struct CallListTests {
     private static let ladder = LadderSource(

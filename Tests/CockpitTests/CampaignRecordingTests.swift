@@ -17,6 +17,7 @@ import Testing
 import Worker
 
 @testable import Cockpit
+@testable import Reporting
 
 @Suite struct CampaignRecordingTests {
     private typealias Shop = CampaignShop

@@ -8,6 +8,7 @@ import Rules
 import Testing
 
 @testable import Cockpit
+@testable import Reporting
 
 @Suite struct CampaignRouteTests {
     private let shop: CampaignShop

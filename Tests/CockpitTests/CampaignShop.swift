@@ -7,6 +7,7 @@ import Intake
 import Testing
 
 @testable import Cockpit
+@testable import Reporting
 
 struct CampaignShop {
     let cockpit: Cockpit

@@ -5,6 +5,7 @@ import TestSupport
 import Testing
 
 @testable import Cockpit
+@testable import Reporting
 
 @Suite struct CustomerAggregatesTests {
     @Test(arguments: UInt64(1)...TestMode.choose(short: 4, long: 20))

@@ -4,6 +4,7 @@ import Rules
 import Testing
 
 @testable import Cockpit
+@testable import Reporting
 
 @Suite struct CustomerLookupTests {
     private func shop() throws -> TestShop {

@@ -9,6 +9,7 @@ import Rules
 import Testing
 
 @testable import Cockpit
+@testable import Reporting
 
 @Suite struct CustomerPortraitTests {
     private let shop: TestShop

@@ -4,6 +4,7 @@ import Model
 import Testing
 
 @testable import Cockpit
+@testable import Reporting
 
 @Suite struct DestinationsReportTests {
     private func report(_ status: Result<String, TextFailure>) -> String {

@@ -5,6 +5,7 @@ import Model
 import Testing
 
 @testable import Cockpit
+@testable import Reporting
 
 @Suite struct ExcelExportTests {
     @Test(arguments: ["/v1/customers.csv", "/v1/follow-up.csv"])

@@ -6,6 +6,7 @@ import History
 import Testing
 
 @testable import Cockpit
+@testable import Reporting
 
 @Suite struct FilteredReportTests {
     private static let paths = ["/v1/overview", "/v1/tiers", "/v1/revenue", "/v1/cohorts"]

@@ -7,6 +7,7 @@ import Testing
 import Worker
 
 @testable import Cockpit
+@testable import Reporting
 
 @Suite struct FittedRulesTests {
     private struct VersionedShard: ShardProvider {

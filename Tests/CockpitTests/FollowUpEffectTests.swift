@@ -9,6 +9,7 @@ import TestSupport
 import Testing
 
 @testable import Cockpit
+@testable import Reporting
 
 @Suite struct FollowUpEffectTests {
     private static let day = CivilTime.millisecondsPerDay

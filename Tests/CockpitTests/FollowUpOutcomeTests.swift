@@ -7,6 +7,7 @@ import TestSupport
 import Testing
 
 @testable import Cockpit
+@testable import Reporting
 
 @Suite struct FollowUpOutcomeTests {
     private let folder: TemporaryFolder

@@ -7,6 +7,7 @@ import Model
 import Testing
 
 @testable import Cockpit
+@testable import Reporting
 
 @Suite struct GroupAlertTests {
     /// The probabilities that a customer orders and clicks on a given day.

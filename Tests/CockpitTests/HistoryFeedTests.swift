@@ -9,6 +9,7 @@ import Testing
 import Worker
 
 @testable import Cockpit
+@testable import Reporting
 
 /// A partition that once had 500 records, all of which have expired. Assigning it fails, which ends the feed's attempt.
 private final class ExpiredPartition: RecordSource {

@@ -8,6 +8,7 @@ import Rules
 import Testing
 
 @testable import Cockpit
+@testable import Reporting
 
 @Suite struct MergedCustomerTests {
     private let engine: Engine

@@ -8,6 +8,7 @@ import Rules
 import Testing
 
 @testable import Cockpit
+@testable import Reporting
 
 @Suite struct MonthlyReportTests {
     private static let today = TestShop.now / TestShop.day

@@ -8,6 +8,7 @@ import Rules
 import Testing
 
 @testable import Cockpit
+@testable import Reporting
 
 enum NamedShop {
     static let longID = "12345678901234567890"

@@ -7,6 +7,7 @@ import Rules
 import Testing
 
 @testable import Cockpit
+@testable import Reporting
 
 @Suite struct PeriodReportTests {
     private typealias Shop = ShopWithPast

@@ -7,6 +7,7 @@ import Rules
 import Testing
 
 @testable import Cockpit
+@testable import Reporting
 
 @Suite struct PlaybookReportTests {
     private func version(_ trigger: PlaybookSource.Trigger, when condition: String? = nil) -> Version {

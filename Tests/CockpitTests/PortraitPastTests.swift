@@ -6,6 +6,7 @@ import Rules
 import Testing
 
 @testable import Cockpit
+@testable import Reporting
 
 @Suite struct PortraitPastTests {
     private func shop(readsPortraits: Bool) throws -> TestShop {

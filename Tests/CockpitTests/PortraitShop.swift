@@ -6,6 +6,7 @@ import Rules
 import Testing
 
 @testable import Cockpit
+@testable import Reporting
 
 final class PortraitShop {
     static let schema = PortraitSchema(

@@ -6,6 +6,7 @@ import Model
 import Testing
 
 @testable import Cockpit
+@testable import Reporting
 
 @Suite struct PortraitsReportTests {
     @Test(arguments: [

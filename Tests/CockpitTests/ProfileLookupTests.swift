@@ -4,6 +4,7 @@ import Testing
 import Worker
 
 @testable import Cockpit
+@testable import Reporting
 
 @Suite struct ProfileLookupTests {
     /// The customers of `NamedShop`, which were last known to be current at `confirmedAt`.

@@ -11,6 +11,7 @@ import Testing
 import Worker
 
 @testable import Cockpit
+@testable import Reporting
 
 @Suite struct ProspectTests {
     private typealias Event = (kind: EngineInput.Kind, customer: String, daysAgo: Int64)

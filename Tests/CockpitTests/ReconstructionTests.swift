@@ -12,6 +12,7 @@ import TestSupport
 import Testing
 
 @testable import Cockpit
+@testable import Reporting
 
 @Suite struct ReconstructionTests {
     private typealias Event = (kind: EngineInput.Kind, customer: String, at: Int64, order: Int)

@@ -6,6 +6,7 @@ import Rules
 import Testing
 
 @testable import Cockpit
+@testable import Reporting
 
 @Suite struct RevenueChangeTests {
     /// Generates 600 customers in six regions. They differ in pace and order size, and some order in

@@ -7,6 +7,7 @@ import Rules
 import Testing
 
 @testable import Cockpit
+@testable import Reporting
 
 @Suite struct RiskTests {
     private static let orders: TestShop.Orders = [

@@ -7,6 +7,7 @@ import TestSupport
 import Testing
 
 @testable import Cockpit
+@testable import Reporting
 
 /// The requests are passed directly to a server that has no shards, so most permitted requests return 503.
 @Suite struct RouteTests {

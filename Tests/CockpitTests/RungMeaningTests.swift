@@ -6,6 +6,7 @@ import Rules
 import Testing
 
 @testable import Cockpit
+@testable import Reporting
 
 @Suite struct RungMeaningTests {
     /// In this ladder the best rung is evaluated second, and the lost flag is set on the rung named `gone`, not on the

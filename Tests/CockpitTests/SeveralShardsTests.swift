@@ -11,6 +11,7 @@ import Testing
 import Worker
 
 @testable import Cockpit
+@testable import Reporting
 
 @Suite struct SeveralShardsTests {
     /// Returns a shard whose customers each ordered once, ten days before the shard's clock. They all have a warning.

@@ -7,6 +7,7 @@ import Rules
 import Testing
 
 @testable import Cockpit
+@testable import Reporting
 
 @Suite struct SharedInboxTests {
     /// Neighbours in this list are in different shards. Everybody has the same name.

@@ -9,6 +9,7 @@ import Rules
 import Testing
 
 @testable import Cockpit
+@testable import Reporting
 
 struct ShopWithPast {
     enum Source: CaseIterable {

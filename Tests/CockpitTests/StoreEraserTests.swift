@@ -4,6 +4,7 @@ import Cockpit
 import Foundation
 import History
 import Model
+import Reporting
 import Synchronization
 import TestSupport
 import Testing

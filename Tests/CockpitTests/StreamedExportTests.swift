@@ -6,6 +6,7 @@ import Testing
 import Worker
 
 @testable import Cockpit
+@testable import Reporting
 
 @Suite struct StreamedExportTests {
     /// Presents a test shop as one shard. Without a shop, the shard is unavailable.

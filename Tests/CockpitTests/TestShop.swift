@@ -11,6 +11,7 @@ import Testing
 import Worker
 
 @testable import Cockpit
+@testable import Reporting
 
 struct TestShop {
     typealias JSON = [String: Any]

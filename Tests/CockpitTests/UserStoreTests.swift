@@ -5,6 +5,7 @@ import TestSupport
 import Testing
 
 @testable import Cockpit
+@testable import Reporting
 
 @Suite struct UserStoreTests {
     private let folder: TemporaryFolder

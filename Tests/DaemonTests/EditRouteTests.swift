@@ -16,6 +16,7 @@ import Worker
 
 @testable import Cockpit
 @testable import Daemon
+@testable import Reporting
 
 final class EditedShop: RuleEditor {
     static let text = """

@@ -10,6 +10,7 @@ import Worker
 
 @testable import Cockpit
 @testable import Daemon
+@testable import Reporting
 
 @Suite final class OverriddenEditTests {
     private let shop: EditedShop

@@ -13,6 +13,7 @@ import Testing
 @testable import Cockpit
 @testable import Config
 @testable import Offline
+@testable import Reporting
 
 @Suite struct PlaybookReachTests {
     private typealias JSON = [String: Any]

@@ -18,6 +18,7 @@ import Worker
 @testable import Config
 @testable import Daemon
 @testable import Offline
+@testable import Reporting
 
 @Suite struct PrivateFitTests {
     /// A shard whose state and clock are controlled by the test. The shard is unavailable while its state is nil.

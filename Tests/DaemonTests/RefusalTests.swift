@@ -12,6 +12,7 @@ import Testing
 
 @testable import Cockpit
 @testable import Daemon
+@testable import Reporting
 
 @Suite final class RefusalTests {
     private let shop: EditedShop

@@ -9,6 +9,7 @@ import Worker
 
 @testable import Cockpit
 @testable import Daemon
+@testable import Reporting
 
 @Suite struct UploadExpiryTests {
     @Test func anIdleUploadIsDeletedAfterAnHourAndThenForgotten() throws {

@@ -7,6 +7,7 @@ import Delivery
 import History
 import Import
 import Model
+import Reporting
 import Worker
 
 extension FuzzTarget {

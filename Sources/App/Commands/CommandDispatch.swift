@@ -6,6 +6,7 @@ import Engine
 import Glibc
 import Model
 import Options
+import Reporting
 import Settings
 import TextIO
 import Worker

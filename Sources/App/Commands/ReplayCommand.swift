@@ -10,6 +10,7 @@ import Intake
 import Model
 import Offline
 import Options
+import Reporting
 import Rules
 import Settings
 import TextIO

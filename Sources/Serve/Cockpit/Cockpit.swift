@@ -5,6 +5,7 @@ import HTTPServer
 import History
 import Intake
 import Model
+import Reporting
 import Rules
 import Synchronization
 import Worker
@@ -94,6 +95,7 @@ package final class Cockpit: Sendable {
     let profiles: ProfileLookup
     let reconstructor: Reconstructor
     let backtester = Backtester()
+    let reachReplays = ReachReplays()
     let aggregatesCache: CustomerAggregatesCache
     private let historyHolder: HistoryHolder
     let followUpStore: FollowUpStore?
@@ -109,7 +111,7 @@ package final class Cockpit: Sendable {
     ) {
         self.campaignRecorder = campaignRecorder
         (self.shards, self.options, self.followUpStore) = (shards, options, followUpStore)
-        fitter = Fitter(shards, options)
+        fitter = Fitter(shards, horizon: options.fitHorizon, fitsOnDemand: options.fitsOnDemand, now: options.now)
         profiles = ProfileLookup(shards)
         reconstructor = Reconstructor(shards)
         let historyHolder = HistoryHolder()

@@ -1,4 +1,5 @@
 // Describes where the cockpit, rfmd's dashboard, gets its customers from: a live daemon, the demo, or files.
+import Reporting
 
 /// Describes how the columns of exported tables were read.
 package protocol FileReading: Sendable {

@@ -8,6 +8,7 @@ import HTTPServer
 import Model
 import Offline
 import Options
+import Reporting
 import Settings
 import TextIO
 import Worker

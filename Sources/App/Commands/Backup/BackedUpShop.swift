@@ -8,6 +8,7 @@ import Engine
 import History
 import Model
 import Options
+import Reporting
 import Settings
 import SnapshotStore
 import TextIO

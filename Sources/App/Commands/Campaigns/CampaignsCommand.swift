@@ -8,6 +8,7 @@ import HTTPServer
 import Intake
 import Model
 import Options
+import Reporting
 import TextIO
 import Worker
 

@@ -2,6 +2,7 @@
 // `reading` in the result of `rfmd import --json`.
 import Cockpit
 import Import
+import Reporting
 
 /// A copy of the results, so that the importer's memory can be freed.
 struct ExploredReading: FileReading {

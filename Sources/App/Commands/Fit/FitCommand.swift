@@ -8,6 +8,7 @@ import HTTPServer
 import Model
 import Offline
 import Options
+import Reporting
 import Rules
 import TextIO
 

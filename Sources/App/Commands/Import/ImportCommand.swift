@@ -8,6 +8,7 @@ import Intake
 import Model
 import Offline
 import Options
+import Reporting
 import Settings
 import TextIO
 import Worker

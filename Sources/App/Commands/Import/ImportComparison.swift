@@ -9,6 +9,7 @@ import Import
 import Model
 import Offline
 import Options
+import Reporting
 import TextIO
 import Worker
 

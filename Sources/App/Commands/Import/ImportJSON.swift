@@ -2,6 +2,7 @@
 import Cockpit
 import Import
 import Model
+import Reporting
 import TextIO
 
 enum ImportJSON {

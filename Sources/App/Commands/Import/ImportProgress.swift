@@ -1,6 +1,7 @@
 // Shows how far an import has come, on the terminal or as JSON lines.
 import Cockpit
 import Options
+import Reporting
 import TextIO
 
 struct ImportProgress {

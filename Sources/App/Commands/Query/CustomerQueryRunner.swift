@@ -7,6 +7,7 @@ import Glibc
 import HTTPServer
 import History
 import Model
+import Reporting
 import Telemetry
 import TextIO
 import Worker

@@ -10,6 +10,7 @@ import Glibc
 import Model
 import Offline
 import Options
+import Reporting
 import Rules
 import TextIO
 import Worker

@@ -10,6 +10,7 @@ import Daemon
 import Delivery
 import Intake
 import Model
+import Reporting
 import TextIO
 import Worker
 

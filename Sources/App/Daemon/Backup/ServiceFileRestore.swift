@@ -11,6 +11,7 @@ import Glibc
 import History
 import Intake
 import Model
+import Reporting
 import Settings
 import SnapshotStore
 import TextIO

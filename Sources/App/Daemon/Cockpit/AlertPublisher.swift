@@ -8,6 +8,7 @@ import Config
 import Feed
 import Glibc
 import History
+import Reporting
 import Settings
 import Telemetry
 import Worker

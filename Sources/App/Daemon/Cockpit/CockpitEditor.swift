@@ -4,6 +4,7 @@ import Codec
 import Config
 import Delivery
 import Model
+import Reporting
 import Settings
 import Synchronization
 import Telemetry

@@ -2,6 +2,7 @@
 // whether all shards are available. A shard is one partition's customer state. The endpoints expose no customer data.
 import Cockpit
 import HTTPServer
+import Reporting
 import Synchronization
 import Telemetry
 import Worker

@@ -8,6 +8,7 @@ import Glibc
 import HTTPServer
 import History
 import Model
+import Reporting
 import Rules
 import Settings
 import Synchronization

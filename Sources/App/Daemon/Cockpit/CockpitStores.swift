@@ -7,6 +7,7 @@ import Disk
 import Glibc
 import History
 import Model
+import Reporting
 import Settings
 import Telemetry
 

@@ -3,6 +3,7 @@
 import Cockpit
 import HTTPServer
 import Model
+import Reporting
 import Settings
 import Synchronization
 import Worker

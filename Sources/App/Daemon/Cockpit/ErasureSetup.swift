@@ -6,6 +6,7 @@ import Config
 import Glibc
 import History
 import Intake
+import Reporting
 import Settings
 import Telemetry
 import Worker

@@ -2,6 +2,7 @@
 // daemon has created the journal, the topic of committed batches that they replay.
 import Cockpit
 import Config
+import Reporting
 import Worker
 
 package final class FollowerStarter {

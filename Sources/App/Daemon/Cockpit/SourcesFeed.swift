@@ -4,6 +4,7 @@ import Cockpit
 import Config
 import Feed
 import Intake
+import Reporting
 import Synchronization
 import Worker
 

@@ -5,6 +5,7 @@ import Codec
 import Config
 import Feed
 import History
+import Reporting
 import Rules
 import Settings
 import Telemetry

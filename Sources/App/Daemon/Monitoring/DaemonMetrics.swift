@@ -7,6 +7,7 @@ import Config
 import Engine
 import LocalLog
 import Model
+import Reporting
 import Rules
 import Settings
 import Telemetry

@@ -3,6 +3,7 @@
 import Cockpit
 import Intake
 import Model
+import Reporting
 import Telemetry
 import Worker
 

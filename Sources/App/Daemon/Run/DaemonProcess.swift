@@ -8,6 +8,7 @@ import Glibc
 import HTTPServer
 import LocalLog
 import Model
+import Reporting
 import Settings
 import SnapshotStore
 import Telemetry

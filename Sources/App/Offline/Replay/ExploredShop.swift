@@ -10,6 +10,7 @@ import Glibc
 import History
 import Intake
 import Model
+import Reporting
 import Rules
 import TextIO
 import Worker

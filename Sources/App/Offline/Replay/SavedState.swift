@@ -5,6 +5,7 @@ import Codec
 import Engine
 import Glibc
 import Model
+import Reporting
 import SnapshotStore
 import Worker
 

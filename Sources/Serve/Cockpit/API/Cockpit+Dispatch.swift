@@ -2,6 +2,7 @@
 // against it and calls the route's handler.
 import HTTPServer
 import Model
+import Reporting
 
 extension Cockpit {
     /// Checks the session (401), the role (403), the parameters (400) and the method (405), in that order.

@@ -3,6 +3,7 @@
 import HTTPServer
 import Intake
 import Model
+import Reporting
 
 package struct CockpitServer: Sendable {
     private let cockpit: Cockpit

@@ -1,6 +1,7 @@
 // Describes an HTTP route: what it accepts, who may call it and which handler serves it. RouteTable.swift lists all
 // routes.
 import HTTPServer
+import Reporting
 
 struct Route: Sendable {
     typealias Handler = @Sendable (RouteCall) throws(Problem) -> HTTPResponse

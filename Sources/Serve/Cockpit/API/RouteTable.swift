@@ -4,6 +4,7 @@
 // To add a route, add it here without `compatibility`, describe it in openapi.json, and state its role in
 // Tests/CockpitTests/RouteTests.swift. `CockpitHealth` serves /metrics and /readyz before a request reaches this table.
 import HTTPServer
+import Reporting
 
 extension Route {
     /// A request is handled by the first route that matches its path and method.

@@ -2,6 +2,7 @@
 // this machine. A program sends a bearer token. Cross-site requests are rejected.
 import HTTPServer
 import Model
+import Reporting
 import Synchronization
 import Worker
 

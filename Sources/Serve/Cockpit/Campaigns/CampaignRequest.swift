@@ -3,6 +3,7 @@ import HTTPServer
 import History
 import Intake
 import Model
+import Reporting
 import Rules
 
 struct CampaignRequest {

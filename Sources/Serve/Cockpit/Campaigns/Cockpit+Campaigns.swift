@@ -6,12 +6,19 @@ import Codec
 import HTTPServer
 import History
 import Model
+import Reporting
 import Rules
 
 extension Cockpit {
     /// Updates the campaign results in the background. It totals the orders of the members whose measurement window has
     /// ended, and stores the delivery counts that `rfmd deliver` reports. Call it once a second.
-    package func updateCampaignsIfDue() { campaignRecorder?.updateInBackgroundIfDue(shards, options) }
+    package func updateCampaignsIfDue() { campaignRecorder?.updateInBackgroundIfDue(shards, campaignContext) }
+
+    private var campaignContext: CampaignRecorder.Context {
+        CampaignRecorder.Context(
+            identity: options.identity, isOnDemand: options.fitsOnDemand, now: options.now,
+            senderStatus: options.senderStatus)
+    }
 
     /// Returns all campaigns, newest first, including configured playbooks that nobody has entered. A playbook has one
     /// element for each phase, which is a period with unchanged experiment settings.
@@ -22,7 +29,7 @@ extension Cockpit {
         let playbooks = try AllShards(shards).activeRules().version.playbooks
         var summaries: [CampaignSummary]
         do throws(DatabaseFailure) {
-            if options.fitsOnDemand { try recorder.update(shards, options) }
+            if options.fitsOnDemand { try recorder.update(shards, campaignContext) }
             summaries = try recorder.summaries()
             for playbook in playbooks {
                 let phases = summaries.compactMap { $0.campaign.name == playbook.name ? $0.campaign.phase : nil }
@@ -127,9 +134,10 @@ extension Cockpit {
             if try kind(ofCampaign: each, recorder, rules.version) != nil { throw .campaignNameTaken(name) }
         }
         let draw = OneOffDraw(
-            name: identifier, holdout: holdout, criteria: try CustomerQuery(request: request, principal),
+            name: identifier, holdout: holdout,
+            criteria: try CustomerQuery(request.parameters, showsContacts: principal.canEdit),
             candidates: try sending == nil ? campaignCandidates(request, principal) : candidates(nil),
-            display: try displayFit(), sending: sending)
+            display: try displayFit(), isSent: sending != nil, consent: sending?.consent)
         let drawn = try draw.run(shards)
         let heldOut = drawn.members.count { $0.arm == Assignment.holdoutName }
         var revision: Int?
@@ -178,7 +186,9 @@ extension Cockpit {
             throw .invalidParameter(
                 "list", list, "the only valid value is 'follow-up', and it cannot be combined with 'moved'")
         }
-        let search = try followUpSearch(try FollowUpQuery(parameters, principal), .json) { false }
+        let search = try followUpSearch(try FollowUpQuery(parameters, showsContacts: principal.canEdit), .json) {
+            false
+        }
         let followUps = try search.run(shards, keeping: .first(max(1, AllShards(shards).customerCount)))
         try requireAllShards(followUps.metadata)
         return .listed(followUps.rows.map(\.id))

@@ -3,7 +3,9 @@ import Codec
 import HTTPServer
 import Intake
 import Model
+import Reporting
 import Rules
+import Synchronization
 import Worker
 
 struct OneOffSending {
@@ -80,5 +82,18 @@ extension EditState {
         // A campaign that the file has made unusable may still run in a daemon that has not reloaded.
         let sent = inForce.edits.first { $0.object == object }.flatMap { SentCampaign($0, Document()) }
         return sent.flatMap { CivilTime.parse($0.time) }.map { $0 + 4 * CivilTime.millisecondsPerDay }
+    }
+}
+
+extension Cockpit {
+    var sentCampaigns: [SentCampaign] {
+        sentCampaignCache.withLock { cache in
+            cache.update(from: options.editor?.published?.edits.revisions ?? [])
+            return cache.all
+        }
+    }
+
+    func sentCampaign(_ name: String) -> SentCampaign? {
+        sentCampaigns.first { $0.name == name || $0.playbook == name }
     }
 }

@@ -5,6 +5,7 @@ import HTTPServer
 import History
 import Intake
 import Model
+import Reporting
 import Rules
 import Worker
 

@@ -4,6 +4,7 @@ import Codec
 import Engine
 import HTTPServer
 import Model
+import Reporting
 import Rules
 import Worker
 

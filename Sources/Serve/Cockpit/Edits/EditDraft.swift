@@ -2,6 +2,7 @@
 import Codec
 import Intake
 import Model
+import Reporting
 import Worker
 
 struct EditDraft {

@@ -3,6 +3,7 @@ import Codec
 import HTTPServer
 import Intake
 import Model
+import Reporting
 import Rules
 import Worker
 

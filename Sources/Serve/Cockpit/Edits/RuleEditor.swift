@@ -1,6 +1,7 @@
 // The ports through which the cockpit reaches the configuration's compiler and the log of edits in Kafka.
 import Codec
 import Model
+import Reporting
 import Worker
 
 package protocol RuleEditor: Sendable {
@@ -53,13 +54,6 @@ package struct InvalidEdit: Error {
     let problem: Problem
 
     package init(field: String, reason: String) { problem = .invalidEdit(field, reason) }
-}
-
-/// An event that new rules would emit.
-package enum ExpectedEvent: Hashable, Sendable {
-    case move(ladder: String, from: String?, to: String)
-    case tag(String, EventType)
-    case warning
 }
 
 extension Problem {

@@ -3,6 +3,7 @@ import HTTPServer
 import History
 import Intake
 import Model
+import Reporting
 
 extension RouteCall {
     /// Throws if uploads are turned off.

@@ -5,6 +5,7 @@ import Engine
 import Glibc
 import HTTPServer
 import Model
+import Reporting
 import Rules
 
 /// Splits the customers into one shard per processor, as the cockpit does. The shards hold the engine benchmark's

@@ -1,0 +1,77 @@
+// Runs the calculations that several handlers share, and caches their results.
+import Engine
+import History
+import Model
+import Reporting
+import Rules
+import Worker
+
+extension Cockpit {
+    /// Returns nil if the period's orders, or the changes since its start, are not all known.
+    func revenueByRung(on index: Int, in days: DayRange, _ daily: DailyAggregates) throws(Problem) -> RevenueByRung? {
+        let (rules, condition) = (daily.aggregates.rules, daily.aggregates.filter?.condition ?? "")
+        let ladder = rules.ladders[index].source.name
+        guard let history, let totals = daily.aggregates.days.totals(days), !daily.archivedLadders.contains(index)
+        else { return nil }
+        let isKnown = try readHistory { () throws(DatabaseFailure) in
+            if try !history.isComparable(on: index, rules) { return false }
+            return try history.hasMoves(on: ladder, in: days)
+        }
+        guard isKnown else { return nil }
+        // The totals are part of the key, so that a late order or refund shows at once.
+        let key = "\(ladder) \(days) \(totals) \(condition)"
+        return try aggregatesCache.revenueByRung.value(key, requiresFresh: true) { () throws(Problem) in
+            let former = try readHistory { () throws(DatabaseFailure) in
+                try history.store.formerRungs(
+                    on: ladder, at: ChangeCalendar(rules.zone, history.store).bounds(of: days).after)
+            }
+            let (criteria, display) = (CustomerQuery(["where": condition]), try displayFit())
+            let (parts, metadata) = shards.map { shard in
+                (try? Selection(criteria, shard, display)).map {
+                    RevenueByRung($0, ladder: ladder, days: days, formerRungs: former)
+                }
+            }
+            let counted = parts.compactMap(\.self)
+            return counted.count == metadata.shardCount ? RevenueByRung(merging: counted) : nil
+        }
+    }
+
+    /// Returns nil without a history. The result is kept for two minutes, because a year of moves is slow to read.
+    func history(of selection: CustomerAggregates) throws(Problem) -> SelectionHistory? {
+        guard let history, let condition = selection.filter?.condition else { return nil }
+        let (ladders, metadata) = (selection.rules.ladders.map(\.source.name), selection.metadata)
+        let key = "\(selection.today) \(metadata.respondingShards) \(metadata.appliedVersions) \(ladders) \(condition)"
+        func compute() throws(Problem) -> SelectionHistory {
+            let ids = try ids(matching: condition)
+            return try readHistory { () throws(DatabaseFailure) in try SelectionHistory(selection, ids: ids, history) }
+        }
+        return try reconstructor.isRunning
+            ? compute() : aggregatesCache.histories.value(key, requiresFresh: true, compute)
+    }
+
+    /// Returns the digests of the present and former ids of the customers who match.
+    func ids(matching condition: String) throws(Problem) -> Set<Digest> {
+        let (criteria, display) = (CustomerQuery(["where": condition]), try displayFit())
+        let (parts, _) = try shards.map { shard throws(Problem) -> [Digest] in
+            let selection = try Selection(criteria, shard, display)
+            let reader = selection.reader
+            return (0..<reader.customerCount).filter(selection.contains).flatMap {
+                ([reader.id(of: $0)] + reader.formerIDs(of: $0)).map { Digest(of: $0) }
+            }
+        }
+        return Set(parts.joined())
+    }
+
+    /// Returns the cached distributions, or nil if the configuration declares no customer attributes, order dimensions,
+    /// click actions or tags.
+    func indexDistributions() throws(Problem) -> IndexDistributions? {
+        guard try AllShards(shards).activeRules().rules.declaresPortraits else { return nil }
+        // The distributions change abruptly after an import, or when an unavailable shard comes back. To force a cache
+        // miss in those cases, the key is the customer count rounded down to three significant bits.
+        let count = AllShards(shards).customerCount
+        let shift = max(0, Int.bitWidth - count.leadingZeroBitCount - 3)
+        return indexCache.value("\((count >> shift) << shift)", requiresFresh: true) { () throws(Never) in
+            IndexDistributions(shards)
+        }
+    }
+}

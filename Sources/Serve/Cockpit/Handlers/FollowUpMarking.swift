@@ -1,0 +1,132 @@
+// Lets users mark an at-risk customer on the follow-up list as contacted ("done"), put the call off, or undo either.
+import Analysis
+import Engine
+import HTTPServer
+import History
+import Intake
+import Model
+import Reporting
+import Worker
+
+/// The body of a request that sets or removes a mark.
+private struct MarkRequest {
+    static let maxDaysAhead: Int64 = 366
+
+    var isDone: Bool
+    /// The day until which to put the follow-up off.
+    var until: Int64?
+    var outcome: FollowUpMark.Outcome?
+    var note: String?
+
+    init(_ body: [UInt8]) throws(Problem) {
+        let document = Document()
+        // The non-null members of the body. `text` is empty for objects and arrays.
+        var members: [String: (text: String, isString: Bool)] = [:]
+        body.withUnsafeBytes { bytes in
+            guard let root = document.read(bytes), root.isObject else { return }
+            for member in root.children where !member.isNull {
+                let text = member.isContainer ? "" : String(decoding: member.bytes, as: UTF8.self)
+                members[String(decoding: member.key, as: UTF8.self)] = (text, member.isString)
+            }
+        }
+        withExtendedLifetime(document) {}
+        guard let done = members["done"].flatMap({ Bool($0.text) }) else {
+            throw Problem(400, "the field 'done' is required", "expected {\"done\": true} or {\"done\": false}")
+        }
+        isDone = done
+        if let text = members["until"]?.text {
+            guard !done, let day = CivilTime.day(text) else {
+                let advice = done ? "to put a follow-up off, send \"done\": false" : CivilTime.expectedDate
+                throw Problem(400, "the field 'until' is invalid", advice)
+            }
+            until = day
+        }
+        if let (text, isString) = members["outcome"], !(isString && text.isEmpty) {
+            guard let known = FollowUpMark.Outcome(rawValue: text) else {
+                let names = FollowUpMark.Outcome.allCases.map(\.rawValue).joined(separator: ", ")
+                throw Problem(400, "the field 'outcome' is invalid", "expected one of \(names)")
+            }
+            outcome = known
+        }
+        if let (text, isString) = members["note"] {
+            guard isString, text.utf8.count <= FollowUpMark.maxNoteBytes else {
+                throw Problem(
+                    400, "the field 'note' is invalid",
+                    "expected a string of at most \(FollowUpMark.maxNoteBytes) bytes")
+            }
+            note = text.isEmpty ? nil : text
+        }
+    }
+}
+
+extension Cockpit {
+    /// Sets or removes a follow-up mark. `CustomerMarks` decides how long it applies.
+    func setFollowUpMark(_ id: String, _ request: HTTPRequest, _ principal: Principal) throws(Problem) -> HTTPResponse {
+        guard let followUpStore else {
+            throw Problem(
+                404, "this cockpit does not store follow-up marks",
+                "they are turned off (cockpit.ticks: false), or the cockpit's folder is not writable")
+        }
+        let body = try MarkRequest(request.body)
+        guard let listed = try listedCustomer(Array(id.utf8), marks: followUpStore.marks) else {
+            throw Problem(
+                404, "'\(id)' is not on the follow-up list",
+                "the customer has ordered or refused consent, or the reason no longer applies"
+            )
+        }
+        if let day = body.until, !(1...MarkRequest.maxDaysAhead).contains(day - listed.today) {
+            throw Problem(
+                400, "the field 'until' is invalid",
+                "expected a date from \(dayText(listed.today + 1)) to \(dayText(listed.today + MarkRequest.maxDaysAhead))"
+            )
+        }
+        do throws(DatabaseFailure) {
+            if body.isDone || body.until != nil {
+                // The newest mark decides, even if the clock has been set back.
+                let time = max(TrustedClock.systemClocks().real, (listed.marks.last?.mark.at ?? 0) + 1)
+                let mark = FollowUpMark(
+                    reason: body.isDone ? listed.reason : FollowUpMark.putOff, episode: body.until ?? listed.episode,
+                    by: principal.name, at: time, outcome: body.outcome, note: body.note)
+                try followUpStore.add(mark, of: listed.id)
+            } else {
+                for (owner, mark) in listed.marks {
+                    try followUpStore.remove(reason: mark.reason, episode: mark.episode, of: owner)
+                }
+            }
+        } catch { throw Problem(500, "cannot save the follow-up mark", error.text) }
+        invalidateFollowUpCache()
+        return HTTPResponse(204, "")
+    }
+
+    /// A customer on the follow-up list, with their current id.
+    private struct ListedCustomer: Sendable {
+        var id: [UInt8]
+        var reason: String
+        var episode: Int64
+        /// The marks that keep the customer off the list, or would once the newer ones are removed, oldest first.
+        var marks: [CustomerMarks.Stored]
+        var today: Int64
+    }
+
+    private func listedCustomer(_ id: [UInt8], marks: [[UInt8]: [FollowUpMark]]) throws(Problem) -> ListedCustomer? {
+        let display = try displayFit()
+        let (parts, metadata) = shards.map { [condition = options.followUpRule] shard -> ListedCustomer? in
+            guard let entries = try? FollowUpEntries(shard, condition, display, marks: marks, findsRising: true),
+                let ordinal = entries.reader.ordinal(ofAnyID: id),
+                let entry = entries.entry(ordinal, entries.reader.features(ordinal))
+            else { return nil }
+            let planned = CustomerMarks(of: ordinal, lastOrder: 0, entries.reader, among: marks).all.filter {
+                $0.mark.putOffUntil ?? .min > entries.today && $0.mark != entry.mark
+            }
+            return ListedCustomer(
+                id: entries.reader.id(of: ordinal), reason: entries.name(of: entry.reason), episode: entry.episode,
+                marks: planned + entry.marks, today: entries.today)
+        }
+        if metadata.respondingShards == 0 { throw .noShardsAvailable(shards) }
+        let listed = parts.compactMap(\.self).last
+        if listed == nil, let unavailable = metadata.unavailableShards {
+            throw Problem(503, unavailable, "one of them may hold this customer: try again when they are back")
+        }
+        return listed
+    }
+}

@@ -1,0 +1,156 @@
+// Revenue and orders in a period and an earlier one: in total, by kind of customer, by region, and by each value of the
+// orders' dimensions, such as category, store or channel.
+import Engine
+import Model
+import Rules
+
+/// The orders of one group in both periods.
+struct OrderChange: Mergeable {
+    private(set) var now = OrderDays.Totals()
+    private(set) var before = OrderDays.Totals()
+    /// The customers who ordered in either period.
+    private(set) var customers = 0
+    private(set) var orders = PairedSums()
+    private(set) var revenue = PairedSums()
+
+    /// The change in revenue, in minor units.
+    var difference: Int128 { now.revenue - before.revenue }
+
+    fileprivate mutating func add(customer: OrderBreakdown.Purchases) {
+        guard customer.now.orders + customer.before.orders > 0 else { return }
+        now.add(customer.now)
+        before.add(customer.before)
+        customers += 1
+        orders.addCustomer(recent: Double(customer.now.orders), earlier: Double(customer.before.orders))
+        revenue.addCustomer(
+            recent: Double(Int64(clamping: customer.now.revenue)),
+            earlier: Double(Int64(clamping: customer.before.revenue)))
+    }
+
+    mutating func add(_ other: OrderChange) {
+        now.add(other.now)
+        before.add(other.before)
+        customers += other.customers
+        orders.add(other.orders)
+        revenue.add(other.revenue)
+    }
+}
+
+package struct OrderBreakdown: Mergeable {
+    /// The groups of the region attribute or of one dimension.
+    struct Split: Mergeable {
+        /// An order counts with its whole amount for each of its values.
+        fileprivate(set) var values = TextTable(emptyRow: OrderChange())
+        /// The orders that have a value, each counted once.
+        fileprivate(set) var known = OrderChange()
+        /// False if an order has several values. rfmd does not know how its amount divides among them.
+        fileprivate(set) var hasAmounts = true
+
+        mutating func add(_ other: Split) {
+            values.add(other.values)
+            known.add(other.known)
+            hasAmounts = hasAmounts && other.hasAmounts
+        }
+    }
+
+    enum CustomerKind: String, CaseIterable {
+        /// Their first order came after the earlier period.
+        case new
+        /// They ordered in both periods.
+        case returning
+        /// They ordered before the earlier period and in the later one, but not in the earlier one.
+        case wonBack = "won_back"
+        /// They ordered in the earlier period, but not in the later one.
+        case lapsed
+    }
+
+    /// One customer's orders.
+    fileprivate struct Purchases {
+        var now = OrderDays.Totals()
+        var before = OrderDays.Totals()
+
+        mutating func add(net: Int64, isRecent: Bool) {
+            let order = OrderDays.Totals(revenue: Int128(net), orders: 1)
+            if isRecent { now.add(order) } else { before.add(order) }
+        }
+    }
+
+    let days: DayRange
+    let earlier: DayRange
+    private let regionField: Int?
+    private(set) var all = OrderChange()
+    private(set) var kinds: [CustomerKind: OrderChange] = [:]
+    private(set) var regions = Split()
+    /// One split for each dimension of the schema.
+    private(set) var dimensions: [Split]
+    /// False if orders of these periods may have been rolled up, which deletes their dimensions.
+    private(set) var hasAllDimensions = true
+    /// One customer's values of one dimension. It is a property so that its memory is reused.
+    private var occurrences: [(code: UInt32, net: Int64, isRecent: Bool)] = []
+
+    /// `earlier` must end before `days` begins. `region` is the field index of a text attribute.
+    package init(_ days: DayRange, earlier: DayRange, region: Int?, _ schema: PortraitSchema) {
+        (self.days, self.earlier, regionField) = (days, earlier, region)
+        dimensions = schema.dimensions.map { _ in Split() }
+    }
+
+    /// Counts one customer. All calls must be for the same shard, and must precede `add`.
+    package mutating func count(_ ordinal: Int, _ reader: CustomerReader) {
+        let (days, earlier, rolledUp) = (days, earlier, reader.rolledUpDays(of: ordinal))
+        var (purchases, firstDay) = (Purchases(), rolledUp?.lowerBound ?? .max)
+        func add(_ day: Int64, _ net: Int64) {
+            firstDay = min(firstDay, day)
+            if days.contains(day) || earlier.contains(day) { purchases.add(net: net, isRecent: days.contains(day)) }
+        }
+        reader.forEachOrder(of: ordinal) { day, net, isCounted in if isCounted { add(day, net) } }
+        if let rolledUp, rolledUp.overlaps(days) || rolledUp.overlaps(earlier) {
+            hasAllDimensions = false
+            reader.forEachArchivedOrder(of: ordinal, add)
+        }
+        let kind: CustomerKind
+        switch (purchases.before.orders > 0, purchases.now.orders > 0) {
+        case (false, false): return
+        case (true, true): kind = .returning
+        case (true, false): kind = .lapsed
+        case (false, true): kind = firstDay > earlier.upperBound ? .new : .wonBack
+        }
+        all.add(customer: purchases)
+        kinds[kind, default: OrderChange()].add(customer: purchases)
+        guard regionField != nil || !dimensions.isEmpty else { return }
+        let portrait = reader.portrait(of: ordinal)
+        if let code = regionField.flatMap(portrait.attribute) {
+            regions.known.add(customer: purchases)
+            regions.values.update(code: UInt32(code), portrait) { $0.add(customer: purchases) }
+        }
+        for dimension in dimensions.indices { count(dimension, of: portrait) }
+    }
+
+    private mutating func count(_ dimension: Int, of portrait: Portrait) {
+        var known = Purchases()
+        occurrences.removeAll(keepingCapacity: true)
+        for order in portrait.orders where days.contains(order.day) || earlier.contains(order.day) {
+            let (values, isRecent) = (portrait.values(of: order, dimension: dimension), days.contains(order.day))
+            if !values.isEmpty { known.add(net: order.net, isRecent: isRecent) }
+            if values.count > 1 { dimensions[dimension].hasAmounts = false }
+            for value in values { occurrences.append((value.code, order.net, isRecent)) }
+        }
+        dimensions[dimension].known.add(customer: known)
+        occurrences.sort { $0.code < $1.code }
+        var purchases = Purchases()
+        for (index, (code, net, isRecent)) in occurrences.enumerated() {
+            purchases.add(net: net, isRecent: isRecent)
+            if index + 1 < occurrences.count && occurrences[index + 1].code == code { continue }
+            dimensions[dimension].values.update(code: code, portrait) { $0.add(customer: purchases) }
+            purchases = Purchases()
+        }
+    }
+
+    /// Adds the counts of another shard, which must have been created with the same arguments.
+    package mutating func add(_ other: OrderBreakdown) {
+        all.add(other.all)
+        for (kind, change) in other.kinds { kinds[kind, default: OrderChange()].add(change) }
+        regions.add(other.regions)
+        dimensions.add(other.dimensions)
+        hasAllDimensions = hasAllDimensions && other.hasAllDimensions
+    }
+}

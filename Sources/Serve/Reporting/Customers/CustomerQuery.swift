@@ -1,0 +1,77 @@
+// The parameters of a customer query: a rule, a search text, an order date filter, a sort order and a sum.
+import Engine
+import Rules
+import Worker
+
+package struct CustomerQuery: Sendable, Hashable {
+    package var source = Query.Source()
+    var search: SearchText?
+    /// Whether contacts (personal data such as names) are searched and included in rows. This flag is part of every
+    /// cache key.
+    var showsContacts = false
+    /// Whether to select only the customers who may be contacted.
+    package var isContactable = false
+    var orders: OrderFilter?
+    var isDescending = false
+    /// Whether to sort by id, regardless of `source`.
+    var sortsByID = true
+
+    /// Parses the parameters `where`, `q`, `sort` and `sum`.
+    package init(_ parameters: [String: String]) {
+        source.condition = CustomerQuery.trimmed(parameters["where"])
+        source.sum = CustomerQuery.trimmed(parameters["sum"])
+        search = CustomerQuery.trimmed(parameters["q"]).map(SearchText.init)
+        guard var order = CustomerQuery.trimmed(parameters["sort"]) else { return }
+        if order.hasPrefix("-") {
+            isDescending = true
+            order.removeFirst()
+        }
+        if order == "customer_id" { return }
+        (source.order, sortsByID) = (order, false)
+    }
+
+    /// Parses all parameters, including `contactable` and those of `OrderFilter`.
+    package init(_ parameters: [String: String], showsContacts: Bool) throws(Problem) {
+        self.init(parameters)
+        self.showsContacts = showsContacts
+        if let value = parameters["contactable"] {
+            guard value == "1" else { throw .invalidParameter("contactable", value, "expected 1") }
+            isContactable = true
+        }
+        orders = try OrderFilter(parameters)
+    }
+
+    /// Returns the string without surrounding whitespace, or nil if nothing is left.
+    package static func trimmed(_ text: String?) -> String? {
+        guard let text else { return nil }
+        var rest = Substring(text)
+        while let first = rest.first, first.isWhitespace { rest.removeFirst() }
+        while let last = rest.last, last.isWhitespace { rest.removeLast() }
+        return rest.isEmpty ? nil : String(rest)
+    }
+
+    /// Compiles the query for one shard. Scoring slows a scan, so the display-only churn model and statistics are used
+    /// only if the query reads them.
+    func compiled(for shard: ShardView, _ display: DisplayFit) throws(Problem) -> Query {
+        let rules = display.rules(for: shard)
+        let query = try compiled(for: rules)
+        return query.readsFit || rules === shard.engine.rules ? query : try compiled(for: shard.engine.rules)
+    }
+
+    /// Compiles the query. Throws if the query is not valid for these rules.
+    package func compiled(for rules: Ruleset) throws(Problem) -> Query {
+        do throws(Query.Problem) { return try Query(source, against: rules) } catch {
+            let parameter = ["condition": "where", "order": "sort"][error.part.rawValue] ?? error.part.rawValue
+            let prefixLength = parameter == "sort" && isDescending ? 1 : 0
+            throw Problem(
+                422, "invalid query", error.problem.message, parameter: parameter,
+                offset: error.problem.offset + prefixLength)
+        }
+    }
+
+    /// Returns the customer's sort key. Smaller keys come first, and customers without a value come last.
+    func sortKey(_ query: Query, _ features: Features) -> Int64 {
+        guard let value = query.order?.measure(features, query.constants) else { return sortsByID ? 0 : .max }
+        return isDescending ? -max(value, -.max) : min(value, .max - 1)
+    }
+}

@@ -1,0 +1,87 @@
+// Describes one customer's entry on the follow-up list: why they are listed, what is at stake, and its status.
+import Analysis
+import History
+import Model
+import Rules
+
+package enum FollowUpReason: Equatable {
+    /// The customer will leave the top rung within a week.
+    case falling
+    /// The index of the customer's most severe open warning.
+    case warning(Int)
+    /// The customer has been silent for longer than usual.
+    case pastGap
+    /// A user put the follow-up off, and no other reason applies.
+    case callBack
+    /// The customer is rising, and close to the top rung. Such customers have their own list.
+    case nearTop
+
+    package static let nearTopName = "near-top"
+    /// The names of the last three cases. The hyphens keep them apart from warnings with names such as `late`.
+    static let mildNames = ["past-gap", "call-back", nearTopName]
+
+    static func names(_ rules: Ruleset) -> [String] { ["falling"] + rules.warnings.map(\.source.name) + mildNames }
+
+    /// Returns the reason's index in the result of `names`.
+    func index(in names: [String]) -> Int {
+        switch self {
+        case .falling: 0
+        case .warning(let index): 1 + index
+        case .pastGap: names.count - 3
+        case .callBack: names.count - 2
+        case .nearTop: names.count - 1
+        }
+    }
+}
+
+package struct FollowUpEntry {
+    enum Status { case open, done, putOff }
+
+    package var reason: FollowUpReason
+    /// Distinguishes this occurrence of the reason from earlier ones. It is the time in milliseconds at which the
+    /// warning was raised, at which the customer would leave the top rung, or otherwise of their last order.
+    package var episode: Int64
+    /// The customer's next downgrade on the first ladder.
+    var due: (at: Int64, rung: Int)?
+    /// The customer's estimated spend in 90 days at their usual rate, in minor units.
+    var valueAtRisk: Int64
+    var spend: YearlySpend
+    /// What is at stake with a yearly buyer who is late, and so has no spend within a year. It is nil for others.
+    var usualOrder: YearlySpend?
+    /// The marks that apply to this entry, oldest first.
+    package var marks: [CustomerMarks.Stored] = []
+    var status = Status.open
+
+    /// The mark that decides the status.
+    package var mark: FollowUpMark? { marks.last?.mark }
+    /// Whether the follow-up was put off until a day that has now come.
+    var isCallBackDue: Bool { status == .open && !marks.isEmpty }
+}
+
+/// A customer's spend in the last year, both unweighted and weighted by their churn risk. Amounts are in minor units.
+struct YearlySpend {
+    static let days = RevenueAtRisk.days
+
+    let amount: Int64
+    /// The amount times the churn risk, or nil without a churn model.
+    let riskWeighted: Int64?
+    /// The revenue at risk within the model's horizon, or nil without a churn model.
+    let expectedLoss: Int64?
+
+    /// `scores` supplies the churn risk and the horizon.
+    init(_ amount: Int64, scores: Features?) {
+        let risk = scores?.score(.churnRisk)
+        self.amount = amount
+        riskWeighted = risk.map { Int64((Int128(amount) * Int128($0) + 500_000) / 1_000_000) }
+        expectedLoss = RevenueAtRisk.expected(yearlySpend: amount, risk: risk, horizon: scores?.score(.horizon))
+    }
+
+    /// The value by which the follow-up list is sorted.
+    var priority: Int64 { riskWeighted ?? amount }
+
+    /// Returns the last fields of a follow-up row, omitting any that has the same name as a ladder.
+    func fields(_ rules: Ruleset) -> [(name: String, amount: Int64?)] {
+        let all: [(name: String, amount: Int64?)] = [("yearly_spend", amount), ("risk_weighted_spend", riskWeighted)]
+        return all.filter { !rules.hasLadder(named: $0.name) }
+    }
+}

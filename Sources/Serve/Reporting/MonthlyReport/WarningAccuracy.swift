@@ -1,0 +1,73 @@
+// The backtest results that the monthly report shows: how well the churn warnings and the churn model did.
+// `WarningScore` and `RiskAccuracy` define the measures.
+import Analysis
+import Intake
+import Model
+
+package struct WarningAccuracy {
+    struct Warning {
+        var name: String
+        var raised: Int
+        var right: Int
+        var precision: Double?
+        var baseline: Double?
+        var recall: Double?
+        var isWeak: Bool
+        var isEstimate: Bool
+    }
+
+    /// The days on which the warnings were raised.
+    var days: DayRange
+    /// The cutoff: the last day of the backtest's training data.
+    package var cut: Int64
+    /// A warning counts as right if no order follows within this many days.
+    package var horizon: Int64
+    var isSample: Bool
+    var warnings: [Warning]
+    /// The recall of all warnings together.
+    var recall: Double?
+    var repeatBuyerRecall: Double?
+    var missesMost: Bool
+    /// The model's AUC and calibration error among last year's buyers.
+    var auc: Double?
+    var calibrationError: Double?
+    var isModelGuessing: Bool
+}
+
+extension WarningAccuracy {
+    /// Parses a /v1/backtest response. Returns nil if the backtest evaluated no warnings.
+    package init?(backtest body: [UInt8]) {
+        let document = Document()
+        defer { withExtendedLifetime(document) {} }
+        guard let root = body.withUnsafeBytes({ document.read($0) }), let period = root.member("warning_period"),
+            period.isObject, let first = CivilTime.day(period.text("from")),
+            let last = CivilTime.day(period.text("to")), first <= last, let cut = CivilTime.day(root.text("cut")),
+            let horizon = Int64(root.text("horizon")), let rows = root.member("warnings"),
+            let combined = root.member("any_warning"), let lastYear = root.member("last_year")
+        else { return nil }
+        let warnings = rows.children.map { row in
+            Warning(
+                name: row.text("name"), raised: Int(row.text("raised")) ?? 0, right: Int(row.text("right")) ?? 0,
+                precision: row.measure("precision"), baseline: row.measure("baseline"), recall: row.measure("recall"),
+                isWeak: row.text("better_than_baseline") == "false",
+                isEstimate: row.member("estimated")?.element(0) != nil)
+        }
+        self.init(
+            days: first...last, cut: cut, horizon: horizon, isSample: root.measure("sampled_share") ?? 1 < 1,
+            warnings: warnings, recall: combined.measure("recall"),
+            repeatBuyerRecall: combined.measure("repeat_buyer_recall"),
+            missesMost: combined.text("misses_most") == "true", auc: lastYear.member("auc")?.measure("churn_risk"),
+            calibrationError: lastYear.measure("calibration_error"),
+            isModelGuessing: [root, lastYear].contains { $0.text("better_than_guessing") == "false" })
+    }
+}
+
+extension Intake.Node {
+    /// Returns the text of a member, or an empty string if it is null or missing.
+    fileprivate func text(_ name: StaticString) -> String {
+        guard let member = member(name), !member.isNull else { return "" }
+        return String(decoding: member.bytes, as: UTF8.self)
+    }
+
+    fileprivate func measure(_ name: StaticString) -> Double? { Double(text(name)) }
+}

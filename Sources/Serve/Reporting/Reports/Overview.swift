@@ -1,0 +1,169 @@
+// The dashboard's overview report. It holds the KPIs, the alerts, and the size of each rung (segment) of each ladder
+// (segmentation).
+import History
+import Rules
+
+package struct Overview {
+    let daily: DailyAggregates
+    let period: Period
+    let comparison: Period.Comparison
+    /// The share of customers who would change rung if a newly fitted churn model that is being held back were applied,
+    /// or nil if no model is held back.
+    var heldBackRefit: Double?
+    /// These apply under any filter, because the figures of every selection may lack orders.
+    var sourceAlerts: [Alerts.Alert] = []
+    var change: RevenueChange?
+
+    package init(
+        daily: DailyAggregates, period: Period, comparison: Period.Comparison, heldBackRefit: Double? = nil,
+        sourceAlerts: [Alerts.Alert] = [], change: RevenueChange? = nil
+    ) {
+        (self.daily, self.period, self.comparison) = (daily, period, comparison)
+        (self.heldBackRefit, self.sourceAlerts, self.change) = (heldBackRefit, sourceAlerts, change)
+    }
+
+    /// A KPI and its past values.
+    private struct KPI {
+        enum Unit: String { case money, count, share }
+
+        var id: String
+        var unit: Unit
+        var better: String
+        /// The day on which a point-in-time value is measured, or nil if the value covers the whole period.
+        var at: Int64?
+        /// The known values for the period, the comparison period and each point in the series.
+        var values: [DayRange: Double]
+        var condition: String?
+        var link: Link?
+        /// Whether the comparison is withheld, because there was too little history at that time.
+        var isFilling = false
+    }
+
+    private var aggregates: CustomerAggregates { daily.aggregates }
+
+    package func write(to json: JSONWriter) throws(DatabaseFailure) {
+        let compared = period.days(comparedBy: comparison)
+        var series = period.series
+        if case .calendar = period.kind { series.removeAll { $0.upperBound < daily.firstDay && $0 != period.days } }
+        period.write(firstDay: daily.firstDay, to: json)
+        json.object("comparison") { compared.write(to: json) }
+        json.object("since") {
+            json.string("orders", dayText(min(daily.firstRevenueDay, aggregates.today)))
+            json.string("changes", daily.firstRungCountDay.map(dayText))
+        }
+        if let change {
+            json.object("change") { change.write(digits: aggregates.rules.currencyExponent, to: json) }
+        } else {
+            json.string("change", nil)
+        }
+        json.number("risk_horizon_days", aggregates.riskHorizon)
+        let kpis = try kpis(series, compared)
+        json.array("kpis") { for kpi in kpis { write(kpi, compared, series, to: json) } }
+        var counts: [(before: HistoryStore.Counts?, atEnd: HistoryStore.Counts?)] = []
+        for ladder in aggregates.ladders.indices {
+            let isFilling = try daily.isTooEarlyToCompare(compared.upperBound, on: ladder)
+            let before = isFilling ? nil : try daily.rungCounts(on: ladder, compared.upperBound)
+            counts.append((before, try daily.rungCounts(on: ladder, daily.countingDay(period.days))))
+        }
+        json.objects("ladders", aggregates.rules.ladders.enumerated()) { index, ladder in
+            json.string("name", ladder.source.name)
+            json.array("rungs") { write(index, counts[index].before, counts[index].atEnd, to: json) }
+        }
+        json.bool("former_basis", !daily.archivedLadders.isEmpty)
+        aggregates.writeNonBuyers(to: json)
+        let alerts = try Alerts.heldBackRefit(aggregates.filter == nil ? heldBackRefit : nil) + Alerts(daily).alerts
+        json.array("alerts") { for alert in sourceAlerts + alerts { alert.write(to: json) } }
+    }
+
+    private func write(
+        _ ladder: Int, _ before: HistoryStore.Counts?, _ atEnd: HistoryStore.Counts?, to json: JSONWriter
+    ) {
+        let source = aggregates.rules.ladders[ladder].source
+        for (index, rung) in source.rungs.enumerated() {
+            let totals = aggregates.days.totals(period.days, rung: aggregates.position(of: index, on: ladder))
+            json.object {
+                json.string("rung", rung.name)
+                source.writeRankAndLostFlag(of: index, to: json)
+                json.number("customers", Int64(aggregates.ladders[ladder][index].customers))
+                json.number("prospects", Int64(aggregates.ladders[ladder][index].prospects))
+                json.number("customers_before", before.map { $0[rung.name] ?? 0 })
+                json.number("customers_at_end", atEnd.map { $0[rung.name] ?? 0 })
+                json.decimal("spend", totals?.revenue, digits: aggregates.rules.currencyExponent)
+                json.string("where", aggregates.members(of: rung.name, on: ladder))
+            }
+        }
+    }
+
+    // MARK: The KPIs
+
+    private func kpis(_ series: [DayRange], _ compared: DayRange) throws(DatabaseFailure) -> [KPI] {
+        let ranges = series + [compared]
+        func values(_ value: (DayRange) throws(DatabaseFailure) -> Double?) throws(DatabaseFailure) -> [DayRange:
+            Double]
+        {
+            var values: [DayRange: Double] = [:]
+            for days in ranges { values[days] = try value(days) }
+            return values
+        }
+        let at = daily.countingDay(period.days)
+        let revenue = try values { days in daily.revenue(days).map { Double($0) } }
+        var kpis = [
+            KPI(id: "revenue", unit: .money, better: "up", values: revenue, link: daily.link(orderedIn: period.days))
+        ]
+        if let top = TopRung(aggregates.rules) {
+            let best = try values { days throws(DatabaseFailure) in
+                try daily.rungCounts(on: 0, daily.countingDay(days)).map { Double($0[top.name] ?? 0) }
+            }
+            // A rule can only select the customers who are on the rung today.
+            let condition = period.isCurrent ? aggregates.members(of: top.name, on: 0) : nil
+            kpis.append(
+                KPI(
+                    id: "best", unit: .count, better: "up", at: at, values: best, condition: condition,
+                    isFilling: try daily.isTooEarlyToCompare(compared.upperBound, on: 0)))
+        }
+        let repeatRates = try values { days throws(DatabaseFailure) in try daily.repeatRate(days, period.kind) }
+        kpis.append(
+            KPI(
+                id: "repeat_rate", unit: .share, better: "up", values: repeatRates,
+                link: daily.link(orderedIn: period.days, minOrders: 2)))
+        if let lost = LostRungs(aggregates.rules) {
+            kpis.append(
+                KPI(
+                    id: "churn_rate", unit: .share, better: "down", values: try daily.churnRates(ranges),
+                    link: try daily.link(lost.arrivals(in: period.days)),
+                    isFilling: try !daily.hasLostCustomers(before: compared)))
+        }
+        let atRisk = try values { days throws(DatabaseFailure) in try daily.atRisk(daily.countingDay(days)) }
+        kpis.append(KPI(id: "value_at_risk", unit: .money, better: "down", at: at, values: atRisk))
+        if let horizon = aggregates.riskHorizon {
+            let losses = try values { days throws(DatabaseFailure) in
+                try daily.expectedLoss(daily.countingDay(days), horizon: horizon)
+            }
+            let isFilling = daily.isFilling(window: Int64(YearlySpend.days), on: compared.upperBound)
+            kpis.append(
+                KPI(id: "expected_loss", unit: .money, better: "down", at: at, values: losses, isFilling: isFilling))
+        }
+        return kpis
+    }
+
+    private func write(_ kpi: KPI, _ compared: DayRange, _ series: [DayRange], to json: JSONWriter) {
+        let digits = kpi.unit == .money ? aggregates.rules.currencyExponent : 0
+        func write(_ key: String?, _ days: DayRange?) {
+            let value = days.flatMap { kpi.values[$0] }
+            if kpi.unit == .share { return json.ratio(key, value) }
+            json.decimal(key, value.map { Int128($0.rounded()) }, digits: digits)
+        }
+        json.object {
+            json.string("id", kpi.id)
+            json.string("unit", kpi.unit.rawValue)
+            json.string("better", kpi.better)
+            json.string("at", kpi.at.map(dayText))
+            write("value", period.days)
+            write("previous", kpi.isFilling ? nil : compared)
+            json.bool("withheld", kpi.isFilling && kpi.values[compared] != nil)
+            json.array("series") { for days in series { write(nil, days) } }
+            json.string("where", kpi.condition)
+            json.link(kpi.link)
+        }
+    }
+}

@@ -1,0 +1,58 @@
+// Splits a period's revenue by the rung that each customer was on when the period began. Today's rungs would mislead,
+// because an order moves its customer out of the rungs for lapsed customers, which would then never show any revenue.
+import Engine
+import History
+import Rules
+
+package struct RevenueByRung: Sendable {
+    struct Row: Sendable {
+        var customers = 0
+        var totals = OrderDays.Totals()
+
+        mutating func add(_ other: Row) {
+            customers += other.customers
+            totals.add(other.totals)
+        }
+    }
+
+    /// The rows by the name of the rung. Nil stands for the period's buyers who were not counted on any rung yet.
+    private var rows: [String?: Row] = [:]
+
+    package init(merging parts: [RevenueByRung]) {
+        for part in parts { for (rung, row) in part.rows { rows[rung, default: Row()].add(row) } }
+    }
+
+    /// Counts the selected customers of one shard. `formerRungs` has those who have moved since the period began.
+    package init(_ selection: Selection, ladder name: String, days: DayRange, formerRungs: [[UInt8]: String?]) {
+        let (reader, rules) = (selection.reader, selection.reader.query.rules)
+        guard let ladder = rules.ladders.firstIndex(where: { $0.source.name == name }) else { return }
+        let onlyBuyers = rules.basis(of: ladder) == .buyers
+        var moved: [Int: String?] = [:]
+        for (id, rung) in formerRungs {
+            if let ordinal = id.withUnsafeBytes({ reader.ordinal(of: $0) }) { moved[ordinal] = rung }
+        }
+        for ordinal in 0..<reader.customerCount where selection.contains(ordinal) {
+            var row = Row(customers: 1)
+            var firstDay = reader.rolledUpDays(of: ordinal)?.lowerBound ?? .max
+            func count(day: Int64, net: Int64, isCounted: Bool) {
+                if isCounted { firstDay = min(firstDay, day) }
+                if days.contains(day) { row.totals.add(.init(revenue: Int128(net), orders: isCounted ? 1 : 0)) }
+            }
+            reader.forEachArchivedOrder(of: ordinal) { count(day: $0, net: $1, isCounted: true) }
+            reader.forEachOrder(of: ordinal, count)
+            // A backfilled first order leaves no change in the history, so the orders decide who is new.
+            let isNew = onlyBuyers && firstDay >= days.lowerBound
+            let rung: String? = isNew ? nil : moved[ordinal, default: reader.rung(of: ordinal, on: ladder)]
+            if rung != nil || row.totals.orders > 0 { rows[rung, default: Row()].add(row) }
+        }
+    }
+
+    /// Returns the rows that have customers: the ladder's rungs from best to worst, any rungs that it has lost since,
+    /// and then the new customers.
+    func ranked(by ladder: LadderSource) -> [(rung: String?, row: Row)] {
+        let current = ladder.ranking.map { ladder.rungs[$0].name }
+        let removed = rows.keys.compactMap(\.self).filter { !current.contains($0) }.sorted()
+        let names: [String?] = current + removed
+        return (names + [nil]).compactMap { name in rows[name].map { (name, $0) } }
+    }
+}
