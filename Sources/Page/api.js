@@ -125,15 +125,6 @@ export const isDeclared = () => ['attributes', 'dimensions', 'actions', 'tags'].
 export const hasContacts = () => may('export') && Boolean(names.attributes?.some(a => a.type === 'contact'));
 export const days = () => (names.windows.includes(90) ? 90 : Math.max(...names.windows));
 
-// What people type as a number: 1,000 and ¥1000 and 1万 and 40天 and ４０. null: there is none.
-export function number(text) {
-  const found = text
-    .normalize('NFKC')
-    .replace(/[,\s]/g, '')
-    .match(/^[^\d.-]*(\d{1,12}(?:\.\d+)?)(万|千|k)?[^\d]*$/i);
-  return found && +(found[1] * ({ 万: 1e4, 千: 1e3, k: 1e3, K: 1e3 }[found[2]] ?? 1)).toFixed(2);
-}
-
 // A string in a rule, and the same rule with blanks in its strings, so that their signs are not taken for syntax.
 export const STRING = /"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'/g;
 export const masked = rule => rule.replace(STRING, text => `"${' '.repeat(text.length - 2)}"`);

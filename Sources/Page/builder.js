@@ -2,8 +2,8 @@
 import { ask, spellings, Refusal } from './api.js';
 import { h, t, icon } from './ui.js';
 import { InvalidField } from './dialog.js';
-import { SIGNS, allFields, condition, emptyRow, joined, readRule } from './conditions.js';
-import { fault } from './meaning.js';
+import { SIGNS, allFields, condition, emptyRow, joined, readRule, rowProblem } from './conditions.js';
+import { fault, inWords } from './meaning.js';
 import { explained } from './refusals.js';
 import { dropDown, knownValues } from './selection.js';
 
@@ -69,18 +69,22 @@ export function builder(initial) {
     draft = readRule(initial, fields),
     { rows } = draft,
     list = h('div'),
-    result = h('p', { class: 'matches', role: 'status' });
+    result = h('div', { class: 'matches', role: 'status' });
   let timer = 0;
   function rule() {
-    const parts = rows.map(condition);
-    if (parts.includes(null)) throw new InvalidField(`value-${parts.indexOf(null)}`, t('segment.incomplete'));
+    const parts = rows.map(condition),
+      unfinished = parts.indexOf(null);
+    if (unfinished >= 0) throw new InvalidField(`value-${unfinished}`, rowProblem(rows[unfinished]));
     return joined(parts, draft.joint);
   }
   async function count() {
-    if (!rows.every(condition)) return [t('segment.incomplete')];
+    const unfinished = rows.find(row => !condition(row));
+    if (unfinished) return [rowProblem(unfinished)];
     const where = rule();
     try {
-      return [h('b', {}, t('scope.count', { n: (await ask('count', { where })).total })), h('code', {}, where)];
+      const { total: n } = await ask('count', { where }),
+        source = h('details', {}, h('summary', {}, icon('right', 12), t('rules.text')), h('code', {}, where));
+      return [h('b', {}, t('scope.count', { n })), inWords(where), source];
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
       if (error.isPassing) return [t('unanswered')];

@@ -1,8 +1,9 @@
 // The conditions of the segment builder, and how they are written in the rule language and read back from it.
-import { names, literal, masked, number, typed, STRING } from './api.js';
+import { names, literal, masked, typed, STRING } from './api.js';
 import { t, fieldName, ladderName, ordered, rungName, tagName, warningName } from './ui.js';
 import { groupingName } from './labels.js';
 import { parse } from './meaning.js';
+import { numberAdvice, typedNumber, unambiguous } from './numbers.js';
 import { unquoted } from './terms.js';
 
 /**
@@ -37,7 +38,7 @@ export function allFields() {
   const attribute = ({ name, type }) => {
     const kind = { text: 'list', number: 'number', date: 'number', flag: 'flag', consent: 'flag' }[type],
       term = type === 'date' ? `years(customer.${name})` : `customer.${name}`;
-    return kind ? { kind, term, name, label: groupingName({ name, type }) } : [];
+    return kind ? { kind, term, name, label: groupingName({ name, type }), unit: type === 'date' ? t('unit.years') : '' } : [];
   };
   const dimension = name => {
     const label = t('segment.bought', { what: fieldName(name) });
@@ -64,6 +65,16 @@ export function allFields() {
 /** @type {(field: Field) => Row} */
 export const emptyRow = field => ({ field, sign: SIGNS[field.kind][0], values: [] });
 
+/** @type {(row: Row) => string[]} */
+const numberTexts = ({ sign, values }) => (sign === 'between' ? [0, 1] : [0]).map(i => values[i] ?? '');
+
+/** @type {(row: Row) => string} Why a row has no condition. */
+export function rowProblem(row) {
+  const { kind, unit } = row.field,
+    unread = kind === 'number' && numberTexts(row).find(text => text.trim() && isNaN(typedNumber(text, unit)));
+  return unread ? numberAdvice(unread, unit) : t('segment.incomplete');
+}
+
 /** @type {(row: Row) => ?string} Returns null if a value is missing or is no number. */
 export function condition({ field: { kind, term, unit, end = '' }, sign, values }) {
   if (kind === 'text') return typed(values[0] ?? '') || null;
@@ -73,9 +84,8 @@ export function condition({ field: { kind, term, unit, end = '' }, sign, values 
       rule = values.length > 1 ? `${term} in [${list}]${end}` : `${term} == ${list}${end}`;
     return !values.length ? null : sign === 'in' ? rule : `!(${rule})`;
   }
-  const texts = (sign === 'between' ? [0, 1] : [0]).map(i => (values[i] ?? '').trim().replace(/,(\d\d?)$/, '.$1')),
-    numbers = texts.map(text => (DECIMAL.test(text) ? +text : number(text)));
-  if (numbers.includes(null)) return null;
+  const numbers = numberTexts({ sign, values }).map(text => typedNumber(text, unit));
+  if (numbers.some(isNaN)) return null;
   const [from, to] = numbers.map(x => (unit === '%' ? +(x / 100).toFixed(6) : x)).sort((a, b) => a - b);
   return sign === 'between' ? `${term} >= ${from} && ${term} <= ${to}` : `${term} ${sign} ${from}`;
 }
@@ -104,7 +114,7 @@ function readRow(node, field) {
   const rest = text.slice(term.length, text.length - end.length).trim(),
     [, sign, value] = rest.match(/^([<>]=?|==)\s*(.*)$/) ?? [];
   if (kind === 'list') return STRINGS.test(rest) ? row('in', rest.match(STRING).map(unquoted)) : null;
-  return DECIMAL.test(value) ? row(sign, [unit === '%' ? String(+(value * 100).toFixed(4)) : value]) : null;
+  return DECIMAL.test(value) ? row(sign, [unit === '%' ? String(+(value * 100).toFixed(4)) : unambiguous(value)]) : null;
 }
 
 /** @type {(rule: string, fields: Field[]) => {joint: 'and' | 'or', rows: Row[]}} */

@@ -28,6 +28,7 @@ import { caution, fitCard, fitNotes } from './fit.js';
 import { backtestParts } from './backtest.js';
 import { loadEdits, mayManage, tagChange } from './edits.js';
 import { explained } from './refusals.js';
+import { numberAdvice, typedNumber, unambiguous } from './numbers.js';
 import { useDraftFit } from './sentences.js';
 import { applyButton, editNotices, editTools, historyCard, isJustChanged, ruleButton } from './rule-edits.js';
 
@@ -118,21 +119,29 @@ function editor(rule, change, apply) {
   const field = (i, unit, percent) => {
     const initial = numbers(withFactors(text)).map(number => number.value),
       value = percent?.value ?? initial[i],
-      was = own[i]?.value;
+      was = own[i]?.value,
+      suffix = numbers(withFactors(text))[i].unit,
+      // The rule language writes minutes as m, which people also use for months.
+      measure = percent ? '%' : suffix === 'm' ? 'min' : suffix || unit;
     const box = h('span', { class: `entry ${initial[i] === was ? '' : 'set'}` }),
       input = h('input', {
-        value,
+        value: unambiguous(value),
         inputmode: 'decimal',
         autocomplete: 'off',
         size: Math.max(2, value.length),
         'aria-label': t('rules.number', { name: label, n: i + 1 }),
         onfocus: () => (isFresh = true),
         onkeydown: event => event.key === 'Enter' && !event.isComposing && !actions.hidden && apply.click(),
+        // The field then shows how "3 months" was read.
+        onchange: () => {
+          if (input.getAttribute('aria-invalid') === 'false') input.value = unambiguous(String(typedNumber(input.value, measure)));
+        },
         oninput: () => {
-          const entered = input.value.normalize('NFKC').replace(percent ? /[%\s]/g : /[,\s]/g, ''),
-            isNumber = /^\d+(\.\d+)?$/.test(entered) && !(percent && entered > 100);
+          const read = typedNumber(input.value, measure),
+            entered = String(read),
+            isNumber = read >= 0 && !(percent && read > 100);
           input.setAttribute('aria-invalid', !isNumber);
-          problem.textContent = isNumber ? '' : t(percent ? 'percent.wanted' : 'number.wanted');
+          problem.textContent = isNumber ? '' : numberAdvice(input.value, measure);
           if (!isNumber) return;
           // A percentage is rounded, so typing it again restores the exact numbers.
           const next = (percent?.numbers(entered) ?? [entered]).map((x, k) => (entered === value ? initial[i + k] : x));

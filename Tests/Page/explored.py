@@ -118,7 +118,7 @@ def check_segments(visit: Visit, orders: Orders) -> None:
     page.click("text=New segment")
     fields = [page.input_value(f"#field-{row}") for row in range(3)]
     expect(fields == ["churn_risk", "customer.region", ""], f"the rule is drawn as {fields}")
-    expect(visit.text(".matches code") == rule, "the builder has changed the rule")
+    expect(page.text_content(".matches code") == rule, "the builder has changed the rule")
     page.keyboard.press("Escape")
 
 

@@ -34,6 +34,7 @@ import see_serve
 import see_silence
 import see_sources
 import see_uploads
+import see_words
 import server
 from visit import Failed, Place, Visit, expect
 
@@ -84,7 +85,7 @@ def all_looks(isOwn: bool) -> Looks:  # pylint: disable=invalid-name
         for device, theme in zip(WIDTHS, (themes[0], themes[1], themes[0])):
             found[f"see_all-{language}-{theme}-{device}"] = functools.partial(all_views, language, theme, device)
     modules = (see_backtest, see_frame, see_lists, see_figures, see_rules, see_risks, see_periods, see_sources)
-    modules += (see_silence, see_uploads)
+    modules += (see_silence, see_uploads, see_words)
     for module in (*modules, see_calls, see_campaigns, see_destinations, see_portraits, see_segments, see_serve):
         for name, item in vars(module).items():
             if name.startswith(("see_", "own_", "demo_")):

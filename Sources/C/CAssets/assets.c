@@ -80,6 +80,9 @@ static const rfmd_asset assets[] = {
     {"Page/meaning.js", (const unsigned char[]){
 #embed "../../Page/meaning.js"
     , 0}},
+    {"Page/numbers.js", (const unsigned char[]){
+#embed "../../Page/numbers.js"
+    , 0}},
     {"Page/one-off.js", (const unsigned char[]){
 #embed "../../Page/one-off.js"
     , 0}},
