@@ -4,6 +4,7 @@ import Analysis
 import Cockpit
 import Foundation
 import HTTPServer
+import Reporting
 import Synchronization
 import TestSupport
 import Testing
