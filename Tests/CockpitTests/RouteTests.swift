@@ -43,6 +43,7 @@ import Testing
         "POST /v1/fit": .viewer,
         "GET /v1/backtest": .viewer,
         "POST /v1/backtest": .viewer,
+        "GET /v1/suggest": .viewer,
         "POST /v1/suggest": .viewer,
         "GET /v1/campaigns": .viewer,
         "GET /v1/playbooks/reach": .viewer,

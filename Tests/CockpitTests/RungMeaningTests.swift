@@ -67,6 +67,32 @@ import Testing
         #expect(try shop.json("/v1/follow-up").objects("rows").map { $0.string("reason") } == ["falling", "past-gap"])
     }
 
+    @Test(arguments: ["/v1/rules", "/v1/tiers"]) func aRungCountsThoseWhoAreOnItWithoutQualifying(path: String) throws {
+        let report = try shop.json(path)
+        let kept = (report.objects("ladders").first ?? report).objects("rungs").map { $0.object("kept") }
+        #expect(kept.map { $0.number("by_margin") } == [0, 1, 0] && kept.map { $0.number("by_grace") } == [0, 1, 0])
+        #expect(kept.map { $0.string("grace_until") } == [nil, "2026-03-02T00:00:00.000Z", nil])
+    }
+
+    @Test func aRefundedOrderKeepsACustomerByTheHold() throws {
+        let rungs: [LadderSource.Rung] = [.init(name: "recent", rule: "recency < 30"), .init(name: "old", rule: nil)]
+        let shop = try TestShop(
+            ["held": [(40, 10), (15, -10)], "recent": [(5, 10)], "old": [(40, 10)]],
+            ladders: [LadderSource(name: "tier", rungs: rungs, hold: 30 * TestShop.day)])
+        let recent = try #require(try shop.json("/v1/rules").objects("ladders").first?.objects("rungs").first)
+        #expect(recent.number("customers") == 2 && recent.object("kept").number("by_hold") == 1)
+    }
+
+    /// Six orders are within the margin of seven, and four are not.
+    @Test func aPreviewSaysWhoStaysAndWhoWaits() throws {
+        let preview = try shop.json("/v1/rules/preview", post: #"{"ladders":{"card":{"gold":"orders(100d) >= 7"}}}"#)
+        let kept = try #require(preview.objects("kept").first)
+        #expect(kept.string("rung") == "gold" && kept.number("by_margin") == 1 && kept.number("by_grace") == 1)
+        #expect(preview.objects("moves").map { $0.string("effective_at") } == ["2026-03-27T12:00:00.000Z"])
+        let upgrade = try shop.json("/v1/rules/preview", post: #"{"ladders":{"card":{"gold":"orders(100d) >= 3"}}}"#)
+        #expect(upgrade.objects("kept").isEmpty && upgrade.objects("moves").map { $0.string("effective_at") } == [nil])
+    }
+
     @Test func aPreviewHasRevenueAndKeepsTheLaddersSettings() throws {
         let rungs = try #require(try shop.json("/v1/rules").objects("ladders").first).objects("rungs")
         #expect(rungs.map { $0.number("yearly_spend") } == [30, 720, 200])

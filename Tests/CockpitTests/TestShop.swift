@@ -15,7 +15,7 @@ import Worker
 
 struct TestShop {
     typealias JSON = [String: Any]
-    /// Orders by customer. Amounts are in major units.
+    /// Orders by customer. Amounts are in major units. An order with a negative amount is refunded at once.
     typealias Orders = [String: [(daysAgo: Int64, amount: Int64)]]
 
     static let day = CivilTime.millisecondsPerDay
@@ -46,8 +46,15 @@ struct TestShop {
             Array(customer.utf8).withUnsafeBytes { customer in
                 Array("o\(index)".utf8).withUnsafeBytes { id in
                     let input = EngineInput(
-                        kind: .purchase, customer: customer, event: id, order: id, occurredAt: at, amount: amount * 100)
+                        kind: .purchase, customer: customer, event: id, order: id, occurredAt: at,
+                        amount: abs(amount) * 100)
                     #expect(engine.apply(input, at: at) == .accepted)
+                    if amount >= 0 { return }
+                    Array("r\(index)".utf8).withUnsafeBytes { event in
+                        let refund = EngineInput(
+                            kind: .refund, customer: customer, event: event, order: id, occurredAt: at, amount: nil)
+                        #expect(engine.apply(refund, at: at) == .accepted)
+                    }
                 }
             }
         }

@@ -218,6 +218,17 @@ import Testing
         #expect(try explorer.rows("/v1/follow-up", "rows").count >= 20)
     }
 
+    /// The rule of Potential is "under 70 days since the last order", but 483 of its customers have been silent longer.
+    @Test(
+        .enabled(if: ProcessInfo.processInfo.environment["RFMD_TEST_DATA"] != nil, "set RFMD_TEST_DATA"),
+        .enabled(if: TestMode.isLong, "it is slow: run `make long`"))
+    func onlineRetailsRulesAccountForThoseWhoDoNotMeetThem() throws {
+        try #require(try shell("xz -dc $RFMD_TEST_DATA/online_retail/*.csv.xz > orders.csv").status == 0)
+        let tiers = try explore("orders.csv --currency GBP --zone Europe/London").rows("/v1/tiers", "rungs")
+        let kept = try #require(tiers.first { $0["rung"] as? String == "potential" }?["kept"] as? [String: Any])
+        #expect(["by_margin", "by_hold", "by_grace"].compactMap { kept[$0] as? Int }.reduce(0, +) == 483)
+    }
+
     @Test(.enabled(if: ProcessInfo.processInfo.environment["RFMD_TEST_DATA"] != nil, "set RFMD_TEST_DATA"))
     func theFirstCallsReachTheRevenueThatOnlineRetailLoses() throws {
         // This writes the rows before the cut to a file, and prints the net spend of each customer who never returns.

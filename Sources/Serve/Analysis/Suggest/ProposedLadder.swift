@@ -54,10 +54,14 @@ struct ProposedLadder {
         rungs = tree.leaves(rows).sorted { $0.mean.x > $1.mean.x }.enumerated().map { ("group_\($0 + 1)", [$1.region]) }
     }
 
+    /// Returns a rule for each rung. Each selects the rung's customers by itself, even that of the last rung.
+    func rules(currencyExponent: Int) -> [String] {
+        rungs.map { $0.regions.map { $0.rule(currencyExponent: currencyExponent) }.joined(separator: " || ") }
+    }
+
     func source(name: String, currencyExponent: Int) -> LadderSource {
-        let rungs = rungs.enumerated().map { index, rung in
-            let rule = rung.regions.map { $0.rule(currencyExponent: currencyExponent) }.joined(separator: " || ")
-            return LadderSource.Rung(name: rung.name, rule: index == self.rungs.count - 1 ? nil : rule)
+        let rungs = rules(currencyExponent: currencyExponent).enumerated().map { index, rule in
+            LadderSource.Rung(name: self.rungs[index].name, rule: index == self.rungs.count - 1 ? nil : rule)
         }
         return LadderSource(name: name, rungs: rungs)
     }

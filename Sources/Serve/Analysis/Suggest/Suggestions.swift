@@ -10,6 +10,8 @@ package struct Suggestions: Sendable, Equatable {
 
     package struct Proposal: Sendable, Equatable {
         package var ladder: LadderSource
+        /// For each rung, the rule that selects its customers who have ordered, whatever the other rungs' rules say.
+        package var groups: [String]
         /// How well the ladder separated the revenue in the horizon after the cut. That period was not used for
         /// training.
         package var separation: Separation
@@ -38,6 +40,7 @@ package struct Suggestions: Sendable, Equatable {
     /// are included.
     private struct RungAssignment {
         var ladder: LadderSource
+        var groups: [String]
         var rungs: [Int: Int] = [:]
         var agreement: Double?
     }
@@ -83,7 +86,7 @@ package struct Suggestions: Sendable, Equatable {
                 names: assignment.ladder.rungs.map(\.name), rungIndices: ordinals.compactMap { assignment.rungs[$0] },
                 revenue: revenue)
             proposals[method] = Proposal(
-                ladder: assignment.ladder, separation: separation,
+                ladder: assignment.ladder, groups: assignment.groups, separation: separation,
                 stability: randIndexes.isEmpty ? nil : randIndexes.mean,
                 agreement: assignment.agreement)
         }
@@ -128,7 +131,7 @@ package struct Suggestions: Sendable, Equatable {
         (version.ladders, version.warnings, version.tags, version.scores) = ([source], [], [], nil)
         let rules = version.ruleset(with: nil)
         let reader = playback.reader(rules)
-        var assignment = RungAssignment(ladder: source)
+        var assignment = RungAssignment(ladder: source, groups: ladder.rules(currencyExponent: version.money.exponent))
         for (ordinal, _) in customers {
             assignment.rungs[ordinal] =
                 rules.ladders[0].code.decide(reader.features(ordinal), reader.query.constants).rung

@@ -77,7 +77,7 @@ extension Route {
         Route(.get, "/v1/changes", parameters: Parameters.changes, role: .viewer, compatibility: .legacy) {
             call throws(Problem) in try call.cockpit.changes(call.request, call.principal)
         },
-        Route(.get, "/v1/report", parameters: ["month", "lang", "as", "where"], role: .viewer) {
+        Route(.get, "/v1/report", parameters: ["month", "lang", "as", "where", "filter_name"], role: .viewer) {
             call throws(Problem) in try call.cockpit.monthlyReport(call.request)
         },
 
@@ -179,6 +179,9 @@ extension Route {
         },
         Route(.post, "/v1/backtest", parameters: ["cut", "horizon", "as"], role: .viewer) {
             call throws(Problem) in try call.cockpit.backtest(call.request)
+        },
+        Route(.get, "/v1/suggest", parameters: ["cut", "horizon", "as"], role: .viewer) {
+            call throws(Problem) in try call.cockpit.suggest(call.request)
         },
         Route(.post, "/v1/suggest", parameters: ["cut", "horizon", "as"], role: .viewer) {
             call throws(Problem) in try call.cockpit.suggest(call.request)

@@ -31,6 +31,7 @@ extension Cockpit {
             change: try revenueChange(aggregates, period.days, earlier: report.previous))
         page.shop = options.shopName
         page.cockpitURL = options.publicURL
+        page.filterName = CustomerQuery.trimmed(request.parameters["filter_name"])
         let shown = try readHistory { () throws(DatabaseFailure) in try daily.showing(period) }
         for (index, ladder) in report.ladders.enumerated() {
             page.revenueByRung[ladder.source.name] = try revenueByRung(on: index, in: period.days, shown)

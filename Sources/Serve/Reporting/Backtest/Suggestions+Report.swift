@@ -17,6 +17,10 @@ extension Suggestions: HistoricalReportContent {
                     json.ratio("stability", proposal.stability)
                     json.ratio("agreement", proposal.agreement)
                     json.separation(proposal.separation)
+                    json.objects("groups", zip(proposal.ladder.rungs, proposal.groups)) { rung, rule in
+                        json.string("name", rung.name)
+                        json.string("where", rule)
+                    }
                 }
             }
         }

@@ -38,6 +38,10 @@ package struct WhatIfSearch {
         /// downgrade. The result normally gives each move a filter that lists its customers. These moves get none, because
         /// a filter cannot express the delay.
         var delayedMoves: Set<Move> = []
+        /// For each downgrade that would begin with a grace period, when it would take effect, in ms.
+        var effectiveAt: [Move: Int64] = [:]
+        /// The customers who would be on a rung without qualifying for it, by the indices of the ladder and the rung.
+        var kept: [SIMD2<Int>: KeptCustomers] = [:]
         /// The number of customers for whom the result may be wrong. A size limit has reduced their older orders to totals,
         /// but the rules look back far enough to need those orders.
         var incompleteCustomers = 0
@@ -68,6 +72,8 @@ package struct WhatIfSearch {
             total.moves.merge(part.moves, uniquingKeysWith: +)
             total.yearlySpend.merge(part.yearlySpend, uniquingKeysWith: +)
             total.delayedMoves.formUnion(part.delayedMoves)
+            total.effectiveAt.merge(part.effectiveAt, uniquingKeysWith: max)
+            for (place, kept) in part.kept { total.kept[place, default: KeptCustomers()].add(kept) }
             total.incompleteCustomers += part.incompleteCustomers
             total.samples.merge(part.samples) { Array(($0 + $1).prefix(WhatIfSearch.maxSamples)) }
             total.customers += part.customers
@@ -110,6 +116,12 @@ package struct WhatIfSearch {
             var (hasMoved, hasMovedAsProspect) = (false, false)
             if reader.hasIncompleteWindow(ordinal) { part.incompleteCustomers += 1 }
             for (ladder, rungs) in change.rungs.enumerated() where rungs.before != rungs.selected {
+                let code = query.rules.ladders[ladder].code
+                let (from, to) = (code.rung(withStringID: rungs.before), code.rung(withStringID: rungs.after))
+                if let to, rungs.after != rungs.selected, change.hasOrder || bases[ladder] == .everyone {
+                    part.kept[[ladder, to], default: KeptCustomers()]
+                        .add(ordinal, on: to, of: ladder, reader, reader.features(ordinal, after: change))
+                }
                 // If the customer's current rung does not exist in the new rules, take its name from the current rules.
                 let before = rungs.before < 0 ? reader.rung(of: ordinal, on: ladder) : texts[Int(rungs.before)]
                 let move = Move(ladder: ladder, before: before, after: texts[Int(rungs.after)])
@@ -126,6 +138,9 @@ package struct WhatIfSearch {
                     continue
                 }
                 part.moves[move, default: 0] += 1
+                if let from, let to, code.grace > 0, code.isDowngrade(from: from, to: to) {
+                    part.effectiveAt[move] = reader.timestamp + code.grace
+                }
                 part.yearlySpend[move, default: 0] += Int128(reader.yearlySpend(of: ordinal))
                 if part.moves[move, default: 0] <= WhatIfSearch.maxSamples {
                     part.samples[move, default: []].append(reader.withID(ordinal) { [UInt8]($0) })
@@ -180,11 +195,20 @@ package struct WhatIfSearch {
         if let cleared = total.cleared { json.number("cleared", Int64(cleared)) }
         json.number("incomplete_customers", Int64(total.incompleteCustomers))
         total.portraitChanges.write(to: json)
+        let kept = total.kept.filter { !$0.value.isEmpty }.sorted { ($0.key.x, $0.key.y) < ($1.key.x, $1.key.y) }
+        json.objects("kept", kept) { place, customers in
+            let ladder = query.rules.ladders[place.x].source
+            json.string("ladder", ladder.name)
+            json.string("rung", ladder.rungs[place.y].name)
+            ladder.writeSettings(to: json)
+            customers.write(to: json)
+        }
         json.objects("moves", sortedMoves) { move, count in
             json.string("ladder", query.rules.ladders[move.ladder].source.name)
             json.string("from", move.before)
             json.string("to", move.after)
             json.number("customers", Int64(count))
+            json.timestamp("effective_at", total.effectiveAt[move])
             json.decimal("yearly_spend", total.yearlySpend[move] ?? 0, digits: query.rules.currencyExponent)
             if includesConditions {
                 json.string("where", usesActiveModel || !query.rules.needsFit ? condition(move) : nil)
@@ -238,6 +262,13 @@ package struct WhatIfSearch {
 }
 
 extension CustomerReader {
+    /// Returns a customer's features with the rungs that they would have after the change, which later ladders may read.
+    fileprivate func features(_ ordinal: Int, after change: Change) -> Features {
+        let features = features(ordinal)
+        for (ladder, rungs) in change.rungs.enumerated() { features.rungStringIDs[ladder] = rungs.after }
+        return features
+    }
+
     /// Returns a customer's spend in the last year, in minor units, regardless of which windows the query has.
     fileprivate func yearlySpend(of ordinal: Int) -> Int64 {
         let today = query.rules.zone.day(of: timestamp)

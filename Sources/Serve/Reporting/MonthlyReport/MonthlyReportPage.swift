@@ -12,6 +12,8 @@ package struct MonthlyReportPage {
     var change: RevenueChange?
     package var shop: String?
     package var cockpitURL: String?
+    /// What the reader calls the filter, such as a segment's name. Without it, the report shows the filter's rule.
+    package var filterName: String?
     /// The month's revenue by rung, by the name of each ladder for which it is known.
     package var revenueByRung: [String: RevenueByRung] = [:]
 
@@ -108,10 +110,11 @@ package struct MonthlyReportPage {
     private var cautions: [Markup] {
         var texts: [String] = []
         if let rule = report.aggregates.filter?.condition {
+            let name = filterName ?? rule
             texts.append(
                 words.pick(
-                    "This report covers only the customers who match this filter today: \(rule)",
-                    "本报告只涵盖目前符合此筛选的客户：\(rule)"))
+                    "This report covers only the customers who match this filter today: \(name)",
+                    "本报告只涵盖目前符合此筛选的客户：\(name)"))
         }
         if report.isProvisional {
             texts.append(

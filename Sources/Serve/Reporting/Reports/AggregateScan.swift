@@ -157,6 +157,7 @@ extension CustomerAggregates {
                 }
                 ladders[ladder][index].customers += 1
                 ladders[ladder][index].yearlySpend += Int128(yearlySpend)
+                ladders[ladder][index].kept.add(ordinal, on: index, of: ladder, reader, features)
                 if ladder == 0 {
                     engagement[index].addCustomer(clicks: features.recentClicks(rules.constants), orders: recentOrders)
                 }

@@ -16,6 +16,7 @@ package struct CustomerAggregates: Sendable {
         var buyers = 0
         /// The days since the last order, summed over all buyers.
         var recencySum: Int64 = 0
+        var kept = KeptCustomers()
 
         mutating func add(_ other: Rung) {
             prospects += other.prospects
@@ -23,6 +24,7 @@ package struct CustomerAggregates: Sendable {
             yearlySpend += other.yearlySpend
             buyers += other.buyers
             recencySum += other.recencySum
+            kept.add(other.kept)
         }
     }
 

@@ -42,6 +42,7 @@ package struct RulesReport {
                 write(rung.rule, to: json)
                 json.number("customers", Int64(totals.customers))
                 json.number("prospects", Int64(totals.prospects))
+                json.object("kept") { totals.kept.write(to: json) }
                 json.string("where", aggregates.members(of: rung.name, on: index))
             }
         }

@@ -47,6 +47,7 @@ package struct TiersReport {
             source.writeRankAndLostFlag(of: index, to: json)
             json.number("customers", Int64(rung.customers))
             json.number("prospects", Int64(rung.prospects))
+            json.object("kept") { rung.kept.write(to: json) }
             json.decimal("spend", totals?.revenue, digits: digits)
             json.decimal("average_order", totals?.averageOrder, digits: digits)
             json.ratio("orders_per_customer", totals?.orders, of: rung.customers)
