@@ -67,8 +67,8 @@ export async function ask(path, query, told, method = told === undefined ? 'GET'
       method,
       headers: { Accept: 'application/json', ...(told === undefined ? {} : { 'Content-Type': type }) },
       body: told === undefined || isBytes ? told : JSON.stringify(told),
-      // A backtest replays the shop's history, which can take minutes on a busy machine.
-      signal: AbortSignal.timeout?.(path === 'backtest' ? 300000 : 30000),
+      // These replay the shop's history, which can take minutes on a busy machine.
+      signal: AbortSignal.timeout?.(['backtest', 'suggest'].includes(path) ? 300000 : 30000),
     });
     if (response.status === 204) return null;
     if (response.ok) return await response.json();

@@ -62,11 +62,12 @@ function valueControls(row, name, onChange) {
 
 /**
  * Returns the builder for a dialog. `rule` throws while a row is incomplete, so that no condition is dropped.
- * @type {(initial: string) => {element: HTMLElement, rule: () => string}}
+ * It counts only the customers of the rule that `within` returns, if there is one.
+ * @type {(initial: string, options?: {fields?: import('./conditions.js').Field[], within?: () => ?string}) =>
+ *   {element: HTMLElement, rule: () => string, recount: () => void}}
  */
-export function builder(initial) {
-  const fields = allFields(),
-    draft = readRule(initial, fields),
+export function builder(initial, { fields = allFields(), within } = {}) {
+  const draft = readRule(initial, fields),
     { rows } = draft,
     list = h('div'),
     result = h('div', { class: 'matches', role: 'status' });
@@ -80,11 +81,12 @@ export function builder(initial) {
   async function count() {
     const unfinished = rows.find(row => !condition(row));
     if (unfinished) return [rowProblem(unfinished)];
-    const where = rule();
+    const own = rule(),
+      where = within?.() ? `(${own}) && ${within()}` : own;
     try {
       const { total: n } = await ask('count', { where }),
-        source = h('details', {}, h('summary', {}, icon('right', 12), t('rules.text')), h('code', {}, where));
-      return [h('b', {}, t('scope.count', { n })), inWords(where), source];
+        source = h('details', {}, h('summary', {}, icon('right', 12), t('rules.text')), h('code', {}, own));
+      return [h('b', {}, t('scope.count', { n })), inWords(own), source];
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
       if (error.isPassing) return [t('unanswered')];
@@ -130,5 +132,5 @@ export function builder(initial) {
     add = h('button', { type: 'button', class: 'button', id: 'add-condition', onclick }, t('segment.add'));
   list.append(...rows.map(line));
   recount();
-  return { element: h('div', { class: 'builder' }, joint, list, add, result), rule };
+  return { element: h('div', { class: 'builder' }, joint, list, add, result), rule, recount };
 }

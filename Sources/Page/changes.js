@@ -1,10 +1,23 @@
 // What changed lately: of everybody, or of one customer.
 import { names } from './api.js';
-import { dated, h, t, card, happening, moment, nameOf, person } from './ui.js';
+import { dated, h, t, card, happening, isRepetition, moment, nameOf, person, strongest } from './ui.js';
 import { originDetails, originOf, originTag } from './reconstruction.js';
 
 // Since when something is known of the past.
 export const begun = since => (since ? t('past.since', { day: dated(since.slice(0, 10)) }) : t('past.none'));
+
+/**
+ * Leaves out a warning's change if a stronger one changes alike at that time, or is open throughout. It also leaves out
+ * a move that repeats another ladder's.
+ * @type {(rows: Object[], open?: string[]) => Object[]} The rows are of one customer, who has the `open` warnings.
+ */
+export const worthShowing = (rows, open = []) =>
+  rows.filter(row => {
+    if (!row.warning) return !isRepetition(row.ladder, row.to) || !rows.some(x => x.at === row.at && x.to && !isRepetition(x.ladder, x.to));
+    const alike = rows.filter(x => x.warning && x.at === row.at && !x.resolved === !row.resolved).map(x => x.warning),
+      lasting = open.filter(name => !rows.some(x => x.warning === name && x.resolved && x.at <= row.at));
+    return strongest([...lasting, ...alike]) === row.warning;
+  });
 
 // What one order, or one midnight, changed about somebody stands together.
 function together(rows) {
@@ -14,7 +27,7 @@ function together(rows) {
     groups.set(key, [...(groups.get(key) ?? []), row]);
   }
   const place = row => (row.ladder ? names.ladders.findIndex(l => l.name === row.ladder) : -1);
-  return [...groups.values()].map(group => group.sort((a, b) => place(a) - place(b)));
+  return [...groups.values()].map(group => worthShowing(group).sort((a, b) => place(a) - place(b)));
 }
 
 // `most`: so many entries are shown.
@@ -24,7 +37,8 @@ export function changes({ rows, reconstruction }, now, { title, note, most, isOn
     origins = groups.map(group => originOf(group.find(row => row.estimated) ?? group[0])),
     // An origin that all entries share is marked once, on the card.
     isMixed = new Set(origins).size > 1,
-    cause = ({ kind }) => t(kind === 'event' && !names.has_clicks ? 'cause.order' : `cause.${kind}`);
+    cause = ({ cause: { kind }, tag }) =>
+      t(kind === 'event' && !names.has_clicks ? 'cause.order' : kind === 'deadline' && tag ? 'cause.date' : `cause.${kind}`);
   const entry = ([first, ...more], i) =>
     h(
       'li',
@@ -36,7 +50,7 @@ export function changes({ rows, reconstruction }, now, { title, note, most, isOn
         {},
         [first, ...more].map(x => h('span', { class: 'happening' }, happening(x))),
       ),
-      h('span', { class: 'quiet-text' }, cause(first.cause), isMixed ? originTag(origins[i]) : null),
+      h('span', { class: 'quiet-text' }, cause(first), isMixed ? originTag(origins[i]) : null),
     );
   return card(
     { title, note, kind: 'changes', more: isMixed ? null : originTag(origins[0]) },

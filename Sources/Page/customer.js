@@ -13,6 +13,8 @@ import {
   rungName,
   ladderName,
   warningName,
+  isRepetition,
+  strongest,
   ordered,
   colour,
   mark,
@@ -32,7 +34,8 @@ import {
 } from './ui.js';
 import { plot, text, wide } from './charts.js';
 import { playbooksCard } from './campaigns.js';
-import { begun, changes } from './changes.js';
+import { begun, changes, worthShowing } from './changes.js';
+import { tolerance } from './delays.js';
 import { bars } from './why.js';
 import { originOf, originTag } from './reconstruction.js';
 import { orderValues, portraitCards, refusalsOf, tagsOf } from './portrait.js';
@@ -40,9 +43,8 @@ import { rhythm, riskCard, scoreNotes, scoresCard } from './risk.js';
 
 const refundedOrders = c => c.orders_kept.filter(o => o.refunded).length;
 
-const SEVERITIES = ['high', 'medium', 'low'];
-const bySeverity = alerts => alerts.toSorted((a, b) => SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity));
-const openWarnings = c => bySeverity(c.alerts.filter(a => a.active));
+const strongestOf = alerts => alerts.find(a => a.warning === strongest(alerts.map(each => each.warning)));
+const openWarning = c => strongestOf(c.alerts.filter(a => a.active));
 
 // The orders behind him, and the rungs ahead if he stays silent.
 function life(c, ladder) {
@@ -151,7 +153,7 @@ function why(stand, isFirst, { fit, as_of: now }) {
       : stand.held_until
         ? t('why.hold', { day: day(stand.held_until) })
         : own && !own.holds && margin > 1
-          ? t('why.margin', { x: num(margin, 3) })
+          ? t('why.margin', { x: tolerance(margin, own.rule) })
           : null;
   return [
     delay && small(delay),
@@ -178,7 +180,7 @@ function pending({ ladder, pending_downgrade: downgrade }, c) {
     },
     h('p', {}, t(mustHold ? 'pending.hold' : 'pending.stop', words)),
     bars(expression, conditions, c.fit, !mustHold),
-    mustHold && margin > 1 ? h('small', {}, t('pending.margin', { x: num(margin, 3) })) : null,
+    mustHold && margin > 1 ? h('small', {}, t('pending.margin', { x: tolerance(margin, expression) })) : null,
   );
 }
 
@@ -239,7 +241,7 @@ function merges(c) {
 
 function who(c, ladder, others) {
   const link = outside(c.customer_id),
-    [worst] = openWarnings(c),
+    worst = openWarning(c),
     raised = worst && h('span', { class: 'tag warned' }, warningName(worst.warning)),
     crumbs = [h('a', { href: href('customers') }, t('nav.customers')), icon('right', 12)],
     stands = others.map(o => ` · ${ladderName(o.ladder)}: ${rungName(o.ladder, o.rung)}`);
@@ -305,7 +307,9 @@ function next(c, ladder) {
   const row = (at, words, ...more) => h('li', {}, h('time', {}, at), h('div', {}, words), more),
     first = fall(c, ladder),
     act = () => row(lastDay(first.at, c.as_of), h('b', {}, t('next.act')));
-  const rows = c.ahead.flatMap(x => {
+  const open = c.alerts.filter(a => a.active).map(a => a.warning),
+    ahead = worthShowing(c.ahead, open);
+  const rows = ahead.flatMap(x => {
     const then = row(day(x.at), happening(x));
     if (x !== first) return [then];
     const last = act();
@@ -338,8 +342,9 @@ export default {
     if (c.being_merged === true && c.ladders.some(stand => stand.rung === null))
       return h('header', {}, h('h1', {}, h('bdi', {}, nameOf(c) ?? c.customer_id)), merges(c));
     const ladder = names.ladders[0]?.name,
-      [first, ...others] = c.ladders,
-      [worst, ...milder] = openWarnings(c);
+      [first, ...others] = c.ladders.filter(stand => !isRepetition(stand.ladder, stand.rung)),
+      worst = openWarning(c),
+      waiting = strongestOf([worst, ...c.alerts.filter(a => a.held_until)].filter(Boolean));
     const warned = a =>
       card(
         {
@@ -374,7 +379,7 @@ export default {
     ];
     const right = [
       worst && warned(worst),
-      bySeverity(c.alerts.filter(a => a.held_until)).slice(0, 1).map(held),
+      waiting !== worst && held(waiting),
       scoresCard(c),
       first
         ? card({ title: t('why.here', { tier: rungName(first.ladder, first.rung) }) }, why(first, true, c))
@@ -389,10 +394,7 @@ export default {
       facts(c),
       portraitCards(c),
       h('div', { class: 'columns' }, h('div', { class: 'column' }, left), h('div', { class: 'column' }, right)),
-      about(
-        milder.length && t('why.milder', { x: milder.map(a => warningName(a.warning)).join(t('comma')) }),
-        scoreNotes(c),
-      ),
+      about(scoreNotes(c)),
     );
   },
 };

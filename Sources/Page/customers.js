@@ -25,6 +25,8 @@ import {
   rungName,
   ladderName,
   warningName,
+  isRepetition,
+  strongest,
   ordered,
   num,
   money,
@@ -248,7 +250,7 @@ export default {
                   ? {
                       head: ladderName(second.name),
                       class: 'hide-s hide-m',
-                      cell: r => rungName(second.name, r[second.name]),
+                      cell: r => (isRepetition(second.name, r[second.name]) ? '–' : rungName(second.name, r[second.name])),
                     }
                   : null,
                 { head: t('last.order'), class: 'm-d', num: true, sort: 'recency', cell: r => ago(r.recency, x.as_of) },
@@ -293,7 +295,7 @@ export default {
                       ? h(
                           'span',
                           { class: 'tags' },
-                          r.warnings.map(name => h('span', { class: 'tag warned' }, warningName(name))),
+                          r.warnings.length > 0 && h('span', { class: 'tag warned' }, warningName(strongest(r.warnings))),
                           tagsOf(r),
                         )
                       : '',

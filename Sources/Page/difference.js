@@ -45,7 +45,9 @@ function rows(before, after, rung) {
     if (key === 'rungs')
       return [...new Set([...(is ?? []), ...(was ?? [])].map(({ name }) => name))].flatMap(name => {
         const [old, next] = [was, is].map(list => list?.find(each => each.name === name));
-        return rows(old, next, labelled({ name, labels: (old ?? next).label }));
+        // A new rung renumbers the others, which changes nothing about them.
+        const renumbered = old && next && is.length !== was.length && { rank: old.rank, lost: old.lost };
+        return rows(old, renumbered ? { ...next, ...renumbered } : next, labelled({ name, labels: (old ?? next).label }));
       });
     // What is added or removed as a whole is summarised.
     if (!(before && after) && (!hasWords || key === 'label')) return [];

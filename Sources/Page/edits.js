@@ -1,8 +1,9 @@
 // Previews, confirms and applies a change to the rules or playbooks.
 import { ask, learn, renew, session, Refusal } from './api.js';
-import { h, t, icon, labelled, note, ordered, ownName, rung, tagName } from './ui.js';
+import { h, t, icon, labelled, note, ownName, rung, tagName } from './ui.js';
+import { keptSentence, waitingMoves } from './delays.js';
 import { openDialog } from './dialog.js';
-import { difference, span } from './difference.js';
+import { difference } from './difference.js';
 import { caution } from './fit.js';
 import { explained } from './refusals.js';
 import { useDraftFit } from './sentences.js';
@@ -76,15 +77,15 @@ function move({ ladder, from, to, customers: n }, changes) {
   return h('li', { class: 'happening' }, from && rung(ladder, from), icon('right', 12), target, count);
 }
 
-/** @type {(change: import('./difference.js').Change, moves: Object[]) => (HTMLElement | false)} */
-function graceCaution({ name, after }, moves) {
-  const rank = rung => ordered(name).indexOf(rung),
-    isDowngrade = ({ ladder, from, to }) => ladder === name && rank(from) >= 0 && rank(to) > rank(from);
-  return parseFloat(after?.grace) > 0 && moves.some(isDowngrade) && caution(t('edit.grace', { x: span(after.grace) }));
+/** @type {(kept: Object, changes: Object[]) => (HTMLElement | false)} Who would stay on a rung whose rule changes. */
+function staying(kept, changes) {
+  const { before, after } = changes.find(({ kind, name }) => kind === 'ladder' && name === kept.ladder) ?? {},
+    [was, is] = [before, after].map(ladder => ladder?.rungs.find(({ name }) => name === kept.rung)?.when);
+  return was !== is && h('p', {}, rung(kept.ladder, kept.rung), t('colon'), keptSentence(kept, kept, is));
 }
 
 /** @type {(preview: Object, draft: Draft) => Array} Who moves, and which destinations get events. */
-function impact({ changes, moves, moved, customers, tags = [], events }, { undo }) {
+function impact({ changes, moves, moved, customers, tags = [], kept = [], events }, { undo }) {
   if (changes.every(({ kind }) => kind === 'playbook' || kind === 'pause') && !moved) return [];
   const sent = events.filter(({ count }) => count > 0),
     keepsGrace = ({ before, after }) => [before, after].every(ladder => parseFloat(ladder?.grace) > 0);
@@ -92,7 +93,8 @@ function impact({ changes, moves, moved, customers, tags = [], events }, { undo 
     (moved > 0 || !tags.length) && h('h3', {}, t('rules.draft', { n: moved, all: customers })),
     h('ul', { class: 'moves' }, moves.slice(0, MOST_MOVES).map(each => move(each, changes)), tags.map(tagChange)),
     undo && changes.some(keepsGrace) && h('p', {}, t('edit.grace.undo')),
-    changes.map(change => graceCaution(change, moves)),
+    kept.map(each => staying(each, changes)),
+    waitingMoves(moves) !== '' && caution(waitingMoves(moves)),
     sent.map(({ destination: name, count: n }) => caution(t('edit.events', { name: ownName(name), n }))),
     !sent.length && h('p', {}, t('edit.events.none')),
   ];

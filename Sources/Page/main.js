@@ -23,6 +23,7 @@ import followUp from './follow-up.js';
 import tiers from './tiers.js';
 import customers from './customers.js';
 import customer from './customer.js';
+import groups from './groups.js';
 import revenue from './revenue.js';
 import portraits from './portraits.js';
 import campaigns from './campaigns.js';
@@ -87,7 +88,10 @@ const here = () => {
   const a = address();
   return VIEWS[a.view] ? a : { ...a, view: 'overview', id: null };
 };
-const viewOf = a => (a.view === 'customers' && a.id !== null ? customer : VIEWS[a.view]);
+function viewOf({ view, id, q }) {
+  if (view !== 'customers') return VIEWS[view];
+  return id !== null ? customer : q.groups ? groups : customers;
+}
 const rendered = ({ view, answer, address: a }) =>
   answer?.filter?.customers === 0 ? nobody() : view.render(answer, a);
 const place = a => `${a.view}/${a.id ?? ''}`;
@@ -120,7 +124,7 @@ function find(event) {
     .then(id => {
       location.hash = id
         ? href('customers', {}, id)
-        : href('customers', a.view === 'customers' && a.id === null ? { ...a.q, q: text, page: null } : { q: text });
+        : href('customers', a.view === 'customers' && a.id === null ? { ...a.q, q: text, page: null, groups: null } : { q: text });
     });
 }
 function frame() {

@@ -7,6 +7,8 @@ import {
   fallInChance,
   hasModel,
   horizonDays,
+  negation,
+  range,
   recencyBound,
   sentence,
 } from './sentences.js';
@@ -82,6 +84,18 @@ function deciding({ joint, kids }) {
   return kids.filter((_, i) => !bounds[i] || !isOutweighed(bounds[i], i));
 }
 
+// Replaces each lower bound that its upper bound follows by a node { words } for both.
+const withRanges = kids =>
+  kids.reduce((kept, kid) => {
+    const words = kid.span && kept.at(-1)?.span && range(kept.at(-1).text, kid.text);
+    return words ? [...kept.slice(0, -1), { words }] : [...kept, kid];
+  }, []);
+
+const SCORE_SUM = /^((?:[rfm]_score\s*\+\s*)+[rfm]_score)\s*([<>=!]=?)\s*\d+$/;
+
+// A sentence begins with a capital.
+const casedAt = (isFirst, words) => (isFirst ? words.replace(/^[a-z]/, letter => letter.toUpperCase()) : lowered(words));
+
 // A frame shows what parentheses enclose, so they are only read aloud.
 const spoken = sign => h('span', { class: 'sr' }, sign);
 const framed = words => h('span', { class: 'part group' }, spoken('('), words, spoken(')'));
@@ -137,8 +151,7 @@ export function meaning(rule, field, { isSentence = false, isInForce = false } =
       [first, ...more] = between(from, to),
       rights = window === undefined ? [first, ...more] : more,
       [, name] = right?.match(/^["'](.*)["']$/) ?? [];
-    // A capital where the sentence begins.
-    const cased = words => (isFirst ? words.replace(/^[a-z]/, letter => letter.toUpperCase()) : lowered(words));
+    const cased = words => casedAt(isFirst, words);
     if (text === 'orders_total == 0') return cased(t('never.ordered'));
     const plain = isSentence && sentence(text);
     if (plain) return cased(plain);
@@ -154,6 +167,12 @@ export function meaning(rule, field, { isSentence = false, isInForce = false } =
         [start, ...rest] = rich('say.fallen', { x });
       return h('span', {}, cased(start), rest);
     }
+    const [, scores, sumSign] = text.match(SCORE_SUM) ?? [];
+    if (scores) {
+      const list = scores.match(/\w+/g).map(score => lowered(t(`feature.${score}`))),
+        what = cased(new Intl.ListFormat(document.documentElement.lang).format(list));
+      return rich('say.sum', { what, x: rich(`bound.${sumSign}`, { x: field(first, '') }) });
+    }
     if (names.ladders.some(l => l.name === feature) && name && ['==', '!='].includes(sign))
       return t(`text.${sign}`, { what: ladderName(feature), x: rungName(feature, name) });
     if (/^!?\s*fitted$/.test(text)) return cased(t(text[0] === '!' ? 'fitted.no' : 'fitted.yes'));
@@ -165,15 +184,18 @@ export function meaning(rule, field, { isSentence = false, isInForce = false } =
     const [begin, ...rest] = rich(`feature.${feature}`, { n: window && field(first, '') }),
       x = /^\d[\d.]*[a-z]*$/.test(right)
         ? field(rights[0], unit(described, all[rights[0]]))
-        : (threshold(right, i => field(rights[i], '')) ??
+        : (threshold(right, (i, _, unit) => field(rights[i], unit)) ??
           written(to - right.length, to, isArithmetic(right) ? arithmetic : undefined));
     return [rich('takes', { what: [cased(begin), ...rest], x: rich(`sign.${sign}`, { x }) }), horizonDays(text) ?? ''];
   }
   function told(node, isFilter = false, isFirst = false) {
     if (node.span) return comparison(node.span, isFilter, isFirst);
+    const words = node.words ?? (isSentence && node.not?.span && negation(node.not.text));
+    if (words) return casedAt(isFirst, words);
     if (node.not) return [h('b', { class: 'joint' }, t('not')), ' ', framed(told(node.not, isFilter))];
-    const { joint } = node;
-    return (isSentence ? deciding(node) : node.kids).map((kid, i) => {
+    const { joint } = node,
+      kids = isSentence ? deciding(node) : node.kids;
+    return (isSentence && joint === 'and' ? withRanges(kids) : kids).map((kid, i) => {
       const words = told(kid, isFilter, isFirst && !i),
         // A list of values is worded with "or" too.
         isList = isSentence && joint === 'and' && /\bin\s*\[[^\]]*,[^\]]*\]$/.test(masked(kid.text ?? ''));

@@ -102,14 +102,15 @@ function attributesCard(customer) {
 /** @type {(indices: Object<string, ?number>) => HTMLElement} */
 function indicesCard(indices) {
   const row = name => {
-    const value = indices[name];
+    const value = indices[name],
+      note = value ? `index.${name}.note` : `index.${name}.lowest`;
     return h(
       'li',
       {},
       h('span', {}, t(`index.${name}`)),
       h('b', {}, value === null ? '–' : num(value)),
       h('span', { class: 'bar', 'aria-hidden': 'true' }, h('i', { style: { width: `${value ?? 0}%` } })),
-      h('span', { class: 'small' }, value === null ? t('indices.absent') : t(`index.${name}.note`, { x: value })),
+      h('span', { class: 'small' }, value === null ? t('indices.absent') : t(note, { x: value })),
     );
   };
   return card(

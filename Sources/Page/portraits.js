@@ -117,7 +117,7 @@ function dimensionCard(dimension, days, links) {
   const [measure, format, head, note] = countsOrders(dimension)
       ? ['orders', num, t('orders.kept'), 'sales.orders']
       : ['revenue', money, t('money'), 'sales.revenue'],
-    title = t('portraits.top', { what: fieldName(dimension.name) });
+    title = t(countsOrders(dimension) ? 'portraits.often' : 'portraits.top', { what: fieldName(dimension.name) });
   const name = cell => [
     h('a', { class: 'cover', href: cell.customers ? links.customers(cell) : null }, h('bdi', {}, cell.value)),
     ' ',

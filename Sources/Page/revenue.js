@@ -4,6 +4,7 @@ import { h, s, t, about, icon, card, table, num, pct, money, shortMoney, roundMo
 import { asTable, explain, plot, round, scrolling, text, wide } from './charts.js';
 import { download, openDialog, selectField } from './dialog.js';
 import { dateRange, during } from './periods.js';
+import { scopeName } from './selection.js';
 
 /**
  * @typedef {{month: string, from: string, to: string, complete: boolean, revenue: number, orders: ?number,
@@ -222,7 +223,7 @@ function reportButton(months) {
       selectField('lang', t('monthly.language'), languages, zh() ? 'zh' : 'en'),
     ];
     openDialog({ title: t('monthly.title'), text: t('monthly.text'), action: t('monthly.download'), fields }, values =>
-      download(url('report', { ...values, where: scope(address().q) })),
+      download(url('report', { ...values, where: scope(address().q), filter_name: scopeName(address().q) })),
     );
   };
   return h('button', { type: 'button', class: 'button', onclick }, icon('file', 14), t('monthly.open'));

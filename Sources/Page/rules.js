@@ -21,13 +21,14 @@ import {
   num,
   pct,
   ordered,
-  DAY,
 } from './ui.js';
 import { fault, inWords, meaning, numbers } from './meaning.js';
 import { caution, fitCard, fitNotes } from './fit.js';
 import { backtestParts } from './backtest.js';
+import { delays, evaluation, keptSentence, pendingMoves, precedence, waitingMoves } from './delays.js';
 import { loadEdits, mayManage, tagChange } from './edits.js';
 import { explained } from './refusals.js';
+import { newTierButton } from './new-tier.js';
 import { numberAdvice, typedNumber, unambiguous } from './numbers.js';
 import { useDraftFit } from './sentences.js';
 import { applyButton, editNotices, editTools, historyCard, isJustChanged, ruleButton } from './rule-edits.js';
@@ -37,7 +38,9 @@ const rungKey = (ladder, name) => `rung.${ladder}.${name}`,
   warningKey = name => `warning.${name}`,
   tagKey = name => `tag.${name}`;
 const rulesOf = x => [
-  ...x.ladders.flatMap(l => l.rungs.map(r => ({ ...r, ladder: l.name, key: rungKey(l.name, r.rung) }))),
+  ...x.ladders.flatMap(l =>
+    l.rungs.map(r => ({ ...r, ladder: l.name, key: rungKey(l.name, r.rung), unless: precedence(l, r.rung) })),
+  ),
   ...x.warnings.map(w => ({ ...w, key: warningKey(w.warning) })),
   ...(x.tags ?? []).map(tag => ({ ...tag, key: tagKey(tag.tag) })),
 ];
@@ -90,7 +93,7 @@ function editor(rule, change, apply) {
     isFresh = true;
   const isInForce = () => withoutNumbers(text) === withoutNumbers(expression),
     say = () => {
-      sentence.replaceChildren(inWords(text, isInForce()));
+      sentence.replaceChildren(inWords(text, isInForce()), rule.unless ?? '');
       actions.hidden = !apply || typed(text) === expression;
       // The fitted values follow the draft, while the fields keep their focus.
       const values = h('p', {}, meaning(text, () => '', { isInForce: isInForce() })).querySelectorAll('.fitted');
@@ -203,6 +206,8 @@ function imbalance(entry, customers, rungs) {
   return caution(t(share < 0.02 ? 'rules.few' : 'rules.most', { x: pct(Math.floor(share * 1000) / 1000 || share, 1) }));
 }
 
+const notice = words => (words ? h('p', { class: 'kept' }, words) : null);
+
 // What the draft would do.
 function effects(x) {
   const p = x.preview;
@@ -213,9 +218,8 @@ function effects(x) {
       h('p', { class: 'problem' }, p.refused ? t('rule.refused') : p.detail),
       discard(),
     );
-  const ladders = [...new Set(p.moves.map(m => m.ladder))]
-    .map(name => x.ladders.find(l => l.name === name))
-    .filter(Boolean);
+  // A draft can move nobody just because the margin keeps everybody, and the preview must then say so.
+  const ladders = x.ladders.filter(l => [...p.moves, ...draftOf(x, address().q)].some(each => each.ladder === l.name));
   const sizes = ladder => {
     const moves = p.moves.filter(m => m.ladder === ladder.name),
       revenue = total(ladder.rungs, 'yearly_spend');
@@ -228,6 +232,13 @@ function effects(x) {
       });
     const revenueShare = r =>
       t('preview.revenue', { x: pct(Math.max(0, r.spendAfter) / revenue), was: pct(r.yearly_spend / revenue) });
+    // Why a changed rung would hold another share than its rule suggests.
+    const reasons = ({ rung: name }) => {
+      const rule = address().q[rungKey(ladder.name, name)],
+        kept = p.kept?.find(each => each.ladder === ladder.name && each.rung === name),
+        words = rule && [keptSentence(kept, ladder, rule), rule.includes('percentile') ? t('preview.ranked') : ''].join(' ');
+      return words?.trim() ? h('span', { class: 'small kept' }, words) : null;
+    };
     const most = Math.max(...rows.flatMap(r => [r.customers, r.after]), 1);
     return h(
       'ul',
@@ -251,7 +262,13 @@ function effects(x) {
             h('i', { style: { width: `${(r.after / most) * 100}%` } }),
             h('u', { style: { left: `${(r.customers / most) * 100}%` } }),
           ),
-          revenue > 0 ? h('span', { class: 'small' }, revenueShare(r)) : null,
+          h(
+            'span',
+            { class: 'small' },
+            t('preview.share', { x: pct(r.after / (total(rows, 'after') || 1)) }),
+            revenue > 0 && [t('comma'), revenueShare(r)],
+          ),
+          reasons(r),
           imbalance(r, r.after, rows),
         ),
       ),
@@ -279,7 +296,7 @@ function effects(x) {
     { title: t('preview'), note: t('preview.note'), kind: 'draft' },
     p.fit?.private && !x.edits ? caution(t('preview.refit')) : null,
     p.incomplete_customers ? caution(t('incomplete.text', { n: p.incomplete_customers })) : null,
-    ladders.map(ladder => [sizes(ladder), small(delays({ ...ladder, hold: 0 }) || '')]),
+    ladders.map(ladder => [sizes(ladder), notice(waitingMoves(p.moves.filter(m => m.ladder === ladder.name)))]),
     p.moves.length
       ? [h('h3', {}, t('preview.moves')), h('ul', { class: 'moves' }, p.moves.slice(0, 12).map(move))]
       : null,
@@ -303,22 +320,8 @@ function effects(x) {
     ),
   );
 }
-// The rungs are listed from best to worst. If their rules are evaluated in another order, this names it.
-function evaluation({ name, rungs }) {
-  if (ordered(name).every((rung, i) => rung === rungs[i]?.rung)) return t('rules.order');
-  return t('rules.order.other', { order: rungs.map(r => rungName(name, r.rung)).join(t('comma')) });
-}
 const applyDraft = x => x.edits && applyButton(x.edits, () => draftOf(x, address().q));
 const discard = () => h('a', { class: 'button', href: href('rules') }, t('rules.discard'));
-
-function delays({ name, grace, hold, margin }) {
-  const sentences = [
-    grace && t('rules.grace', { days: t('n.days', { n: +(grace / DAY).toFixed(1) }) }),
-    hold && t('rules.hold', { days: t('n.days', { n: +(hold / DAY).toFixed(1) }) }),
-    margin > 1 && t('rules.margin', { x: num(margin, 3) }),
-  ].filter(Boolean);
-  return sentences.length && ladderName(name) + t('colon') + sentences.join(' ');
-}
 
 const version = (v, i) =>
   h(
@@ -383,7 +386,7 @@ export default {
         else document.getElementById('live').textContent = headline(x);
       }, 300);
     };
-    const entry = (rule, head, warning) => {
+    const entry = (rule, head, warning, kept) => {
       const one = rule.expression === null ? null : editor(rule, change, applyDraft(x));
       if (one) editors.push(one);
       return h(
@@ -399,11 +402,12 @@ export default {
         ),
         warning,
         one ? one.node : h('p', { class: 'sentence' }, t('rules.rest')),
+        notice(kept),
       );
     };
     const rules = rulesOf(x),
       severity = w => h('span', { class: `tag ${w.severity === 'low' ? '' : 'warned'}` }, t(`severity.${w.severity}`));
-    const rungs = l =>
+    const rungs = l => [
       h(
         'ol',
         { class: 'rules' },
@@ -414,9 +418,13 @@ export default {
               r,
               h('h3', {}, mark(l.name, r.rung), rungName(l.name, r.rung)),
               imbalance(l.rungs.find(({ rung: name }) => name === r.rung), r.customers, l.rungs),
+              keptSentence(r.kept, l, r.expression),
             ),
           ),
-      );
+      ),
+      notice(`${delays(l)} ${pendingMoves(l.rungs)}`.trim()),
+      newTierButton(x.edits, l.name),
+    ];
     // The main ladder and the warnings are open, and whatever else the draft or the last edit changes.
     const folded = (name, own, list, kind = '') =>
       h(
@@ -471,7 +479,6 @@ export default {
         h('div', { class: 'column beside' }, panel, x.edits && historyCard(x.edits), fitCard(x), backtest.card),
       ),
       about(
-        x.ladders.map(delays),
         rules.map(r => r.prospects && t('rules.prospects', { n: r.prospects, tier: rungName(r.ladder, r.rung) })),
         warnings.length && t('warnings.note'),
         tags.length && t('tags.note'),

@@ -29,11 +29,26 @@ const store = (method, parameters) =>
     throw new InvalidField(error.problem.parameter, t(`segment.conflict.${error.problem.parameter}`));
   });
 
+/** @type {(value?: string) => HTMLElement} */
+const nameField = value =>
+  inputField('name', t(isFiles() ? 'segment.name.files' : 'segment.name'), { value, maxlength: 40 });
+
+/** @type {(where: string) => (HTMLElement | false)} Saves a finished rule as a segment, and lists its customers. */
+export const saveButton = where =>
+  maySave() &&
+  editButton(t('groups.save'), 'button', () =>
+    openDialog({ title: t('segment.new'), action: t('save'), fields: [nameField()] }, async values => {
+      const name = values.name.trim();
+      if (!name) throw new InvalidField('name', t('segment.name.wanted'));
+      await store('POST', { name, where });
+      showCustomers({ segment: name });
+    }),
+  );
+
 /** @type {(segment: Partial<Segment>) => void} */
 function edit({ id, name: value, where }) {
   const { element, rule } = builder(where ?? ''),
-    label = t(isFiles() ? 'segment.name.files' : 'segment.name'),
-    fields = [element, maySave() && inputField('name', label, { value, maxlength: 40 })],
+    fields = [element, maySave() && nameField(value)],
     actions = maySave() ? { action: t('save'), alternative: t('segment.try') } : { action: t('segment.show') };
   openDialog({ title: t(id ? 'segment.edit' : 'segment.new'), ...actions, fields }, async (values, isTrial) => {
     const [name, where] = [isTrial ? undefined : values.name?.trim(), rule()];
@@ -117,6 +132,7 @@ export function segmentBar({ view, q }) {
     isList && isUsable && mayManage() && button('segment.tag', makeTag),
     isList && segment && maySave() && [button('segment.edit', edit), button('delete', remove)],
     isList && button('segment.new', () => edit(filter({ ...q, segment: null }))),
+    isList && !segment && h('a', { class: 'text', href: href('customers', { groups: 'kmeans' }) }, t('groups')),
     isList && isUsable && description(segment),
     q.segment && !isUsable && h('p', { class: 'problem', role: 'alert' }, problem),
   );

@@ -19,6 +19,19 @@ function chosenName(attribute, chosen) {
   return groupName(attribute, { value: chosen === 'true', from, to });
 }
 
+/** @type {(q: Object<string, string>) => string[]} The keys of the filter by attribute and tag that are in use. */
+const usedKeys = q => scopeKeys(q).filter(key => key !== 'segment' && scope({ [key]: q[key] }));
+
+/** @type {(key: string, value: string) => [string, string]} A label and the value in words. */
+function described(key, value) {
+  const attribute = attributes().find(({ name }) => key === `is.${name}`);
+  return attribute ? [groupingName(attribute), chosenName(attribute, value)] : [t('tag'), tagName(value)];
+}
+
+/** @type {(q: Object<string, string>) => string} The segment's name and the rest of the filter, in words. */
+export const scopeName = q =>
+  [q.segment, ...usedKeys(q).map(key => described(key, q[key]).join(t('colon')))].filter(Boolean).join(' · ');
+
 /** @type {() => Promise<Map<string, string[]>>} The values of each attribute and dimension, as the URL writes them. */
 async function loadValues() {
   const all = await ask('portraits', { days: 365 }),
@@ -120,14 +133,9 @@ export const removable = (label, words, without) =>
  */
 export function scopeBar({ view, q }, report) {
   if (!attributes().length && !names.tags?.length) return null;
-  const keys = scopeKeys(q).filter(key => key !== 'segment' && scope({ [key]: q[key] })),
-    without = changes => href(view, { ...q, page: null, ...changes });
-  const chip = key => {
-    const attribute = attributes().find(({ name }) => key === `is.${name}`);
-    return attribute
-      ? removable(groupingName(attribute), chosenName(attribute, q[key]), without({ [key]: null }))
-      : removable(t('tag'), tagName(q[key]), without({ [key]: null }));
-  };
+  const keys = usedKeys(q),
+    without = changes => href(view, { ...q, page: null, ...changes }),
+    chip = key => removable(...described(key, q[key]), without({ [key]: null }));
   // The charts explain the other omissions themselves.
   const omitted = ['old_orders', 'alerts']
     .filter(name => report?.omitted.includes(name))

@@ -1,10 +1,13 @@
 // Words a comparison as a manager would say it, with the values of the fit in force.
 import { names } from './api.js';
 import { h, t, rich, num, pct, exactMoney, money, describedFeature, DAY } from './ui.js';
-import { COMPARISON, STATISTIC, lowered } from './terms.js';
+import { COMPARISON, MULTIPLE, STATISTIC, lowered } from './terms.js';
 
 const MODEL_VALUE = /(?<![\w.])(churn_risk|base_risk|p_alive|expected_orders|expected_spend|horizon)\b/;
 const SILENCE = { recency: 'silence', since_order: 'silence', idle: 'absence' };
+const IDIOMS = { 'orders_total==1': 'say.once', 'usual_gap>=1d': 'say.repeated' };
+const GAP = /^(usual|typical)_gap$/,
+  MONTHLY_GAP = 30;
 
 const bare = text => text.replace(/\s/g, '');
 
@@ -26,7 +29,7 @@ export function decidedByFit(text) {
   if (text === 'fitted') return hasModel();
   const [, feature, , , right] = text.match(COMPARISON) ?? [];
   if (!describedFeature(feature)) return null;
-  return (!hasModel() && MODEL_VALUE.test(text)) || fittedValue(right) === null ? false : null;
+  return (!hasModel() && MODEL_VALUE.test(text)) || fittedValue(right.match(MULTIPLE)[2]) === null ? false : null;
 }
 
 /** @type {(text: string) => ?{sign: string, days: number}} A bound on `recency` in whole days, if the text is one. */
@@ -48,18 +51,17 @@ function quantity(feature, x, isExact) {
   return unit === 'days' ? days(x) : unit === 'duration' ? days(x / DAY) : num(x, digits);
 }
 
-/** @type {(feature: string, right: string) => ?string} The right side of a comparison. */
-function limit(feature, right) {
+/** @type {(feature: string, right: string, scale?: number) => ?string} The right side of a comparison, times `scale`. */
+function limit(feature, right, scale = 1) {
   const [, number, isDays] = right.match(/^([\d.]+)(d)?$/) ?? [];
-  if (number) return quantity(feature, number * (isDays ? DAY : 1), true);
-  const [, factor, gap, extra] = bare(right).match(/^(?:([\d.]+)\*)?(usual_gap|typical_gap)(?:\+(\d+)d)?$/) ?? [];
-  if (gap) {
-    const what = t(`term.${gap}`),
-      x = factor ? t('term.times', { x: factor, what }) : what;
-    return extra ? t('term.plus', { x, days: t('n.days', { n: +extra }) }) : x;
-  }
-  const value = fittedValue(right);
-  return typeof value === 'number' ? quantity(feature, value, false) : null;
+  if (number) return quantity(feature, scale * number * (isDays ? DAY : 1), scale === 1);
+  const [, factor = 1, term, extra = 0] = right.match(MULTIPLE),
+    [times, days] = [factor * scale, extra * scale],
+    value = fittedValue(term);
+  if (!GAP.test(term)) return typeof value === 'number' ? quantity(feature, times * value + days * DAY, false) : null;
+  const what = t(`term.${term}`),
+    x = times === 1 ? what : t('term.times', { x: num(times, 6), what });
+  return days ? t('term.plus', { x, days: t('n.days', { n: days }) }) : x;
 }
 
 /** @type {(feature: string, days: string | undefined) => string} */
@@ -101,19 +103,61 @@ export function fallInChance(text) {
   return sum > 0 && Math.abs(sum - a - b) < 1e-9 ? a / sum : null;
 }
 
+/** @type {(feature: string, days: string | undefined, sign: string, x: string) => string} `x` is a bound in words. */
+function phrase(feature, days, sign, x) {
+  if (feature in SILENCE && /[<>]/.test(sign)) return t(`say.${SILENCE[feature]}.${sign[0]}`, { x });
+  if (/^(orders|activity)/.test(feature)) return t(`say.${feature}`, { x, n: +days });
+  return t('say.value', { what: subject(feature, days), x });
+}
+
+/** @type {(feature: string, sign: string, right: string) => ?string} "Over 2 orders" becomes "at least 3 orders". */
+function boundInWords(feature, sign, right) {
+  if (feature.startsWith('orders') && sign === '>' && /^\d+$/.test(right)) return boundInWords(feature, '>=', `${+right + 1}`);
+  const value = limit(feature, right);
+  return value && t(`bound.${sign}`, { x: value });
+}
+
+/** @type {(text: string) => ?string} An example says more than the formula of `since_order > 1.1 * usual_gap + 3d`. */
+function lateness(text) {
+  const [, feature, , sign, right] = text.match(COMPARISON),
+    [, factor = 1, term, extra] = right.match(MULTIPLE);
+  if (feature !== 'since_order' || !/[<>]/.test(sign) || !GAP.test(term) || !extra || factor < 1) return null;
+  const x = t(`bound.${sign}`, { x: quantity(feature, (MONTHLY_GAP * factor + +extra) * DAY, false) });
+  return t(`say.late.${sign[0]}`, { x });
+}
+
+/** @type {(text: string) => ?string} Words `spend(90d) * 1.25 >= 500` as the comparison with 400 that it is. */
+function rescaled(text) {
+  const [, left, operator, by, rest] = text.match(/^(\w+(?:\(\d+d\))?)\s*([*/])\s*([\d.]+)\s*([<>].+)$/) ?? [],
+    [, feature, days, sign, right] = `${left}${rest}`.match(COMPARISON) ?? [],
+    value = describedFeature(feature) && by > 0 && limit(feature, right, operator === '*' ? 1 / by : +by);
+  return value ? phrase(feature, days, sign, t(`bound.${sign}`, { x: value })) : null;
+}
+
 /** @type {(text: string) => ?string} Returns null if the comparison has only its literal wording. */
 export function sentence(text) {
   const [, feature, days, sign, right] = text.match(COMPARISON) ?? [];
-  if (!describedFeature(feature) || feature === 'today') return null;
-  if (bare(text) === 'orders_total==1') return t('say.once');
+  if (!describedFeature(feature) || feature === 'today') return rescaled(text);
+  if (bare(text) in IDIOMS) return t(IDIOMS[bare(text)]);
+  if (feature === 'orders' && /^(<=|==)0$/.test(sign + right)) return t('say.no.orders', { n: +days });
   const bound = recencyBound(text),
-    value = bound ? t('n.days', { n: bound.days }) : limit(feature, right),
-    origin = standing(text),
-    x = t(`bound.${sign}`, { x: value });
-  if (origin && right.startsWith('percentile')) return value ? origin + t('colon') + x : origin;
-  if (!value || (!origin && /^[a-z]+\(/.test(right))) return null;
-  const aside = origin ? t('aside', { x: lowered(origin) }) : '';
-  if (feature in SILENCE && /[<>]/.test(sign)) return t(`say.${SILENCE[feature]}.${sign[0]}`, { x }) + aside;
-  if (feature === 'orders' || feature === 'orders_total') return t(`say.${feature}`, { x, n: +days }) + aside;
-  return t('say.value', { what: subject(feature, days), x }) + aside;
+    x = bound ? t(`bound.${sign}`, { x: t('n.days', { n: bound.days }) }) : boundInWords(feature, sign, right),
+    origin = standing(text);
+  if (origin && right.startsWith('percentile')) return x ? origin + t('colon') + x : origin;
+  if (!x) return null;
+  return lateness(text) ?? phrase(feature, days, sign, x) + (origin ? t('aside', { x: lowered(origin) }) : '');
+}
+
+/** @type {(text: string) => ?string} Words for the opposite of a comparison, if it has some of its own. */
+export const negation = text => (IDIOMS[bare(text)] === 'say.repeated' ? t('say.unrepeated') : null);
+
+/** @type {(lower: string, upper: string) => ?string} One phrase for two comparisons that enclose a range of numbers. */
+export function range(lower, upper) {
+  const [[, feature, days, above, from], [, other, otherDays, below, to]] = [lower, upper].map(
+    text => text.match(COMPARISON) ?? [],
+  );
+  if (!describedFeature(feature) || feature !== other || days !== otherDays) return null;
+  if (above[0] !== '>' || below[0] !== '<' || ![from, to].every(end => /^[\d.]+d?$/.test(end))) return null;
+  const x = t('bound.range', { a: boundInWords(feature, above, from), b: boundInWords(feature, below, to) });
+  return phrase(feature, days, below, x);
 }

@@ -30,15 +30,28 @@ export const lowered = words => words.replace(/^[A-Z](?=[a-z])/, letter => lette
 export const COMPARISON = /^([a-z_]+)(?:\((\d+)d\))?\s*(<=|>=|==|!=|<|>)\s*(.+)$/;
 export const STATISTIC = /^(percentile|mean)\(\s*([a-z_]+)(?:\((\d+)d\))?\s*(?:,\s*([\d.]+)\s*)?\)$/;
 
-// Returns a threshold in words, or null if there are none for it. `number(i, text)` returns what to show for the
-// threshold's number i, which is written as `text`.
-export function threshold(text, number) {
-  const [, factor, base] = text.match(/^(?:([\d.]+)\s*\*\s*)?(usual_gap|typical_gap|horizon|base_risk)$/) ?? [];
-  if (base) return factor ? rich('term.times', { x: number(0, factor), what: t(`term.${base}`) }) : [t(`term.${base}`)];
+// This matches any threshold, and captures the factor, term and days of one such as `1.1 * usual_gap + 3d`.
+export const MULTIPLE = /^(?:([\d.]+)\s*\*\s*)?([^]+?)(?:\s*\+\s*(\d+)d)?$/;
+
+/** @type {(text: string, number: (text: string) => *) => ?Array} */
+function statistic(text, number) {
   const [, kind, feature, days, percent] = text.match(STATISTIC) ?? [];
   if (!describedFeature(feature) || (kind === 'percentile') !== (percent !== undefined)) return null;
-  const [first, ...rest] = rich(`feature.${feature}`, { n: days && number(0, days) });
-  return rich(`term.${kind}`, { what: [lowered(first), ...rest], x: percent && number(days ? 1 : 0, percent) });
+  const [first, ...rest] = rich(`feature.${feature}`, { n: days && number(days) });
+  return rich(`term.${kind}`, { what: [lowered(first), ...rest], x: percent && number(percent) });
+}
+
+// Returns a threshold in words, or null if there are none for it. `number(i, text, unit)` returns what to show for the
+// threshold's number i, which is written as `text`.
+export function threshold(text, number) {
+  let count = 0;
+  const next = (digits, unit = '') => number(count++, digits, unit),
+    [, factor, term, extra] = text.match(MULTIPLE),
+    x = factor && next(factor),
+    what = term.replace(TERMS, '') ? statistic(term, next) : [t(`term.${term}`)];
+  if (!what) return null;
+  const product = factor ? rich('term.times', { x, what }) : what;
+  return extra ? rich('term.plus', { x: product, days: next(extra, t('unit.days', { n: +extra })) }) : product;
 }
 
 const TERMS = /\b(usual_gap|typical_gap|horizon|base_risk)\b/g;
@@ -118,6 +131,16 @@ function side(rule, from, to, tools, isRight) {
   return { words: [...words, tools.formula(at, to)], isPortrait };
 }
 
+/** @type {(text: string) => ?string} Words `anniversary(customer.born, 7d, 3d)`. */
+function anniversary(text) {
+  const [, name, before = 0, after = 0] =
+    text.replace(/\s/g, '').match(/^anniversary\(customer\.(\w+)(?:,(\d+)d)?(?:,(\d+)d)?\)$/) ?? [];
+  if (!name) return null;
+  const what = name === 'born' ? t('term.birthday') : t('term.anniversary', { what: lowered(fieldName(name)) }),
+    [a, b] = [before, after].map(n => t('n.days', { n: +n }));
+  return t(+after ? 'term.around' : +before ? 'term.coming' : 'term.today', { what, a, b });
+}
+
 /** @type {(text: string, tools: Tools) => ?string} Words for a condition such as `!has(coupon)`. */
 function statement(text, { isFilter }) {
   const [, not, attribute, present, kind, name] =
@@ -127,7 +150,7 @@ function statement(text, { isFilter }) {
   if (kind === 'warned') return t(not ? 'text.!=' : 'text.==', { what: t('warning'), x: warningName(name) });
   if (present && isFilter) return t(not ? 'clause.lacks' : 'clause.has', { what: lowered(fieldName(present)) });
   if (present) return t(not ? 'term.lacks' : 'term.has', { what: fieldName(present.replace('customer.', '')) });
-  if (!attribute) return null;
+  if (!attribute) return anniversary(text);
   const x = lowered(truthName(attributeType(attribute), true));
   return t(not ? 'text.!=' : 'text.==', { what: fieldName(attribute), x });
 }

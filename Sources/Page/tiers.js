@@ -25,6 +25,7 @@ import {
 } from './ui.js';
 import { asTable, flows, sum } from './charts.js';
 import { begun } from './changes.js';
+import { pendingMoves } from './delays.js';
 import { mayManage } from './edits.js';
 import { period, periodBar, periodName } from './periods.js';
 import { hasOnlyProspects, nonBuyersNote } from './prospects.js';
@@ -144,6 +145,7 @@ function rungs(x, days) {
       rows.filter(r => !hasOnlyProspects(r) || r.left),
       { caption: ladderName(x.ladder) },
     ),
+    pendingMoves(rows) ? h('p', { class: 'kept' }, pendingMoves(rows)) : null,
   );
 }
 

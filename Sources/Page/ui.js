@@ -54,6 +54,9 @@ const known = (kind, name) =>
   catalog[`${kind}.${name}`] ?? (name[0].toUpperCase() + name.slice(1)).replaceAll('_', ' ');
 export const ladderName = name => known('ladder', name);
 export const warningName = name => known('warning', name);
+const severity = name => ['low', 'medium', 'high'].indexOf(names.warnings.find(w => w.name === name)?.severity);
+/** @type {(warnings: string[]) => (string | undefined)} The most severe. Of equals, it is the first. */
+export const strongest = warnings => warnings.toSorted((a, b) => severity(b) - severity(a))[0];
 // The name of an attribute or of a dimension.
 export const fieldName = name => name && known('field', name);
 // The names that a shop has chosen are shown as they are. Those of the demo are translated.
@@ -85,9 +88,16 @@ export const describedFeature = name =>
   [...names.features, { name: 'horizon', unit: 'days' }].find(f => f.name === name && `feature.${name}` in catalog);
 export const labelled = ({ name, labels, display_labels: shown = labels }) =>
   shown?.[locale] ?? shown?.[zh() ? 'zh' : 'en'] ?? known('rung', name);
+/** @type {(ladder: string, name: string) => boolean} Whether it has the customers and label of another ladder's rung. */
+export function isRepetition(ladder, name) {
+  const own = rungsOf(ladder).find(r => r.name === name),
+    [, other, otherRung] = own?.rule?.match(/^(\w+) == "(\w+)"$/) ?? [];
+  return rungsOf(other).some(r => r.name === otherRung && labelled(r) === labelled(own));
+}
 export function rungName(ladder, name) {
   const place = names.ladders.findIndex(l => l.name === ladder),
     label = labelled(names.ladders[place]?.rungs.find(r => r.name === name) ?? { name });
+  if (isRepetition(ladder, name)) return label;
   // Two ladders may call different customers the same.
   const isTaken = names.ladders.slice(0, Math.max(place, 0)).some(l => l.rungs.some(r => labelled(r) === label));
   return isTaken ? t('rung.of', { rung: label, ladder: ladderName(ladder) }) : label;

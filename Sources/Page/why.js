@@ -128,7 +128,8 @@ function portraitLine(c, kind) {
 
 function thresholdOrigin(text) {
   const [base] = text.match(/\b(base_risk|usual_gap|typical_gap)\b/) ?? [];
-  return threshold(text, (_, number) => number) ?? (base && t('term.from', { what: t(`term.${base}`) }));
+  // The line shows the threshold's value, so it does not spell out a sum.
+  return (text.includes('+') ? null : threshold(text, (_, number) => number)) ?? (base && t('term.from', { what: t(`term.${base}`) }));
 }
 
 function line(c, mustStop) {
@@ -160,7 +161,7 @@ function line(c, mustStop) {
         ? ladderName(feature)
         : isKnown
           ? t(`feature.${feature}`, { n: +window })
-          : h('code', {}, c.not ? `!(${c.condition})` : c.condition),
+          : inWords(c.not ? `!(${c.condition})` : c.condition),
     ),
     h('b', {}, name(c.value)),
     h(

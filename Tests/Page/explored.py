@@ -122,11 +122,65 @@ def check_segments(visit: Visit, orders: Orders) -> None:
     page.keyboard.press("Escape")
 
 
+def values_today(orders: Orders) -> list[dict[str, int]]:
+    """Returns each customer's recency, and their orders and spend in the last 365 days."""
+    by_customer = collections.defaultdict(list)
+    for customer, ago, amount in orders:
+        by_customer[customer].append((ago, amount))
+    return [
+        {"recency": min(own)[0], "orders": len(year), "spend": sum(year), "orders_total": len(own)}
+        for own in by_customer.values() if (year := [amount for ago, amount in own if ago < 365]) is not None]
+
+
+def selects(rule: str, customer: dict[str, int]) -> bool:
+    """Evaluates a proposed group's rule, which has alternatives of bounds and nothing else."""
+    def holds(bound: str) -> bool:
+        name, sign, limit = bound.replace("(365d)", "").split()
+        return (customer[name] > float(limit)) == (sign == ">")
+
+    return any(all(map(holds, part.split("&&"))) for part in rule.split("||"))
+
+
+def check_groups(visit: Visit, orders: Orders) -> None:
+    """The cards divide the customers, their figures are today's, and a saved group is named in its report."""
+    page, customers = visit.open("customers", "main tbody").page, values_today(orders)
+    page.click("text=Find groups")
+    for method in ("tree", "percentiles", "kmeans"):
+        page.click(f".choices [href*={method}]")
+        visit.answered(method)
+        sizes = []
+        for card in page.locator(".proposed").all():
+            rule = urllib.parse.unquote(str(card.locator("a").get_attribute("href")).partition("rule=")[2])
+            members = [customer for customer in customers if selects(rule, customer)]
+            total = {name: sum(customer[name] for customer in members) for name in ("recency", "orders", "spend")}
+            size, share = len(members), total["spend"] / sum(customer["spend"] for customer in customers)
+            phrases = [f"{size} customers", f"{share:.0%} of revenue"]
+            if method == "kmeans":
+                phrases += [f"{total['recency'] / size:.0f} days since", f"€{total['spend'] / size:,.0f} in total"]
+                phrases += [f"and {round(total['orders'] / size, 1):g} order"]
+            expect(all(phrase in card.inner_text() for phrase in phrases), f"{card.inner_text()!r} lacks {phrases}")
+            sizes.append(size)
+        expect(len(sizes) > 2 and sum(sizes) == len(customers), f"the groups by {method} have {sizes} customers")
+        visit.picture(f"groups-{method}")
+    visit.usable()
+    page.locator("text=Save as a segment").last.click()
+    page.fill("#dialog-name", "Quiet <i>")
+    page.click("dialog .primary")
+    page.wait_for_selector(f"h1:text-is('{sizes[-1]} customers')")
+    page.click(".side [data-view=revenue]")
+    page.click("text=Monthly report…")
+    with page.expect_download() as download:
+        page.click("dialog .primary")
+    report = download.value.path().read_text()
+    expect("today: Quiet &lt;i&gt;" in report and "(365d)" not in report, "the report does not name the segment")
+
+
 def check(place: Place, orders: Orders) -> None:
     """Reads Overview, the call list, Rules and Operations, and then opens each in both languages."""
     with Visit(place) as visit:
         check_overview(visit, orders)
         check_segments(visit, orders)
+        check_groups(visit, orders)
         visit.open("follow-up").answered("follow-up")
         expect(visit.customer_id("main tbody .person") == f"c{STOPPED}", "the largest loss does not lead the call list")
         visit.open("rules").answered("rules")

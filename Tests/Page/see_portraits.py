@@ -269,7 +269,7 @@ def see_the_excel_variant(place: Place) -> None:
     with Visit(place) as visit:
         link = visit.open("customers", "main tbody").page.locator("a[download]")
         expect("excel" not in str(link.get_attribute("href")), "the standard file is not the default")
-        visit.page.get_by_label("File format").select_option(label="Excel (1,5)")
+        visit.page.get_by_label("File format").select_option(label="Excel, decimal comma")
         expect("excel=comma" in str(link.get_attribute("href")), "the choice is ignored")
         nav(visit, "follow-up")
         visit.page.reload()

@@ -163,7 +163,7 @@ def own_fitted_rules_in_words(place: Place) -> None:
             "Date: on or after Nov 15 and date: before Jan 2, 2027 and recency score: at least [4] points"
         ),
         "!fitted || recency >= 3 * horizon": (
-            "No churn model is in force or time since last order: at least [3] × the forecast period"
+            "No churn model is in force or time since last order: at least [3] times the forecast period"
         ),
         "churn_risk >= (1 + 2 * base_risk) / 4": (
             "Churn risk: at least ([1] + [2] × the risk on the day of the last order) ÷ [4]"

@@ -78,7 +78,7 @@ def own_rules_in_words(place: Place) -> None:
         "orders(90d) >= 5 && recency < 30": "Orders in [90] days: at least [5] orders and time since last order: less than [30] days",
         "(idle + 1d) * 2 > 60d": "(idle + [1] d ) * [2] > [60] d",
         'tier == "high_value" || !(recency < 7)': "Tier: High value or not (time since last order: less than [7] days)",
-        "since_order > 3 * usual_gap + 2d": "Time since last order: more than [3] × their usual gap + [2] days",
+        "since_order > 3 * usual_gap + 2d": "Time since last order: more than [3] times their usual gap plus [2] days",
         "recency < (": "recency < (",
     }
     with Visit(place) as visit:
@@ -106,7 +106,7 @@ def own_words_of_rules_have_todays_values(place: Place) -> None:
     with_model = {
         HIGH_VALUE: "The top 20% by yearly spend: over ¥1,993",
         lost: "No order for at least 113 days and (only one order or no activity for over 9 days)",
-        late: "No order for over 1.1 × their usual gap plus 3 days"
+        late: "Late by their own rhythm (for a monthly buyer, over 36 days without an order)"
         " and the chance of another order has fallen by 75% or more",
         '!ordered_since("cart") && 3 * orders(90d, hour >= 18) >= 2 * orders(90d)': (
             'no order since the last "Add to cart"'
@@ -196,7 +196,7 @@ def own_words_for_a_refit(place: Place) -> None:
 def own_words_name_each_idea_once(place: Place) -> None:
     """The catalogs use no second word for a tier or the model."""
     for language in ("en", "zh-CN"):
-        texts = re.sub(r'(?m)^ "segment[."].*|^ "[^"]*":|\{\w+\}|rfmd fit|ladders:', "", (server.PAGE / f"{language}.json").read_text())
+        texts = re.sub(r'(?m)^ "(segment[."]|groups\.save"|tier\.segments").*|^ "[^"]*":|\{\w+\}|rfmd fit|ladders:', "", (server.PAGE / f"{language}.json").read_text())
         found = re.findall(r"(?i)\b(?:segment\w*|ladders?|rungs?|(?:re)?fit(?:ted)?)\b|拟合|等级|层级|有风险的", texts)
         expect(not found, f"{language} says {found}")
 

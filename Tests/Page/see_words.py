@@ -1,6 +1,12 @@
 """Checks that the page reads typed numbers whole, and that its sentences about rules are plain and true."""
 
-from see_risks import alter, expect_text
+import re
+
+import server
+from customers import LADDERS
+from playwright.sync_api import Route
+from rules import DAY
+from see_risks import Answer, alter, expect_text
 from visit import Place, Visit, expect
 
 READ = (
@@ -61,3 +67,150 @@ def own_typed_numbers_in_the_builder_and_in_rules(place: Place) -> None:
         fields.nth(1).fill("5 days")
         expect_text(visit, ".rules .problem", '"5 days" cannot be used here')
         expect(source.input_value() == wanted, "a refused text has changed the rule")
+
+
+def preset_rules() -> list[str]:
+    """Returns the rules of all presets."""
+    texts = "".join(path.read_text() for path in (server.PAGE.parent / "App/Settings/Presets").glob("*.yaml"))
+    folded = re.sub(r">-\n\s+|\n\s+(?=\|\|)", " ", texts)
+    return [rule.strip(" }") for rule in re.findall(r"^[^#\n]*\bwhen: (.*)", folded, re.MULTILINE)]
+
+
+# The rules of the playbook templates' tags.
+TAG_RULES = ["anniversary(customer.born, 7d)", 'tier == "high_value" && !(spend(365d) * 1.25 > 500)']
+SENTENCES = "rules => import('/meaning.js').then(({ inWords }) => rules.map(rule => inWords(rule, true).textContent))"
+
+
+def own_no_preset_reads_as_algebra(place: Place) -> None:
+    """No sentence has an operator or a name of the rule language, with a model or without one."""
+    rules = preset_rules() + TAG_RULES
+    expect(len(rules) > 55, f"only {len(rules)} rules were found")
+    statistics = set(re.findall(r"(?:percentile|mean)\(\w+(?:\(\w+\))?[^)]*\)", " ".join(rules)))
+    declared = {"attributes": [{"name": name, "type": "date"} for name in ("born", "joined")], "dimensions": ["coupon"]}
+    for language, value in (("en-US", 45), ("en-US", None), ("zh-CN", 45)):
+        with Visit(place, language) as visit:
+            fitted = dict.fromkeys([*statistics, "horizon"], value)
+            alter(visit, "names", lambda names, fitted=fitted: names.update(declared, fitted=fitted))
+            sentences = visit.open("rules").page.evaluate(SENTENCES, rules)
+            algebra = [text for text in sentences if re.search(r"[×÷*+_=<>!&|]|\w\(|\dd\b| plus |再加", text)]
+            expect(not algebra, f"these read as algebra: {algebra}")
+            visit.quiet()
+
+
+def own_plain_sentences_keep_the_rules_numbers(place: Place) -> None:
+    """The numbers are worked out by hand."""
+    cases = {
+        "since_order > 3 * usual_gap + 14d": (
+            "Late by their own rhythm (for a monthly buyer, over 104 days without an order)"),
+        "since_order > 2 * percentile(typical_gap, 90) + 7d": "No order for over 69 days",
+        "!(usual_gap >= 1d)": "Has ordered on one day at most",
+        "f_score + m_score >= 8": "Frequency score and spend score add up to at least 8",
+        "spend(90d) * 1.25 >= 500": "Spend in 90 days is at least ¥400",
+        "recency / 1.25 < 40": "Under 50 days since the last order",
+        "recency > 30 && recency <= 90 && orders(365d) > 2": (
+            "Over 30 days but at most 90 days since the last order and at least 3 orders in the last 365 days"),
+        "anniversary(customer.born, 7d)": "their birthday is within 7 days",
+    }
+    with Visit(place) as visit:
+        alter(visit, "names", lambda names: names.update(fitted={"percentile(typical_gap, 90)": 31 * DAY}))
+        sentences = visit.open("rules").page.evaluate(SENTENCES, list(cases))
+        expect(sentences == list(cases.values()), f"they read {sentences}")
+
+
+def own_a_tier_says_what_else_decides(place: Place) -> None:
+    """Earlier rules, the margin, the hold and the grace period are in the open, before a draft and in its preview."""
+    kept = {"by_margin": 300, "by_hold": 1, "by_grace": 182, "grace_until": "2012-01-08T04:00:00Z"}
+
+    def delay(rules: Answer) -> None:
+        rules["ladders"][0].update(margin="1.25", grace=30 * DAY, hold=14 * DAY)
+        rules["ladders"][0]["rungs"][1].update(kept=kept, expression="recency < 70")
+
+    def delay_preview(preview: Answer) -> None:
+        preview["kept"] = [{"ladder": "tier", "rung": "high_value", **kept, "by_hold": 0, "by_grace": 0}]
+        preview["moves"] = [preview["moves"][0] | {"customers": 92, "effective_at": "2012-01-29T04:00:00Z"}]
+
+    with Visit(place) as visit:
+        alter(visit, "rules", delay)
+        alter(visit, "rules/preview", delay_preview)
+        expect_text(
+            visit.open("rules?rung.tier.high_value=orders(90d)>=9", ".draft"), ".rules > li:nth-child(2)",
+            "Under 70 days since the last order, unless they qualify for High value",
+            "483 customers are here without qualifying. 300 stay because they are at most 25% past a threshold.",
+            "1 stays for up to 14 days", "182 are in a grace period of 30 days, until Jan 8, 2012 at the latest")
+        expect_text(visit, ".rules + .kept", "182 downgrades are pending, the last until Jan 8, 2012")
+        expect_text(visit, ".draft", "300 stay because they are at most 20% short", "92 downgrades would be pending until Jan 29")
+        visit.quiet()
+
+
+def own_a_customer_has_one_warning_and_is_lost_once(place: Place) -> None:
+    """The lifecycle's stage that only repeats the tier is left out, and so are the milder warnings."""
+
+    def repeat_lost(names: Answer) -> None:
+        names["ladders"][1]["rungs"][-1].update(rule='tier == "lost"', display_labels={"en": "Lost"})
+
+    def lose(row: Answer) -> None:
+        row.update(tier="lost", lifecycle="churned", warnings=["slipping", "overdue"])
+
+    def lose_details(customer: Answer) -> None:
+        lose(customer)
+        for stand in customer["ladders"]:
+            stand["rung"] = customer[stand["ladder"]]
+        for alert in customer["alerts"]:
+            alert["active"] = True
+        customer["ahead"] = [{"at": customer["as_of"], "warning": "slipping", "resolved": True}]
+
+    with Visit(place) as visit:
+        alter(visit, "names", repeat_lost)
+        alter(visit, "customers", lambda found: lose(found["rows"][0]))
+        alter(visit, "customer", lose_details)
+        alter(visit, "changes", lambda past: past.update(rows=[]))
+        row = visit.open("customers", "main tbody").text("tbody tr")
+        expect(row.count("Lost") == 1 and "Overdue" in row and "Slipping" not in row, f"the list shows {row!r}")
+        visit.page.locator("tbody .person").first.click()
+        visit.page.wait_for_selector(".facts")
+        text = str(visit.page.text_content("main"))
+        expect("Overdue" in text and not re.search("Slipping|Lifecycle", text), f"the customer's page shows {text!r}")
+        visit.quiet()
+
+
+def own_jargon_is_gone(place: Place) -> None:
+    """The lowest index is not "more than 0%", and a change by a timer is not "time elapsed"."""
+    draw = """async () => {
+      const [{ portraitCards }, { changes }] = await Promise.all([import('/portrait.js'), import('/changes.js')]),
+        portrait = { indices: { spending_power: 0, activity: 0, loyalty: 0 }, hours: [] },
+        row = { at: '2025-01-01T00:00:00Z', ladder: 'tier', from: 'potential', to: 'lost', cause: { kind: 'deadline' } };
+      return portraitCards({ portrait }).textContent + changes({ rows: [row] }, row.at, { isOne: true }).textContent;
+    }"""
+    with Visit(place) as visit:
+        text = visit.open("rules").page.evaluate(draw)
+        expect("0%" not in text and "least often" in text and "no new order" in text, f"the page says {text!r}")
+
+
+def own_a_manager_splits_a_tier(place: Place) -> None:
+    """The form makes the draft, and the review says what becomes of the top tier. templates.mjs runs such drafts."""
+    rungs = [{"name": name, **({"when": rule} if rule else {})} for name, _, rule in LADDERS["tier"]]
+    ladder = {"kind": "ladder", "name": "tier", "definition": {"name": "tier", "rungs": rungs}}
+    edits = {"revision": 0, "settled": True, "objects": [ladder], "overridden": [], "history": [], "presets": []}
+
+    def preview(route: Route) -> None:
+        change = {**ladder, "before": ladder["definition"], "after": route.request.post_data_json["changes"][0]["definition"]}
+        route.fulfill(json={"changes": [change], "moves": [], "moved": 0, "events": [], "holdout_seen_by": []})
+
+    with Visit(place, width=390) as visit:
+        page, manager = visit.page, server.who("bo", "") | {"editing": True, "can_manage": True}
+        page.route("**/v1/session", lambda route: route.fulfill(json=manager))
+        page.route("**/v1/edits", lambda route: route.fulfill(json=edits))
+        page.route("**/v1/edits/preview", preview)
+        visit.open("rules", ".rules").page.click("text=Add or split a tier…")
+        page.fill("#dialog-name", "Potential")
+        page.select_option("#field-0", "spend_total")
+        page.fill("[name=value-0]", "1万")
+        page.click("dialog .primary")
+        expect_text(visit, "#dialog-problem", "no other tier has")
+        page.fill("#dialog-name", "贵宾 <b>")
+        visit.usable()
+        page.click("dialog .primary")
+        expect_text(visit, ".review", "贵宾 <b> becomes the top tier", "and total spend is at least ¥10,000")
+        expect(page.locator(".review dt").all_inner_texts() == ["贵宾 <b> · Condition"], "other tiers seem to change")
+        expect(page.locator("dialog:visible").count() == 1, "a dialog shows behind the review")
+        visit.quiet()

@@ -1,4 +1,5 @@
 // Replays a story through each of the page's playbook templates, and checks who gets an action on which day.
+// It does the same for the edits that add or split a tier.
 // Usage: node templates.mjs RFMD
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
@@ -7,8 +8,9 @@ import { tmpdir } from 'node:os';
 import process from 'node:process';
 import test from 'node:test';
 
-const source = readFileSync(new URL('../../Sources/Page/templates.js', import.meta.url), 'base64'),
-  page = import(`data:text/javascript;base64,${source}`);
+const load = name =>
+    import(`data:text/javascript;base64,${readFileSync(new URL(`../../Sources/Page/${name}`, import.meta.url), 'base64')}`),
+  page = load('templates.js');
 
 /** @typedef {Object<string, [Object[], number[]]>} Story Each customer's events, and the days of their actions. */
 
@@ -153,3 +155,49 @@ test('birthday', () =>
     refuses: [[profile({ born: '1990-01-31', marketing: false })], []],
     imported: [imported([profile({ born: '1990-01-31' })]), [388]],
   }));
+
+const ranked = [{ name: 'lost', rank: 3, lost: true }, { name: 'gold', rank: 1 }, { name: 'member', rank: 2 }],
+  object = (kind, definition) => ({ kind, name: definition.name, definition }),
+  onMove = (name, ends) => object('playbook', { name, holdout: 0, trigger: { ladder: 'tier', ...ends } });
+
+/** @type {(objects: Object[], addition: Object, story: Story) => Promise<Object[]>} Replays with a rung named extra. */
+async function replayWithRung(objects, { when, ...addition }, story) {
+  const { rungEdits } = await load('tier-edits.js'),
+    changes = rungEdits(objects, ranked, { ladder: 'tier', rung: { name: 'extra', when }, ...addition });
+  return replay([...objects, ...changes], story);
+}
+
+/** @type {(events: Object[], type: string, key: string) => *[]} */
+const valuesOf = (events, type, key) =>
+  events.filter(({ type: own, data }) => own === `rfm.${type}.v1` && data.customer_id === 'c').map(({ data }) => data[key]);
+
+for (const place of ['better', 'above'])
+  test(`playbooks and tags of the top tier cover a new rung above it (${place})`, async () => {
+    const objects = [plain, onMove('welcome', { to: 'gold' }), onMove('sorry', { from: 'gold' })],
+      tag = object('tag', { name: 'outside', when: 'tier != "gold" && orders_total > 1' }),
+      addition = { place, other: 'gold', when: 'orders(90d) >= 3' },
+      events = await replayWithRung([...objects, tag], addition, { c: [orders(0, 10, 20)] });
+    assert.deepEqual(valuesOf(events, 'tier.changed', 'to'), ['member', 'gold', 'extra', 'gold', 'member', 'lost']);
+    assert.deepEqual(valuesOf(events, 'action.due', 'playbook'), ['welcome', 'sorry']);
+    assert.deepEqual([days(events, 'action.due', 'c'), days(events, 'tag.entered', 'c')], [[10, 100], [100]]);
+  });
+
+for (const [place, other, when, moves] of [
+  ['worse', 'lost', 'recency >= 300', ['member', 'gold', 'member', 'lost', 'extra']],
+  ['better', 'member', 'recency >= 5', ['member', 'extra', 'gold', 'extra', 'lost']],
+  ['above', 'lost', 'recency >= 30', ['member', 'gold', 'extra', 'lost']],
+])
+  test(`a rung that is added as "${place}" to ${other} takes nobody from the others`, async () => {
+    const events = await replayWithRung([plain], { place, other, when }, { c: [orders(0, 10)] });
+    assert.deepEqual(valuesOf(events, 'tier.changed', 'to'), moves);
+  });
+
+test('both parts of a lost rung are lost, and the ranks have no gap', async () => {
+  const { rungEdits } = await load('tier-edits.js'),
+    addition = { ladder: 'tier', place: 'better', other: 'lost', rung: { name: 'extra', when: 'recency < 300' } },
+    [{ definition }] = rungEdits([plain], ranked, addition);
+  assert.deepEqual(
+    definition.rungs.map(({ name, rank, lost }) => [name, rank, Boolean(lost)]),
+    [['extra', 3, true], ['lost', 4, true], ['gold', 1, false], ['member', 2, false]],
+  );
+});

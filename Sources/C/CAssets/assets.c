@@ -38,6 +38,9 @@ static const rfmd_asset assets[] = {
     {"Page/customers.js", (const unsigned char[]){
 #embed "../../Page/customers.js"
     , 0}},
+    {"Page/delays.js", (const unsigned char[]){
+#embed "../../Page/delays.js"
+    , 0}},
     {"Page/dialog.js", (const unsigned char[]){
 #embed "../../Page/dialog.js"
     , 0}},
@@ -65,6 +68,9 @@ static const rfmd_asset assets[] = {
     {"Page/follow-up.js", (const unsigned char[]){
 #embed "../../Page/follow-up.js"
     , 0}},
+    {"Page/groups.js", (const unsigned char[]){
+#embed "../../Page/groups.js"
+    , 0}},
     {"Page/icon.svg", (const unsigned char[]){
 #embed "../../Page/icon.svg"
     , 0}},
@@ -79,6 +85,9 @@ static const rfmd_asset assets[] = {
     , 0}},
     {"Page/meaning.js", (const unsigned char[]){
 #embed "../../Page/meaning.js"
+    , 0}},
+    {"Page/new-tier.js", (const unsigned char[]){
+#embed "../../Page/new-tier.js"
     , 0}},
     {"Page/numbers.js", (const unsigned char[]){
 #embed "../../Page/numbers.js"
@@ -163,6 +172,9 @@ static const rfmd_asset assets[] = {
     , 0}},
     {"Page/templates.js", (const unsigned char[]){
 #embed "../../Page/templates.js"
+    , 0}},
+    {"Page/tier-edits.js", (const unsigned char[]){
+#embed "../../Page/tier-edits.js"
     , 0}},
     {"Page/tiers.js", (const unsigned char[]){
 #embed "../../Page/tiers.js"

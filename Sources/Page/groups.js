@@ -1,0 +1,74 @@
+// Find groups: the groups that `rfmd suggest` proposes, counted today, each ready to be saved as a segment.
+import { ask, href, loadSegments, segments, unscoped, Refusal } from './api.js';
+import { h, t, small, about, card, choices, icon, money, num, pct } from './ui.js';
+import { inWords } from './meaning.js';
+import { saveButton } from './segments.js';
+
+/** @typedef {{where: string, customers: number, spend: number, orders?: number, recency?: number}} Group It has sums. */
+
+const METHODS = ['kmeans', 'tree', 'percentiles'],
+  SPEND = 'spend(365d)';
+
+/** @type {(where: string, method: string) => Promise<Group>} The figures come from the rule that a segment would have. */
+async function measure(where, method) {
+  const sums = method === 'kmeans' ? [SPEND, 'orders(365d)', 'recency'] : [SPEND],
+    counts = await Promise.all(sums.map(sum => ask('count', { where, sum }))),
+    [spend, orders, recency] = counts.map(({ sum }) => +sum);
+  return { where, customers: counts[0].total, spend, orders, recency };
+}
+
+/** @type {(group: Group) => Array} A cluster's rule has many alternatives, so its averages describe it. */
+function description({ where, customers, spend, orders, recency }) {
+  if (orders === undefined) return [h('p', { class: 'sentence' }, inWords(where))];
+  const averages = {
+    days: t('n.days', { n: Math.round(recency / customers) }),
+    orders: t('n.orders', { n: num(orders / customers, 1) }),
+    x: money(spend / customers),
+  };
+  return [
+    h('p', { class: 'sentence' }, t('groups.averages', averages)),
+    h('details', {}, h('summary', {}, icon('right', 12), t('groups.rule')), h('p', { class: 'sentence' }, inWords(where))),
+  ];
+}
+
+/** @type {(group: Group, index: number, revenue: number) => HTMLElement} */
+function groupCard(group, index, revenue) {
+  const { where, customers, spend } = group,
+    saved = segments.find(segment => segment.where === where),
+    list = href('customers', { ...unscoped(), ...(saved ? { segment: saved.name } : { rule: where }) });
+  return card(
+    { title: saved?.name ?? t('groups.name', { n: index + 1 }), kind: 'proposed' },
+    h('a', { class: 'text', href: list }, t('n.customers', { n: customers })),
+    revenue > 0 && h('b', {}, t('groups.revenue', { x: pct(spend / revenue) })),
+    description(group),
+    h('div', { class: 'buttons' }, saved ? small(t('groups.saved')) : saveButton(where)),
+  );
+}
+
+export default {
+  /** @type {(address: {q: Object<string, string>}) => Promise<{method: string, groups: Group[], revenue: number}>} */
+  async load({ q }) {
+    const method = METHODS.includes(q.groups) ? q.groups : METHODS[0],
+      // The server refuses if the history is too short to learn from.
+      orNothing = error => (error instanceof Refusal && error.status === 422 ? {} : Promise.reject(error)),
+      [{ proposals }, all] = await Promise.all([ask('suggest').catch(orNothing), ask('count', { sum: SPEND }), loadSegments({})]),
+      proposed = proposals?.find(each => each.method === method)?.groups ?? [],
+      groups = await Promise.all(proposed.map(({ where }) => measure(where, method)));
+    return { method, groups: groups.filter(group => group.customers), revenue: +all.sum };
+  },
+  figures: () => true,
+  /** @type {(answer: {method: string, groups: Group[], revenue: number}) => HTMLElement} */
+  render({ method, groups, revenue }) {
+    const methods = METHODS.map(name => [t(`groups.${name}`), href('customers', { groups: name }), name === method]),
+      crumbs = h('p', { class: 'crumbs' }, h('a', { href: href('customers') }, t('nav.customers')), icon('right', 12)),
+      lead = t(groups.length ? `groups.${method}.note` : 'groups.none');
+    return h(
+      'div',
+      { class: 'stack' },
+      h('header', {}, crumbs, h('h1', {}, t('groups')), h('p', { class: 'lead' }, lead)),
+      h('div', {}, choices(t('groups.method'), methods)),
+      h('div', { class: 'groups' }, groups.map((group, index) => groupCard(group, index, revenue))),
+      about(groups.length > 0 && t('groups.note')),
+    );
+  },
+};
