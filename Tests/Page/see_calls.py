@@ -103,7 +103,7 @@ def demo_calls_are_put_off_and_put_back(place: Place) -> None:
 
 
 def own_calls_customer_shows_the_worst_warning(place: Place) -> None:
-    """Milder warnings are only named, in the disclosure."""
+    """Milder warnings are not named, not even in the disclosure."""
 
     def warn(customer: Answer) -> None:
         for alert in customer["alerts"]:
@@ -115,7 +115,7 @@ def own_calls_customer_shows_the_worst_warning(place: Place) -> None:
         shown = page.locator(".crumbs .warned, .raised h2").all_inner_texts()
         expect(len(shown) == 2 and all("Overdue" in text for text in shown), f"it shows {shown}")
         page.click(".about > summary")
-        expect_text(visit, ".about", "Slipping")
+        expect("Slipping" not in visit.text(".about"), "a milder warning is named")
         visit.quiet()
 
 

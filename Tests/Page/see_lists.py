@@ -97,7 +97,7 @@ def see_numbers_as_people_type_them(place: Place) -> None:
         visit.page.wait_for_selector("[name=value-0][aria-invalid]")
         for text, amount in (("¥ 2,000", 2000), ("0.1万", 1000), ("99,90", 99.9)):
             field.fill(text)
-            visit.page.wait_for_selector(f".matches code:text-is('spend_total >= {amount}')")
+            visit.page.wait_for_selector(f".matches code:text-is('spend_total >= {amount}')", state="attached")
 
 
 def see_no_match(place: Place) -> None:

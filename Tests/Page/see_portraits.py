@@ -59,7 +59,7 @@ def own_portraits_compare_sales(place: Place) -> None:
         # The first region's two spellings had 400 and 36 orders, and now have 240 and 40.
         expect_text(visit, ".ranking tbody tr", "¥252,000", "−36%")
         expect_text(visit, ".dimension:last-child tbody tr", "app", "¥70,000", "−30%")
-        expect_text(visit, ".dimension", "Revenue is not known", "1,400", "−30%", "+40%")
+        expect_text(visit, ".dimension", "ordered most often", "not a ranking by revenue", "1,400", "−30%", "+40%")
         go(visit, visit.page.get_by_role("link", name="365 days"))
         expect_text(visit, ".lead", "no comparison")
         expect(not visit.page.locator("main .worse, main .better").count(), "an unknown period is compared")
