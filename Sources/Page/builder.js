@@ -62,8 +62,8 @@ function valueControls(row, name, onChange) {
 
 /**
  * Returns the builder for a dialog. `rule` throws while a row is incomplete, so that no condition is dropped.
- * It counts only the customers of the rule that `within` returns, if there is one.
- * @type {(initial: string, options?: {fields?: import('./conditions.js').Field[], within?: () => ?string}) =>
+ * It counts only the customers of the rule that `within` returns, if that is given.
+ * @type {(initial: string, options?: {fields?: import('./conditions.js').Field[], within?: () => string}) =>
  *   {element: HTMLElement, rule: () => string, recount: () => void}}
  */
 export function builder(initial, { fields = allFields(), within } = {}) {
@@ -82,7 +82,7 @@ export function builder(initial, { fields = allFields(), within } = {}) {
     const unfinished = rows.find(row => !condition(row));
     if (unfinished) return [rowProblem(unfinished)];
     const own = rule(),
-      where = within?.() ? `(${own}) && ${within()}` : own;
+      where = within ? `(${own}) && ${within()}` : own;
     try {
       const { total: n } = await ask('count', { where }),
         source = h('details', {}, h('summary', {}, icon('right', 12), t('rules.text')), h('code', {}, own));

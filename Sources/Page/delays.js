@@ -1,6 +1,6 @@
 // Words for what decides a tier besides its own rule: earlier rules, the margin, the hold and the grace period.
 import { masked } from './api.js';
-import { t, day, ordered, pct, rungName, DAY } from './ui.js';
+import { t, day, ordered, pct, rungName, zh, DAY } from './ui.js';
 
 /**
  * @typedef {{grace: number, hold: number, margin: string}} Settings A ladder's. The durations are in ms.
@@ -29,7 +29,7 @@ export const delays = ({ grace, hold, margin }) =>
     grace && t('rules.grace', { days: inDays(grace) }),
   ]
     .filter(Boolean)
-    .join(' ');
+    .join(zh() ? '' : ' ');
 
 /** @type {(ladder: {name: string, rungs: {rung: string}[]}) => string} The page lists rungs by rank, not in this order. */
 export function evaluation({ name, rungs }) {
@@ -53,8 +53,8 @@ export function keptSentence(kept, { grace, hold, margin }, rule) {
     kept.by_margin && t('kept.margin', { n: kept.by_margin, x: tolerance(margin, rule) }),
     kept.by_hold && t('kept.hold', { n: kept.by_hold, days: inDays(hold) }),
     kept.by_grace && t('kept.grace', { n: kept.by_grace, days: inDays(grace), day: day(kept.grace_until) }),
-  ];
-  return [t('kept', { n }), ...reasons.filter(Boolean)].join(' ');
+  ].filter(Boolean);
+  return t(reasons.length > 1 ? 'kept.several' : 'kept', { n, x: reasons.join(t('semicolon')) });
 }
 
 /** @type {(key: string, waits: [number, ?string][]) => string} Each entry is a number of customers and a time. */

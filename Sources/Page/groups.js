@@ -35,10 +35,10 @@ function description({ where, customers, spend, orders, recency }) {
 function groupCard(group, index, revenue) {
   const { where, customers, spend } = group,
     saved = segments.find(segment => segment.where === where),
-    list = href('customers', { ...unscoped(), ...(saved ? { segment: saved.name } : { rule: where }) });
+    list = href('customers', { ...unscoped(), ...(saved ? { segment: saved.name } : { rule: where }) }),
+    size = h('a', { class: 'text', href: list }, t('n.customers', { n: customers }));
   return card(
-    { title: saved?.name ?? t('groups.name', { n: index + 1 }), kind: 'proposed' },
-    h('a', { class: 'text', href: list }, t('n.customers', { n: customers })),
+    { title: saved?.name ?? t('groups.name', { n: index + 1 }), kind: 'proposed', more: size },
     revenue > 0 && h('b', {}, t('groups.revenue', { x: pct(spend / revenue) })),
     description(group),
     h('div', { class: 'buttons' }, saved ? small(t('groups.saved')) : saveButton(where)),

@@ -7,8 +7,8 @@ import { field, inputField, InvalidField, openDialog } from './dialog.js';
 import { editButton, review } from './edits.js';
 import { caution } from './fit.js';
 import { dropDown } from './selection.js';
-import { REMINDER_TAG, withReminder } from './templates.js';
-import { inherits, rungEdits, widened } from './tier-edits.js';
+import { REMINDER_TAG, definitionOf, withReminder } from './templates.js';
+import { candidates, inherits, rungEdits, widened } from './tier-edits.js';
 
 /** @typedef {import('./tier-edits.js').Addition} Addition */
 
@@ -46,7 +46,7 @@ function openForm(edits, ladder) {
       ordered(ladder).map(name => [`${place} ${name}`, t(`tier.${place}`, { tier: rungName(ladder, name) })]),
     );
   let [place, other] = options[0][0].split(' ');
-  const within = () => (place === 'above' ? null : `${ladder} == "${other}"`),
+  const within = () => candidates(definitionOf(edits.objects, 'ladder', ladder), rungs, { place, other }),
     { element, rule, recount } = builder('', { fields: allFields().filter(isReadable), within });
   const where = dropDown({ id: 'dialog-place' }, options, null, value => {
     [place, other] = value.split(' ');

@@ -1,5 +1,5 @@
 // What do the names mean, and who would move if we changed them?
-import { names, address, ask, behind, href, isFiles, keep, loadSegments, typed, Refusal } from './api.js';
+import { address, ask, behind, href, isFiles, keep, loadSegments, typed, Refusal } from './api.js';
 import {
   h,
   t,
@@ -200,7 +200,7 @@ const isForNonBuyers = ({ expression, yearly_spend: spend }) =>
   spend === 0 && (!expression || /(^|&&)\s*orders_total\s*(==\s*0|<=\s*0|<\s*1)\s*($|&&)/.test(expression));
 
 // Warns if a rung holds so few or so many of the ladder's customers that it separates nobody.
-function imbalance(entry, customers, rungs) {
+export function imbalance(entry, customers, rungs) {
   const share = customers / total(rungs, 'customers');
   if (rungs.length < 2 || !((share < 0.02 && !isForNonBuyers(entry)) || share >= 0.9)) return null;
   return caution(t(share < 0.02 ? 'rules.few' : 'rules.most', { x: pct(Math.floor(share * 1000) / 1000 || share, 1) }));
@@ -422,7 +422,8 @@ export default {
             ),
           ),
       ),
-      notice(`${delays(l)} ${pendingMoves(l.rungs)}`.trim()),
+      notice(pendingMoves(l.rungs)),
+      delays(l) ? small(delays(l)) : null,
       newTierButton(x.edits, l.name),
     ];
     // The main ladder and the warnings are open, and whatever else the draft or the last edit changes.

@@ -31,6 +31,16 @@ function withRung(definition, ranked, { rung, place, other }) {
   return { ...definition, rungs: [...spelt.slice(0, position), added, ...spelt.slice(position)] };
 }
 
+/**
+ * Returns what a customer must meet to enter the new rung, besides its conditions.
+ * @type {(definition: Object, ranked: Ranked[], place: {place: string, other: string}) => string}
+ */
+export function candidates(definition, ranked, place) {
+  const { rungs } = withRung(definition, ranked, { ...place, rung: { when: 'true' } }),
+    position = rungs.findIndex(({ name }) => !name);
+  return [...rungs.slice(0, position).map(({ when }) => `!(${when})`), rungs[position].when].join(' && ');
+}
+
 /** @type {(rule: string, ladder: string, rung: string, added: string) => string} Where it names `rung`, it names both. */
 export function widened(rule, ladder, rung, added) {
   const string = String.raw`"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'`,

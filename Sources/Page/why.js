@@ -65,7 +65,7 @@ function telling(node, not = false) {
 }
 const shortest = node =>
   node.any && !node.holds
-    ? node.any.map(shortest).reduce((a, b) => (lacks(b) < lacks(a) ? b : a))
+    ? node.any.map(shortest).reduce((a, b) => (isEasier(b, a) ? b : a))
     : node.all
       ? { ...node, all: node.all.map(shortest) }
       : node;
@@ -73,6 +73,8 @@ const shortest = node =>
 const effort = c =>
   c.holds ? 0 : c.condition === 'fitted' ? 10000 : c.threshold === null && c.unit !== 'condition' ? 100 : 1;
 const lacks = node => telling(node).reduce((sum, c) => sum + effort(c), 0);
+// Of two alternative bounds of the same thing, the wider one is enough.
+const isEasier = (a, b) => lacks(a) < lacks(b) || (a.condition && b.condition && isWider(a.condition, b.condition));
 export function reasons(rule, conditions, isFitted = false) {
   const whole = rule && tree(rule, conditions, isFitted);
   return whole ? telling(shortest(whole)) : conditions;
@@ -186,22 +188,20 @@ function line(c, mustStop) {
       : null,
   );
 }
+const side = c =>
+  c.unit === 'text' || c.threshold === null || c.condition.startsWith('today')
+    ? null
+    : (c.condition
+        .match(/^(\w+(?:\(\w+\))?)\s*([<>])/)
+        ?.slice(1)
+        .join('') ?? null);
+const isWider = (a, b) =>
+  side(a) !== null &&
+  side(a) === side(b) &&
+  a.not === b.not &&
+  (side(a).endsWith('>') ? +a.threshold < +b.threshold : +a.threshold > +b.threshold);
 // Of several bounds of the same thing on the same side only the narrowest decides.
-function narrowest(conditions) {
-  const side = c =>
-    c.unit === 'text' || c.threshold === null || c.condition.startsWith('today')
-      ? null
-      : (c.condition
-          .match(/^(\w+(?:\(\w+\))?)\s*([<>])/)
-          ?.slice(1)
-          .join('') ?? null);
-  const isWider = (a, b) =>
-    side(a) !== null &&
-    side(a) === side(b) &&
-    a.not === b.not &&
-    (side(a).endsWith('>') ? +a.threshold < +b.threshold : +a.threshold > +b.threshold);
-  return conditions.filter(c => !conditions.some(other => isWider(c, other)));
-}
+const narrowest = conditions => conditions.filter(c => !conditions.some(other => isWider(c, other)));
 // `fit` is the response's description of the fit. Rules see its model only if it is in force. `mustStop` says that
 // the customer has to escape the conditions, so they are not worded as requirements.
 export const bars = (rule, conditions, fit, mustStop = false) =>

@@ -6,7 +6,7 @@ import server
 from customers import LADDERS
 from playwright.sync_api import Route
 from rules import DAY
-from see_risks import Answer, alter, expect_text
+from see_risks import Answer, alter, condition, expect_text
 from visit import Place, Visit, expect
 
 READ = (
@@ -134,12 +134,21 @@ def own_a_tier_says_what_else_decides(place: Place) -> None:
         alter(visit, "rules/preview", delay_preview)
         expect_text(
             visit.open("rules?rung.tier.high_value=orders(90d)>=9", ".draft"), ".rules > li:nth-child(2)",
-            "Under 70 days since the last order, unless they qualify for High value",
-            "483 customers are here without qualifying. 300 stay because they are at most 25% past a threshold.",
-            "1 stays for up to 14 days", "182 are in a grace period of 30 days, until Jan 8, 2012 at the latest")
+            "Under 70 days since the last order unless they qualify for High value",
+            "483 are still here without qualifying: 300 who are at most 25% past a threshold;",
+            "1 for up to 14 days", "182 in a grace period of 30 days that ends by Jan 8, 2012")
         expect_text(visit, ".rules + .kept", "182 downgrades are pending, the last until Jan 8, 2012")
-        expect_text(visit, ".draft", "300 stay because they are at most 20% short", "92 downgrades would be pending until Jan 29")
+        expect_text(visit, ".draft", "300 who are at most 20% short", "92 downgrades would be pending until Jan 29")
         visit.quiet()
+
+
+def own_a_tier_requires_the_wider_of_two_alternatives(place: Place) -> None:
+    """Potential is under 30 days or under the forecast period, which is 70 days here."""
+    conditions = [condition("recency < 30", 275, 30, False), condition("recency < horizon", 275, 70, False)]
+    draw = "c => import('/why.js').then(({ bars }) => bars('recency < 30 || recency < horizon', c, {}).textContent)"
+    with Visit(place) as visit:
+        text = visit.open("rules").page.evaluate(draw, conditions)
+        expect("less than 70 days" in text and "30" not in text, f"the requirement reads {text!r}")
 
 
 def own_a_customer_has_one_warning_and_is_lost_once(place: Place) -> None:
@@ -204,7 +213,8 @@ def own_a_manager_splits_a_tier(place: Place) -> None:
         visit.open("rules", ".rules").page.click("text=Add or split a tier…")
         page.fill("#dialog-name", "Potential")
         page.select_option("#field-0", "spend_total")
-        page.fill("[name=value-0]", "1万")
+        with page.expect_request(re.compile(r"/v1/count.*10000.*average_order")):
+            page.fill("[name=value-0]", "1万")
         page.click("dialog .primary")
         expect_text(visit, "#dialog-problem", "no other tier has")
         page.fill("#dialog-name", "贵宾 <b>")
@@ -213,4 +223,5 @@ def own_a_manager_splits_a_tier(place: Place) -> None:
         expect_text(visit, ".review", "贵宾 <b> becomes the top tier", "and total spend is at least ¥10,000")
         expect(page.locator(".review dt").all_inner_texts() == ["贵宾 <b> · Condition"], "other tiers seem to change")
         expect(page.locator("dialog:visible").count() == 1, "a dialog shows behind the review")
-        visit.quiet()
+        # The stand-in cannot count by a rule with `true` in it.
+        visit.quiet(isRefused=True)
