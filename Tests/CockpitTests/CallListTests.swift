@@ -189,16 +189,7 @@ import Worker
 
     @Test func aCallStaysPutOffAfterAMerge() throws {
         #expect(putOff("once", days: 5) == 204)
-        shop.cockpit.shards.query { shard in
-            Array("late".utf8).withUnsafeBytes { survivor in
-                let state = Array("once".utf8).withUnsafeBytes {
-                    shard.engine.leave($0, into: survivor, at: nil, announcedAt: nil, mute: .backfill)
-                }
-                state.withUnsafeBytes {
-                    _ = shard.engine.join(survivor, state: $0, isLast: true, followsSender: false, wasSentBefore: false)
-                }
-            }
-        }
+        shop.merge("once", into: "late")
         #expect(try ids("put-off") == ["late"])
         #expect(post("late", #"{"done":false}"#) == 204)
         #expect(try ids("put-off").isEmpty)

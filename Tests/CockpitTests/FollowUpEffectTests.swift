@@ -79,7 +79,8 @@ import Testing
         let merged = try #require(try FollowUpEffect(shards, followUpStore, history, now: FollowUpEffectTests.now))
         #expect(merged.done.customers == 20 && merged.others.customers == 9)
         // With too few marks there is no result.
-        try followUpStore.remove(reason: "overdue", episode: warnedAt, of: Array("c0".utf8))
+        try followUpStore.remove(
+            FollowUpMark(reason: "overdue", episode: warnedAt, by: nil, at: 0), of: Array("c0".utf8))
         #expect(try FollowUpEffect(shards, followUpStore, history, now: FollowUpEffectTests.now) == nil)
     }
 }

@@ -39,6 +39,15 @@ import Testing
         #expect(try Database(path).number("SELECT count(*) FROM outcomes") == 1)
     }
 
+    @Test func aSecondCallKeepsTheOlderReleasesMarkUnderItsKey() throws {
+        let path = folder.url("ticks.db").path
+        try runAsOlderRelease(Self.oldInsert)
+        try FollowUpStore(path).add(Self.notedMark, of: [1], keepsEarlier: true)
+        try runAsOlderRelease(Self.oldInsert)
+        #expect(try FollowUpStore(path).marks[[1]]?.map(\.note) == [nil, Self.notedMark.note])
+        #expect(try FollowUpStore(path).marks[[1]]?.map(\.reason) == ["overdue", "overdue"])
+    }
+
     /// Returns a cockpit that stores marks, and a customer on its follow-up list.
     private func makeCockpit() throws -> (Cockpit, String) {
         let shop = try NamedShop.make()

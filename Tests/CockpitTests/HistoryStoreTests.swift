@@ -153,7 +153,7 @@ import Testing
         do { try FollowUpStore(path).add(mark, of: Array("a'b".utf8)) }
         let store = try FollowUpStore(path)
         #expect(store.marks == [Array("a'b".utf8): [mark]])
-        try store.remove(reason: "overdue", episode: 7, of: Array("a'b".utf8))
+        try store.remove(mark, of: Array("a'b".utf8))
         #expect(try FollowUpStore(path).marks.isEmpty)
     }
 }

@@ -79,6 +79,7 @@ import Testing
         let store = try FollowUpStore(folder.url("ticks.db").path)
         let mark = FollowUpMark(reason: "overdue", episode: 1, by: nil, at: 100, note: "called")
         for id in [StoreErasureTests.marker, [2]] { try store.add(mark, of: id) }
+        try store.add(mark, of: StoreErasureTests.marker, keepsEarlier: true)
         #expect(hasMarker("ticks.db"))
         try store.removeErased(StoreErasureTests.erased)
         try store.compact()

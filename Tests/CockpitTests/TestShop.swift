@@ -99,6 +99,19 @@ struct TestShop {
         (0..<count).map { (silence + $0 * gap, amount) }
     }
 
+    func merge(_ id: String, into survivor: String) {
+        cockpit.shards.query { shard in
+            Array(survivor.utf8).withUnsafeBytes { survivor in
+                let state = Array(id.utf8).withUnsafeBytes {
+                    shard.engine.leave($0, into: survivor, at: nil, announcedAt: nil, mute: .backfill)
+                }
+                state.withUnsafeBytes {
+                    _ = shard.engine.join(survivor, state: $0, isLast: true, followsSender: false, wasSentBefore: false)
+                }
+            }
+        }
+    }
+
     func text(_ path: String, _ parameters: [String: String] = [:], post body: String? = nil) throws -> String {
         let response = cockpit.handle(HTTPRequest(path, parameters, post: body.map { Array($0.utf8) }))
         guard case .whole(let bytes) = response.body else { throw CancellationError() }

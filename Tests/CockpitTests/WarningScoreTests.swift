@@ -30,6 +30,32 @@ import Testing
         #expect(["raised", "leavers", "warned_leavers", "recall"].map { combined.number($0) } == [2, 3, 2, 0.8])
     }
 
+    /// The weekly buyer's warning is early up to day 28, and the monthly buyer's up to day 74.
+    @Test func aWarningThatWaitsUntilTheCustomerIsLostIsNotEarly() throws {
+        let orders: TestShop.Orders = [
+            "weekly": TestShop.regular(3, gap: 7, silence: 105, amount: 30),
+            "monthly": TestShop.regular(3, gap: 30, silence: 140, amount: 10), "once": [(105, 500)],
+        ]
+        let rules = try shop(orders, lostAfter: 70, "recency >= 28", "recency >= 29", "recency >= 69")
+        let warnings = try rules.json("/v1/backtest", ["horizon": "10d"]).objects("warnings")
+        #expect(warnings.map { $0.number("recall") } == [1, 1, 1])
+        #expect(warnings.map { $0.number("early_recall") } == [1, 0.25, 0.25])
+    }
+
+    @Test func theCallListIsComparedWithTheTopSpenders() throws {
+        let orders: TestShop.Orders = [
+            "leaves": [(50, 30), (60, 30)], "returns": [(5, 70), (50, 70), (60, 70)],
+            "justOrdered": [(32, 10), (60, 10)],
+            "lost": [(90, 500), (100, 500)], "once": [(50, 500)],
+        ]
+        let shop = try shop(orders)
+        let check = try shop.json("/v1/backtest", ["horizon": "29d"]).object("call_list")
+        #expect(["names", "leavers", "days"].map(check.number) == [2, 2, 29])
+        #expect(["spend_share", "precision"].map(check.object("list").number) == [0.75, 0.5])
+        #expect(
+            try shop.text("/v1/backtest", ["horizon": "29d", "as": "text"]).contains("top spenders\t75.0 %\t50.0 %"))
+    }
+
     @Test func aSlowBuyerBetweenOrdersIsNoLeaver() throws {
         let orders: TestShop.Orders = ["slow": [(300, 10), (110, 10)], "fast": [(120, 10), (110, 10)]]
         let result = try shop(orders, "since_order > 2 * usual_gap").json("/v1/backtest", ["horizon": "10d"])
@@ -71,8 +97,8 @@ import Testing
         let html = try shop(Self.oldShop, rule).text("/v1/report", ["month": "2026-02"])
         #expect(html.contains("no better than chance") == isWeak)
         #expect(html.contains("too late or not at all") == missesMost)
-        #expect(
-            html.contains("\(missesMost ? 0 : 100).0% for all warnings together") && !html.contains("than guessing"))
+        #expect(html.contains("came early for \(missesMost ? 0 : 100).0%"))
+        #expect(!html.contains("than guessing") && !html.contains("AUC"))
     }
 
     /// Last year's buyers all look alike at the cut, and half of them stop.

@@ -174,8 +174,8 @@ import Testing
             let report = try runs.words("backtest", file, "-c", adaptive, "--horizon", "30d")
             #expect(report.contains(sentence), "\(report)")
         }
-        try expect("Everybody churned, so there is no ranking") { [2 * $0] }
-        try expect("Nobody churned") { _ in Array(stride(from: 0, to: 150, by: 14)) }
+        try expect("Nobody ordered again, so there is no ranking") { [2 * $0] }
+        try expect("Everybody ordered again") { _ in Array(stride(from: 0, to: 150, by: 14)) }
         try expect("needs 100 customers with an order (the shop has 5)", customers: 5) { [$0, 200] }
         try expect("nothing to test yet: the orders cover 9 days") { [$0 % 10] }
         // The customers who return are exactly the most recent ones, so nothing can beat recency.

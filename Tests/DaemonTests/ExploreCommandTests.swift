@@ -206,7 +206,7 @@ import Testing
         #expect(try explorer.json("/v1/count")["total"] as? Int == customers)
         for period in ["30d", "90d", "month", "quarter"] {
             for kpi in try explorer.rows("/v1/overview?period=\(period)", "kpis") {
-                let isOfToday = ["value_at_risk", "expected_loss"].contains(kpi["id"] as? String)
+                let isOfToday = ["value_at_risk", "expected_loss", "revenue_at_risk"].contains(kpi["id"] as? String)
                 let isCompared = isOfToday || kpi["withheld"] as? Bool == true || !(kpi["previous"] is NSNull)
                 #expect(!(kpi["value"] is NSNull) && isCompared, "\(period): \(kpi)")
             }

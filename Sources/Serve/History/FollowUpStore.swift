@@ -17,11 +17,15 @@ package struct FollowUpMark: Sendable, Equatable {
     package static let maxNoteBytes = 2_000
     /// The reason of a mark that puts a follow-up off. Its episode is the day of the call, in days since 1970.
     package static let putOff = "put-off"
+    /// The reason of a mark that is only a note, and settles no follow-up.
+    package static let noteOnly = "note-only"
 
     /// Why the customer was on the follow-up list, such as the name of a warning. The same reason can recur, and
     /// `episode` identifies the occurrence. Both values come from the list.
     package var reason: String
     package var episode: Int64
+    /// Tells apart the marks for one reason and episode, so that a second call does not replace the first.
+    package var sequence = 0
     /// The user who set the mark, or nil for a local user.
     package var by: String?
     /// The time of the mark, in milliseconds.
@@ -32,6 +36,23 @@ package struct FollowUpMark: Sendable, Equatable {
 
     /// The day until which the follow-up is put off, or nil if the mark says that it is done.
     package var putOffUntil: Int64? { reason == FollowUpMark.putOff ? episode : nil }
+
+    package var isNoteOnly: Bool { reason == FollowUpMark.noteOnly }
+
+    /// The value of the column `reason`, such as `overdue#1`. It includes the sequence, so that the table keeps the key
+    /// that older releases expect.
+    fileprivate var storedReason: String {
+        get { sequence == 0 ? reason : "\(reason)#\(sequence)" }
+        set {
+            let parts = newValue.split(separator: "#")
+            let number = parts.count == 2 ? Int(parts[1]) : nil
+            (reason, sequence) = (number == nil ? newValue : String(parts[0]), number ?? 0)
+        }
+    }
+
+    fileprivate func hasKey(of other: FollowUpMark) -> Bool {
+        (reason, episode, sequence) == (other.reason, other.episode, other.sequence)
+    }
 
     package init(reason: String, episode: Int64, by: String?, at: Int64, outcome: Outcome? = nil, note: String? = nil) {
         (self.outcome, self.note) = (outcome, note)
@@ -79,10 +100,11 @@ package final class FollowUpStore: Sendable {
             FROM ticks LEFT JOIN outcomes USING (customer, reason, episode) ORDER BY at
             """
         try database.run(query) { row in
-            marks[row.bytes(0), default: []].append(
-                FollowUpMark(
-                    reason: row.text(1), episode: row.number(2), by: row.nonEmptyText(3), at: row.number(4),
-                    outcome: FollowUpMark.Outcome(rawValue: row.text(5)), note: row.nonEmptyText(6)))
+            var mark = FollowUpMark(
+                reason: "", episode: row.number(2), by: row.nonEmptyText(3), at: row.number(4),
+                outcome: FollowUpMark.Outcome(rawValue: row.text(5)), note: row.nonEmptyText(6))
+            mark.storedReason = row.text(1)
+            marks[row.bytes(0), default: []].append(mark)
         }
         state = Mutex(State(database: database, marks: marks))
     }
@@ -115,11 +137,12 @@ package final class FollowUpStore: Sendable {
         throws(DatabaseFailure)
     {
         try database.run(
-            "INSERT OR REPLACE INTO ticks VALUES (?, ?, ?, ?, ?)", .bytes(customer), .text(mark.reason),
+            "INSERT OR REPLACE INTO ticks VALUES (?, ?, ?, ?, ?)", .bytes(customer), .text(mark.storedReason),
             .number(mark.episode), mark.by.map { .text($0) } ?? .none, .number(mark.at))
         if mark.outcome == nil && mark.note == nil { return }
         try database.run(
-            "INSERT INTO outcomes VALUES (?, ?, ?, ?, ?)", .bytes(customer), .text(mark.reason), .number(mark.episode),
+            "INSERT INTO outcomes VALUES (?, ?, ?, ?, ?)", .bytes(customer), .text(mark.storedReason),
+            .number(mark.episode),
             mark.outcome.map { .text($0.rawValue) } ?? .none, mark.note.map { .text($0) } ?? .none)
     }
 
@@ -140,27 +163,29 @@ package final class FollowUpStore: Sendable {
     /// The marks of each customer, oldest first.
     package var marks: [[UInt8]: [FollowUpMark]] { state.withLock { $0.marks } }
 
-    package func add(_ mark: FollowUpMark, of customer: [UInt8]) throws(DatabaseFailure) {
+    /// Stores a mark. It replaces the first one for the same reason and episode, unless `keepsEarlier` is true.
+    package func add(_ mark: FollowUpMark, of customer: [UInt8], keepsEarlier: Bool = false) throws(DatabaseFailure) {
         try state.withLock { state throws(DatabaseFailure) in
+            var mark = mark
+            while keepsEarlier, state.marks[customer, default: []].contains(where: mark.hasKey) { mark.sequence += 1 }
             try write(&state) { database throws(DatabaseFailure) in
                 try database.transaction { () throws(DatabaseFailure) in
                     try FollowUpStore.insert(mark, of: customer, into: database)
                 }
             }
-            state.marks[customer, default: []].removeAll { $0.reason == mark.reason && $0.episode == mark.episode }
+            state.marks[customer, default: []].removeAll(where: mark.hasKey)
             state.marks[customer, default: []].append(mark)
         }
     }
 
-    /// Removes the customer's mark for this reason and episode.
-    package func remove(reason: String, episode: Int64, of customer: [UInt8]) throws(DatabaseFailure) {
+    package func remove(_ mark: FollowUpMark, of customer: [UInt8]) throws(DatabaseFailure) {
         try state.withLock { state throws(DatabaseFailure) in
             try write(&state) { database throws(DatabaseFailure) in
                 try database.run(
                     "DELETE FROM ticks WHERE customer = ? AND reason = ? AND episode = ?", .bytes(customer),
-                    .text(reason), .number(episode))
+                    .text(mark.storedReason), .number(mark.episode))
             }
-            state.marks[customer]?.removeAll { $0.reason == reason && $0.episode == episode }
+            state.marks[customer]?.removeAll(where: mark.hasKey)
         }
     }
 

@@ -121,6 +121,9 @@ def main() -> None:
                 queries.append({"name": "Regulars", "where": "orders_total > 3"})
             if (method, path) == ("delete", "/v1/segments"):
                 queries += [{"id": str(each["id"])} for each in json.loads(request("GET", path, None)[2])["segments"]]
+            if (method, path) == ("delete", "/v1/calls"):
+                calls = json.loads(request("GET", f"{path}?id=c1", None)[2])["calls"]
+                queries += [{"id": "c1", "at": call["at"]} for call in calls]
             documented = 0
             for query in queries:
                 target = f"{url_path}?{urllib.parse.urlencode(query)}" if query else url_path

@@ -22,6 +22,8 @@ package struct Backtest: Sendable, Equatable {
     package let lastYear: RiskAccuracy
     /// The check of the revenue at risk, or nil if there is no model.
     package let loss: LossCheck?
+    /// The check of the call list, or nil if it had no regular customer.
+    package let calls: CallListCheck?
     package let currencyExponent: Int
     /// The kinds of required data that are missing, because the history was rebuilt from the daemon's state and not
     /// read from event files. If there are any, the measures above are estimates.
@@ -50,6 +52,7 @@ package struct Backtest: Sendable, Equatable {
         let rules = history.version.ruleset(with: fit)
         let playback = Playback(history, rules: rules, until: split.cut)
         var predictions = Backtest.predictions(playback.reader(), on: split.cut)
+        let regulars = CallListCheck.regulars(predictions, playback.reader(), fit.model)
         playback.advance(to: split.cut + split.horizon)
         let reader = playback.reader()
         let outcomes = predictions.map {
@@ -60,6 +63,7 @@ package struct Backtest: Sendable, Equatable {
         all = RiskAccuracy(predictions)
         lastYear = RiskAccuracy(predictions.filter { $0.recency < RevenueAtRisk.days })
         loss = fit.model == nil ? nil : LossCheck(predictions, horizon: split.horizon)
+        calls = CallListCheck(regulars, playback, split)
         currencyExponent = rules.currencyExponent
         gaps = history.gaps(on: split.cut)
 

@@ -50,6 +50,9 @@ struct WarningReplay {
         var isRepeatBuyer: Bool
         /// The warnings that they had between their last order and becoming lost.
         var warnings: UInt32
+        /// Those of the warnings that came within two usual gaps and 14 days of the last order. It is nil for a
+        /// customer without a usual gap.
+        var earlyWarnings: UInt32?
     }
 
     private static let daysBetweenCheckpoints = 14
@@ -104,14 +107,20 @@ struct WarningReplay {
 
         leavers = checkpoints[0].candidates.compactMap { candidate in
             let silence = candidate.recency + days.upperBound + split.horizon - eve
+            let gap = end.usualGap(of: candidate.ordinal)
             guard candidate.recency < RevenueAtRisk.days, let customer = customers[candidate.ordinal],
-                customer.orders.isEmpty, 2 * silence >= 3 * (end.usualGap(of: candidate.ordinal) ?? 0)
+                customer.orders.isEmpty, 2 * silence >= 3 * (gap ?? 0)
             else { return nil }
             let raises = customer.raises.filter { $0.at < customer.lostAt }
                 .filter { $0.at > start || $0.lastOrderDay == eve - candidate.recency }
+            // A warning that has been open since before the last order has no raise in this silence.
+            let openBefore = raises.filter { $0.at <= start }.reduce(candidate.openWarnings) { $0 & ~$1.warning }
             return Leaver(
                 yearlySpend: yearlySpend[candidate.ordinal], isRepeatBuyer: candidate.isRepeatBuyer,
-                warnings: raises.reduce(candidate.openWarnings) { $0 | $1.warning })
+                warnings: raises.reduce(candidate.openWarnings) { $0 | $1.warning },
+                earlyWarnings: gap.map { gap in
+                    raises.filter { $0.recency <= 2 * gap + 14 }.reduce(openBefore) { $0 | $1.warning }
+                })
         }
         self.customers = customers
         self.days = days
@@ -120,17 +129,10 @@ struct WarningReplay {
     }
 
     private static func candidates(_ reader: CustomerReader) -> [Candidate] {
-        let rules = reader.query.rules
-        let lostLadder = rules.lostLadder
+        let ranking = CallRanking(reader, nil)
         return (0..<reader.customerCount).compactMap { ordinal in
             let features = reader.features(ordinal)
-            if features.ordersTotal == 0 { return nil }
-            if let lostLadder,
-                let rung = rules.ladders[lostLadder].code.rung(withStringID: features.rungStringIDs[lostLadder]),
-                rules.ladders[lostLadder].source.isLost(rung)
-            {
-                return nil
-            }
+            if features.ordersTotal == 0 || ranking.isLost(features) { return nil }
             return Candidate(
                 ordinal: ordinal, recency: features.recency, spend: features.spendTotal,
                 openWarnings: features.openWarnings,

@@ -15,6 +15,9 @@ package struct WarningScore: Sendable, Equatable {
     /// Their share of the yearly spend of all who left. It is nil if there is no such spend.
     package let recall: Double?
     package let repeatBuyerRecall: Double?
+    /// The recall of early warnings among regular customers. Unlike `recall`, it is low for a rule that fires only when
+    /// the customer is as good as lost.
+    package let earlyRecall: Double?
 
     package var precision: Double? { raised == 0 ? nil : Double(correct) / Double(raised) }
 
@@ -53,13 +56,17 @@ package struct WarningScore: Sendable, Equatable {
         correct = outcomes.count(where: \.isCorrect)
         baseline = WarningScore.baseline(outcomes, mask, replay)
         warnedLeavers = replay.leavers.count { $0.warnings & mask != 0 }
-        recall = WarningScore.recall(replay.leavers, mask)
-        repeatBuyerRecall = WarningScore.recall(replay.leavers.filter(\.isRepeatBuyer), mask)
+        recall = WarningScore.recall(replay.leavers, mask) { $0.warnings }
+        repeatBuyerRecall = WarningScore.recall(replay.leavers, mask) { $0.isRepeatBuyer ? $0.warnings : nil }
+        earlyRecall = WarningScore.recall(replay.leavers, mask) { $0.earlyWarnings }
     }
 
-    private static func recall(_ leavers: [WarningReplay.Leaver], _ mask: UInt32) -> Double? {
-        let total = leavers.reduce(0) { $0 + Double($1.yearlySpend) }
-        let warned = leavers.filter { $0.warnings & mask != 0 }.reduce(0) { $0 + Double($1.yearlySpend) }
+    /// `warnings` returns the warnings that count for a leaver, or nil to leave them out.
+    private static func recall(
+        _ leavers: [WarningReplay.Leaver], _ mask: UInt32, warnings: (WarningReplay.Leaver) -> UInt32?
+    ) -> Double? {
+        let total = leavers.filter { warnings($0) != nil }.reduce(0) { $0 + Double($1.yearlySpend) }
+        let warned = leavers.filter { (warnings($0) ?? 0) & mask != 0 }.reduce(0) { $0 + Double($1.yearlySpend) }
         return total > 0 ? warned / total : nil
     }
 

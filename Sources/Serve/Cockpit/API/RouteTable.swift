@@ -137,6 +137,15 @@ extension Route {
         Route(.post, "/v1/follow-up", parameters: ["id"], role: .editor, compatibility: .legacy) {
             call throws(Problem) in try call.cockpit.setFollowUpMark(call.id, call.request, call.principal)
         },
+        Route(.get, "/v1/calls", parameters: ["id"], role: .viewer) {
+            call throws(Problem) in try call.cockpit.calls(of: call.id, call.principal)
+        },
+        Route(.post, "/v1/calls", parameters: ["id", "replaces"], role: .editor) {
+            call throws(Problem) in try call.cockpit.addCall(to: call.id, call.request, call.principal)
+        },
+        Route(.delete, "/v1/calls", parameters: ["id", "at"], role: .editor) {
+            call throws(Problem) in try call.cockpit.deleteCall(of: call.id, call.request, call.principal)
+        },
         Route(.post, "/v1/follow-up/{id}", parameters: [], role: .editor, compatibility: .legacyParametersOr404) {
             call throws(Problem) in try call.cockpit.setFollowUpMark(call.id, call.request, call.principal)
         },
@@ -260,7 +269,7 @@ enum Parameters {
     static let customerPage: [String] = customers + ["sum", "page"]
     static let customerFile: [String] = customers + ["excel"]
     static let lines: [String] = customers + ["offsets", "end"]
-    static let followUps: [String] = ["where", "reason", "due", "sort", "limit"]
+    static let followUps: [String] = ["where", "list", "reason", "due", "sort", "limit"]
     static let followUpFile: [String] = followUps + ["excel"]
     static let followUpPage: [String] = followUps + ["page"]
     static let campaignSettings: [String] = ["days", "margin", "cost", "cost_per_order"]

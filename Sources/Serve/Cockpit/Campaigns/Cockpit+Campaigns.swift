@@ -182,9 +182,9 @@ extension Cockpit {
             }
             return try candidates(movement)
         }
-        guard list == "follow-up", movement == nil else {
+        guard !list.isEmpty, movement == nil else {
             throw .invalidParameter(
-                "list", list, "the only valid value is 'follow-up', and it cannot be combined with 'moved'")
+                "list", list, "it must name a follow-up list, and cannot be combined with 'moved'")
         }
         let search = try followUpSearch(try FollowUpQuery(parameters, showsContacts: principal.canEdit), .json) {
             false

@@ -142,7 +142,6 @@ extension Cockpit {
             return export(
                 body ?? .whole(all.header + all.rows.prefix(limit).flatMap(\.text)), format, all.caveats, "follow-up")
         }
-        let effect = followUpEffect()
         let hasModel = list.caveats.display.model != nil
         let removed = removedRows(on: page, list.rows, list.metadata, checksConsent: list.withoutConsent != nil)
         func write(_ name: String, _ sum: FollowUpSum, to json: JSONWriter) {
@@ -156,17 +155,18 @@ extension Cockpit {
         return json { json in
             list.metadata.write(to: json)
             list.caveats.write(to: json)
+            write("shown", list.shown, to: json)
+            if let sum = list.withoutConsent { write("without_consent", sum, to: json) }
+            json.object(query.list == nil ? "reasons" : "lists") {
+                for (name, sum) in list.reasons where name != FollowUpReason.nearTopName { write(name, sum, to: json) }
+            }
+            page.write(total: list.shown.customers, list.rows, omitting: removed, to: json)
+            guard query.list == nil else { return }
             let byValue = hasModel && !query.wantsRising ? "risk_weighted_spend" : "yearly_spend"
             json.string("sorted_by", query.sortsByDue ? "due" : byValue)
             write("all", list.all, to: json)
-            write("shown", list.shown, to: json)
             write("due_this_week", list.dueThisWeek, to: json)
-            if let sum = list.withoutConsent { write("without_consent", sum, to: json) }
-            json.object("reasons") {
-                for (name, sum) in list.reasons where name != FollowUpReason.nearTopName { write(name, sum, to: json) }
-            }
-            if let effect { effect.write(to: json) } else { json.string("effect", nil) }
-            page.write(total: list.shown.customers, list.rows, omitting: removed, to: json)
+            if let effect = followUpEffect() { effect.write(to: json) } else { json.string("effect", nil) }
         }
     }
 

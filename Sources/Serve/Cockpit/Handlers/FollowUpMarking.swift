@@ -9,7 +9,7 @@ import Reporting
 import Worker
 
 /// The body of a request that sets or removes a mark.
-private struct MarkRequest {
+struct MarkRequest {
     static let maxDaysAhead: Int64 = 366
 
     var isDone: Bool
@@ -57,16 +57,30 @@ private struct MarkRequest {
             note = text.isEmpty ? nil : text
         }
     }
+
+    /// Returns the mark for a customer who has this reason today, or nil if it is neither done nor put off.
+    func mark(reason: String, episode: Int64, today: Int64, by user: String?, at time: Int64) throws(Problem)
+        -> FollowUpMark?
+    {
+        if let until, !(1...MarkRequest.maxDaysAhead).contains(until - today) {
+            throw Problem(
+                400, "the field 'until' is invalid",
+                "expected a date from \(dayText(today + 1)) to \(dayText(today + MarkRequest.maxDaysAhead))")
+        }
+        guard isDone || until != nil else { return nil }
+        return FollowUpMark(
+            reason: isDone ? reason : FollowUpMark.putOff, episode: until ?? episode, by: user, at: time,
+            outcome: outcome, note: note)
+    }
+
+    /// Returns the time for a new mark. The newest mark decides, even if the clock has been set back.
+    static func time(after last: FollowUpMark?) -> Int64 { max(TrustedClock.systemClocks().real, (last?.at ?? 0) + 1) }
 }
 
 extension Cockpit {
     /// Sets or removes a follow-up mark. `CustomerMarks` decides how long it applies.
     func setFollowUpMark(_ id: String, _ request: HTTPRequest, _ principal: Principal) throws(Problem) -> HTTPResponse {
-        guard let followUpStore else {
-            throw Problem(
-                404, "this cockpit does not store follow-up marks",
-                "they are turned off (cockpit.ticks: false), or the cockpit's folder is not writable")
-        }
+        let followUpStore = try requireFollowUpStore()
         let body = try MarkRequest(request.body)
         guard let listed = try listedCustomer(Array(id.utf8), marks: followUpStore.marks) else {
             throw Problem(
@@ -74,28 +88,26 @@ extension Cockpit {
                 "the customer has ordered or refused consent, or the reason no longer applies"
             )
         }
-        if let day = body.until, !(1...MarkRequest.maxDaysAhead).contains(day - listed.today) {
-            throw Problem(
-                400, "the field 'until' is invalid",
-                "expected a date from \(dayText(listed.today + 1)) to \(dayText(listed.today + MarkRequest.maxDaysAhead))"
-            )
+        let mark = try body.mark(
+            reason: listed.reason, episode: listed.episode, today: listed.today, by: principal.name,
+            at: MarkRequest.time(after: listed.marks.last?.mark))
+        try changeMarks { () throws(DatabaseFailure) in
+            if let mark { return try followUpStore.add(mark, of: listed.id) }
+            for (owner, mark) in listed.marks { try followUpStore.remove(mark, of: owner) }
         }
-        do throws(DatabaseFailure) {
-            if body.isDone || body.until != nil {
-                // The newest mark decides, even if the clock has been set back.
-                let time = max(TrustedClock.systemClocks().real, (listed.marks.last?.mark.at ?? 0) + 1)
-                let mark = FollowUpMark(
-                    reason: body.isDone ? listed.reason : FollowUpMark.putOff, episode: body.until ?? listed.episode,
-                    by: principal.name, at: time, outcome: body.outcome, note: body.note)
-                try followUpStore.add(mark, of: listed.id)
-            } else {
-                for (owner, mark) in listed.marks {
-                    try followUpStore.remove(reason: mark.reason, episode: mark.episode, of: owner)
-                }
-            }
-        } catch { throw Problem(500, "cannot save the follow-up mark", error.text) }
-        invalidateFollowUpCache()
         return HTTPResponse(204, "")
+    }
+
+    func requireFollowUpStore() throws(Problem) -> FollowUpStore {
+        if let followUpStore { return followUpStore }
+        throw Problem(
+            404, "this cockpit does not store follow-up marks",
+            "they are turned off (cockpit.ticks: false), or the cockpit's folder is not writable")
+    }
+
+    func changeMarks(_ change: () throws(DatabaseFailure) -> Void) throws(Problem) {
+        defer { invalidateFollowUpCache() }
+        do { try change() } catch { throw Problem(500, "cannot save the follow-up mark", error.text) }
     }
 
     /// A customer on the follow-up list, with their current id.
@@ -109,12 +121,8 @@ extension Cockpit {
     }
 
     private func listedCustomer(_ id: [UInt8], marks: [[UInt8]: [FollowUpMark]]) throws(Problem) -> ListedCustomer? {
-        let display = try displayFit()
-        let (parts, metadata) = shards.map { [condition = options.followUpRule] shard -> ListedCustomer? in
-            guard let entries = try? FollowUpEntries(shard, condition, display, marks: marks, findsRising: true),
-                let ordinal = entries.reader.ordinal(ofAnyID: id),
-                let entry = entries.entry(ordinal, entries.reader.features(ordinal))
-            else { return nil }
+        try findCustomer(id, marks: marks, condition: options.followUpRule) { entries, ordinal in
+            guard let entry = entries.entry(ordinal, entries.reader.features(ordinal)) else { return nil }
             let planned = CustomerMarks(of: ordinal, lastOrder: 0, entries.reader, among: marks).all.filter {
                 $0.mark.putOffUntil ?? .min > entries.today && $0.mark != entry.mark
             }
@@ -122,11 +130,24 @@ extension Cockpit {
                 id: entries.reader.id(of: ordinal), reason: entries.name(of: entry.reason), episode: entry.episode,
                 marks: planned + entry.marks, today: entries.today)
         }
+    }
+
+    /// Returns what `read` makes of the customer with this current or former id, or nil if there is no such customer.
+    func findCustomer<Found: Sendable>(
+        _ id: [UInt8], marks: [[UInt8]: [FollowUpMark]], condition: String?,
+        read: @escaping @Sendable (FollowUpEntries, _ ordinal: Int) -> Found?
+    ) throws(Problem) -> Found? {
+        let display = try displayFit()
+        let (parts, metadata) = shards.map { shard -> Found? in
+            guard let entries = try? FollowUpEntries(shard, condition, display, marks: marks, findsRising: true)
+            else { return nil }
+            return entries.reader.ordinal(ofAnyID: id).flatMap { read(entries, $0) }
+        }
         if metadata.respondingShards == 0 { throw .noShardsAvailable(shards) }
-        let listed = parts.compactMap(\.self).last
-        if listed == nil, let unavailable = metadata.unavailableShards {
+        let found = parts.compactMap(\.self).last
+        if found == nil, let unavailable = metadata.unavailableShards {
             throw Problem(503, unavailable, "one of them may hold this customer: try again when they are back")
         }
-        return listed
+        return found
     }
 }

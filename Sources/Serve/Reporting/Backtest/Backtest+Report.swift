@@ -23,6 +23,7 @@ extension Backtest: HistoricalReportContent {
         }
         json.decimal("expected_loss", loss?.expected, digits: currencyExponent)
         json.decimal("actual_loss", loss?.actual, digits: currencyExponent)
+        if let calls { json.object("call_list") { calls.write(to: json) } } else { json.string("call_list", nil) }
         writeWarnings(to: json)
         json.objects("ladders", ladders) { ladder in
             json.string("name", ladder.name)
@@ -58,7 +59,9 @@ extension Backtest: HistoricalReportContent {
     // MARK: Text
 
     var lines: [String] {
-        let parts = [modelLines, calibrationLines, lastYearLines, lossLines, warningLines, ladderLines]
+        let parts = [
+            modelLines, calibrationLines, lastYearLines, lossLines, calls?.lines ?? [], warningLines, ladderLines,
+        ]
         return Array(parts.filter { !$0.isEmpty }.joined(separator: [""]))
     }
 
@@ -91,7 +94,7 @@ extension Backtest: HistoricalReportContent {
         }
         return [
             "Calibration error: \(ReportText.number(calibration.error))\(ReportText.estimateLabel(gaps)). Brier score: \(ReportText.number(calibration.brier)), against \(ReportText.number(all.constantBrier)) for the best constant prediction. Lower is better for both.",
-            "churn_risk\tcustomers\tpredicted\tchurned",
+            "churn_risk\tcustomers\tpredicted\tno order",
         ] + rows
     }
 
@@ -109,7 +112,7 @@ extension Backtest: HistoricalReportContent {
             "\(Decimal(coefficient: Int64(clamping: $0), scale: currencyExponent).text) \(fit.currency)"
         }
         return [
-            "Revenue at risk: \(amounts[0]) expected, \(amounts[1]) lost\(ReportText.estimateLabel(gaps)). A customer who did not order counts with their spend in an average \(split.horizon.counted("day")) of the year before the cut."
+            "Revenue at risk: \(amounts[0]) expected, \(amounts[1]) with hindsight\(ReportText.estimateLabel(gaps)). A customer who did not order within the horizon counts with their spend in an average \(split.horizon.counted("day")) of the year before the cut, even if they ordered later."
         ]
     }
 
@@ -123,7 +126,7 @@ extension Backtest: HistoricalReportContent {
         let model = warnings.fit.missingModelReason.map { " That fit had no model, because \($0)." } ?? ""
         return [
             "Warnings raised from \(CivilTime.text(day: first)) to \(CivilTime.text(day: last)), using the fit from \(CivilTime.text(day: first - 1)).\(model) A warning was right if no order followed within \(split.horizon.counted("day")).",
-            "warning\traised\tright\tprecision\tbaseline\trecall",
+            "warning\traised\tright\tprecision\tbaseline\trecall\tearly",
         ] + warnings.warnings.map { $0.score.row($0.name, $0.gaps) } + [""] + warnings.summary
     }
 
@@ -163,13 +166,37 @@ extension RiskAccuracy {
 
     fileprivate var verdict: String? {
         guard let recencyAUC else {
-            return "\(churned == 0 ? "Nobody" : "Everybody") churned, so there is no ranking to measure."
+            return "\(churned == 0 ? "Everybody" : "Nobody") ordered again, so there is no ranking to measure."
         }
         guard let riskAUC else { return nil }
         if isBetterThanRecency == true { return "The model ranks customers better than recency does." }
         let (rival, auc) = isBetterThanGuessing == true ? ("recency", recencyAUC) : ("guessing", 0.5)
         return "The model is no better than \(rival)"
             + (riskAUC > auc ? ": its higher score may be due to chance." : ".")
+    }
+}
+
+extension CallListCheck {
+    fileprivate func write(to json: JSONWriter) {
+        json.number("names", Int64(names))
+        json.number("days", days)
+        json.number("leavers", Int64(leavers))
+        for (name, score) in [("list", list), ("top_spenders", topSpenders)] {
+            json.object(name) {
+                json.ratio("spend_share", score.spendShare)
+                json.ratio("precision", score.precision)
+            }
+        }
+    }
+
+    fileprivate var lines: [String] {
+        [
+            "Regular customers who were not lost at the cut, and placed no order in the next \(days.counted("day")): \(leavers). Calling \(names.counted("customer")) would have reached this share of their yearly spend.",
+            "calling\tshare of spend\tplaced no order",
+        ]
+            + [("the call list", list), ("the top spenders", topSpenders)].map {
+                "\($0)\t\(ReportText.percent($1.spendShare))\t\(ReportText.percent($1.precision))"
+            }
     }
 }
 
@@ -180,7 +207,7 @@ extension WarningBacktest {
 
     fileprivate var summary: [String] {
         var sentences = [
-            "The baseline is the precision of picking at random among those who could have been warned. Recall is the share of the leavers' yearly spend that was warned in time, even if before or after this period."
+            "The baseline is the precision of picking at random among those who could have been warned. Recall is the share of the leavers' yearly spend that was warned in time, even if before or after this period. Early is that share among regular customers, counting only warnings within two usual gaps and 14 days of the last order."
         ]
         if combined.raised > 0 {
             sentences.append(
@@ -191,6 +218,9 @@ extension WarningBacktest {
             sentences.append(
                 "The warnings reached \(combined.warnedLeavers) of \(leavers.counted("leaver")), for a recall of \(ReportText.percent(recall))\(repeatBuyers ?? "")."
             )
+        }
+        if let early = combined.earlyRecall {
+            sentences.append("They came early for \(ReportText.percent(early)) of the regular leavers' spend.")
         }
         if missesMost { sentences.append("The warnings miss most of the revenue that leaves with repeat buyers.") }
         sentences += warnings.filter { $0.score.isBetterThanBaseline == false }.map {
@@ -210,10 +240,12 @@ extension WarningScore {
         json.number("warned_leavers", Int64(warnedLeavers))
         json.ratio("recall", recall)
         json.ratio("repeat_buyer_recall", repeatBuyerRecall)
+        json.ratio("early_recall", earlyRecall)
     }
 
     fileprivate func row(_ name: String, _ gaps: [ShopHistory.Gap]) -> String {
-        let cells = [name, "\(raised)", "\(correct)"] + [precision, baseline, recall].map(ReportText.percent)
+        let cells =
+            [name, "\(raised)", "\(correct)"] + [precision, baseline, recall, earlyRecall].map(ReportText.percent)
         return cells.joined(separator: "\t") + ReportText.estimateLabel(gaps)
     }
 }

@@ -10,6 +10,7 @@ extension HistoryQueries {
     static func revenueKey(_ currency: String) -> String { "revenue \(currency)" }
     static func atRiskKey(_ currency: String) -> String { "at risk \(currency)" }
     static func expectedLossKey(_ currency: String, days: Int64) -> String { "expected loss \(days)d \(currency)" }
+    static func revenueAtRiskKey(_ currency: String, days: Int64) -> String { "revenue at risk \(days)d \(currency)" }
     static func buyersKey(_ length: Int64) -> String { "buyers \(length)d" }
     static func repeatersKey(_ length: Int64) -> String { "repeaters \(length)d" }
 
@@ -28,6 +29,9 @@ extension HistoryQueries {
             try store.setDailyValues(
                 HistoryQueries.expectedLossKey(aggregates.currency, days: horizon),
                 [aggregates.today: Int64(clamping: aggregates.followUp.expectedLoss)])
+            try store.setDailyValues(
+                HistoryQueries.revenueAtRiskKey(aggregates.currency, days: horizon),
+                [aggregates.today: Int64(clamping: aggregates.revenueAtRisk)])
         }
         // Buyer counts, keyed by period length and then by the period's last day.
         var buyers: [Int64: [Int64: OrderDays.Buyers]] = [:]

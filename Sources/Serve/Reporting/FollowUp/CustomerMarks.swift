@@ -1,7 +1,9 @@
 // Decides from one customer's stored marks whether their follow-up is open, done or put off.
+import Analysis
 import Engine
 import History
 import Model
+import Rules
 
 package struct CustomerMarks {
     /// A mark, and the current or former customer id under which it is stored.
@@ -11,7 +13,12 @@ package struct CustomerMarks {
     /// only days after the usual gap has passed, and should not cause a second call.
     private static let restAfterCall = 14 * CivilTime.millisecondsPerDay
 
-    /// The marks under all of the customer's ids, oldest first.
+    /// After a call that nobody answered, the customer returns to their call list in this many days.
+    private static let retryDays: Int64 = 2
+    /// After this many unanswered calls in a row, the customer rests as after any other call.
+    private static let maxTries = 3
+
+    /// The marks under all of the customer's ids, oldest first. Mere notes are left out.
     package private(set) var all: [Stored] = []
     private var currentID: [UInt8] = []
     private let lastOrder: Int64
@@ -19,10 +26,23 @@ package struct CustomerMarks {
     package init(of ordinal: Int, lastOrder: Int64, _ reader: CustomerReader, among stored: [[UInt8]: [FollowUpMark]]) {
         self.lastOrder = lastOrder
         if stored.isEmpty { return }
-        for id in reader.allIDs(of: ordinal) { for mark in stored[id] ?? [] { all.append((id, mark)) } }
-        if all.isEmpty { return }
-        all.sort { $0.mark.at < $1.mark.at }
-        currentID = reader.id(of: ordinal)
+        all = CustomerMarks.withNotes(of: ordinal, reader, among: stored).filter { !$0.mark.isNoteOnly }
+        if !all.isEmpty { currentID = reader.id(of: ordinal) }
+    }
+
+    /// Returns everything that users have recorded under the customer's ids, oldest first.
+    static func withNotes(of ordinal: Int, _ reader: CustomerReader, among stored: [[UInt8]: [FollowUpMark]])
+        -> [Stored]
+    {
+        reader.allIDs(of: ordinal).flatMap { id in (stored[id] ?? []).map { (id: id, mark: $0) } }
+            .sorted { $0.mark.at < $1.mark.at }
+    }
+
+    /// Returns the marks that were set before a day began.
+    func before(_ day: Int64, in zone: ZoneTable) -> CustomerMarks {
+        var earlier = self
+        earlier.all.removeAll { zone.day(of: $0.mark.at) >= day }
+        return earlier
     }
 
     /// Whether a user has put off a follow-up since the customer's last order.
@@ -37,9 +57,28 @@ package struct CustomerMarks {
             if mark.putOffUntil != nil { return mark == all.last?.mark }
             // A merge can change the episode.
             if mark.reason == name && id != currentID { return true }
-            // Continued silence is no new reason, except for a customer who was called because they were rising.
-            if reason == .callBack || reason == .pastGap && mark.reason != FollowUpReason.nearTopName { return true }
-            return FollowUpReason.mildNames.contains(mark.reason) && now - mark.at < CustomerMarks.restAfterCall
+            // Continued silence is no new reason, except for a customer who was called before they were late.
+            let wasEarly = [FollowUpReason.nearTopName, FollowUpReason.routineName].contains(mark.reason)
+            if reason == .callBack || reason == .routine || reason == .pastGap && !wasEarly { return true }
+            return FollowUpReason.isMild(mark.reason) && now - mark.at < CustomerMarks.restAfterCall
+        }
+    }
+
+    /// Sets the status that an entry has on a call list. Unlike on the default list, an unanswered call is tried again,
+    /// and every other call earns a rest, even if the customer then orders.
+    func settle(_ entry: inout FollowUpEntry, named name: String, on today: Int64, in zone: ZoneTable) {
+        guard let last = all.last else { return }
+        // A rest ends at midnight, so that nobody joins the list during the day.
+        let now = zone.end(of: today)
+        let isRecent = now - last.mark.at < CustomerMarks.restAfterCall
+        let tries = all.reversed().prefix { $0.mark.outcome == .noAnswer }.count
+        let retry = tries % CustomerMarks.maxTries == 0 ? nil : zone.day(of: last.mark.at) + CustomerMarks.retryDays
+        if let day = last.mark.putOffUntil ?? retry {
+            // An order cancels a call-back. An old unanswered call no longer puts the customer first.
+            guard last.mark.at >= lastOrder, isRecent || last.mark.putOffUntil != nil else { return }
+            (entry.marks, entry.callBackDay, entry.status) = ([last], day, day > today ? .putOff : .open)
+        } else if isRecent || !applying(to: entry.reason, named: name, episode: entry.episode, now: now).isEmpty {
+            (entry.marks, entry.status) = ([last], .done)
         }
     }
 }

@@ -7,6 +7,8 @@ import Rules
 import Worker
 
 package struct FollowUpQuery: Sendable, Hashable {
+    /// The call list that is requested, or nil for the default follow-up list, which the other criteria refer to.
+    package var list: CallList?
     /// The name of a `FollowUpReason`, or `done` or `put-off` for the follow-ups with that status. If nil, all open
     /// follow-ups match, except those of rising customers.
     var reason: String?
@@ -26,6 +28,7 @@ package struct FollowUpQuery: Sendable, Hashable {
     package init(_ parameters: [String: String], showsContacts: Bool) throws(Problem) {
         selection = CustomerQuery(parameters.filter { $0.key == "where" })
         selection.showsContacts = showsContacts
+        list = try CallList(parameters)
         reason = parameters["reason"].flatMap { $0.isEmpty ? nil : $0 }
         switch parameters["due"] ?? "" {
         case "": isDueThisWeek = false
@@ -78,7 +81,8 @@ package struct FollowUpList: Sendable {
     /// The totals for customers who are excluded because they may not be contacted, or nil if the configuration
     /// declares no consents.
     package var withoutConsent: FollowUpSum?
-    /// The totals by reason, in the order of `FollowUpEntries.reasons`, followed by `put-off` and `done`.
+    /// The totals by reason, in the order of `FollowUpEntries.reasons`, followed by `put-off` and `done`. For a call
+    /// list, it holds the totals of each list in `CallList.counted`.
     package var reasons: [(name: String, sum: FollowUpSum)] = []
     package var exponent = 2
     package var rows: [Ranking.Row] = []
@@ -105,9 +109,10 @@ package struct FollowUpSearch {
     }
 
     package func run(_ shards: FollowedShards, keeping kept: Ranking.Kept) throws(Problem) -> FollowUpList {
-        let ranking = Ranking(kept)
+        let (ranking, day) = (Ranking(kept), DayOfCalls())
         var (list, metadata) = try shards.reduce { shard throws(Problem) in
-            try search(shard, ranking)
+            guard let wanted = criteria.list else { return try search(shard, ranking) }
+            return try search(shard, for: wanted, ranking, day)
         } merge: { list, part in
             list.caveats.incompleteCustomers += part.caveats.incompleteCustomers
             list.all.add(part.all)
@@ -118,6 +123,7 @@ package struct FollowUpSearch {
         }
         list.metadata = metadata
         list.rows = ranking.rows
+        if criteria.list == .today { day.fill(&list) }
         return list
     }
 
@@ -128,12 +134,8 @@ package struct FollowUpSearch {
         if let reason = criteria.reason, !names.contains(reason) {
             throw .invalidParameter("reason", reason, "expected one of \(names.joined(separator: ", "))")
         }
-        var partial = FollowUpList(
-            metadata: QueryMetadata(shardCount: 0), caveats: Caveats(display, readsModel: true),
-            exponent: reader.query.rules.currencyExponent)
-        partial.reasons = names.map { ($0, FollowUpSum()) }
-        if !entries.consent.consentFields.isEmpty { partial.withoutConsent = FollowUpSum() }
-        let rows = rows(of: shard, entries)
+        var partial = emptyList(entries, groups: names)
+        let rows = rows(of: shard, entries) { entries.entry($0, reader.features($0)) }
         var top = ShardRanking(shard, rows, for: ranking)
         for ordinal in 0..<reader.customerCount {
             if isAbandoned(at: ordinal, isDisconnected) { throw .disconnected }
@@ -151,7 +153,7 @@ package struct FollowUpSearch {
             let isInMainList = entry.reason != .nearTop && entry.status == .open
             let group =
                 switch entry.status {
-                case .open: entry.reason.index(in: entries.reasons)
+                case .open: entry.reason.index(in: entries.reasons) ?? 0
                 case .putOff: names.count - 2
                 case .done: names.count - 1
                 }
@@ -170,11 +172,20 @@ package struct FollowUpSearch {
         return partial
     }
 
-    private func rows(of shard: ShardView, _ entries: FollowUpEntries) -> ShardRows {
+    func emptyList(_ entries: FollowUpEntries, groups: [String]) -> FollowUpList {
+        var list = FollowUpList(
+            metadata: QueryMetadata(shardCount: 0), caveats: Caveats(display, readsModel: true),
+            exponent: entries.reader.query.rules.currencyExponent)
+        list.reasons = groups.map { ($0, FollowUpSum()) }
+        if !entries.consent.consentFields.isEmpty { list.withoutConsent = FollowUpSum() }
+        return list
+    }
+
+    func rows(of shard: ShardView, _ entries: FollowUpEntries, entry: @escaping (Int) -> FollowUpEntry?) -> ShardRows {
         let writer = RowWriter(format, ScoredReader(shard, display), showsContacts: criteria.selection.showsContacts)
         let lastColumns = YearlySpend(0, scores: nil).fields(shard.engine.rules).map { $0.name } + outcomeColumns
         return ShardRows(header: writer.header(FollowUpSearch.columns, last: lastColumns)) { ordinal, out in
-            guard let entry = entries.entry(ordinal, entries.reader.features(ordinal)) else { return }
+            guard let entry = entry(ordinal) else { return }
             append(ordinal, entry, entries, writer, out)
         }
     }
@@ -193,21 +204,18 @@ package struct FollowUpSearch {
 
     /// The columns that appear only in the lists of follow-ups that are done or put off.
     private var outcomeColumns: [String] {
-        switch criteria.reason {
+        switch criteria.list?.rawValue ?? criteria.reason {
         case FollowUpList.done: ["done_outcome", "done_note"]
         case FollowUpMark.putOff: ["put_off_until", "put_off_note"]
         default: []
         }
     }
 
-    private func write(_ mark: FollowUpMark?, as key: String, to json: JSONWriter) {
+    private func write(_ mark: FollowUpMark?, returnsOn day: Int64? = nil, as key: String, to json: JSONWriter) {
         guard let mark else { return json.string(key, nil) }
         json.object(key) {
-            if let day = mark.putOffUntil { json.string("until", dayText(day)) }
-            json.string("by", mark.by)
-            json.timestamp("at", mark.at)
-            json.string("outcome", mark.outcome?.rawValue)
-            if criteria.selection.showsContacts { json.string("note", mark.note) }
+            if let day { json.string("returns_on", dayText(day)) }
+            mark.write(showsNote: criteria.selection.showsContacts, to: json)
         }
     }
 
@@ -223,7 +231,7 @@ package struct FollowUpSearch {
         let showsNote = criteria.selection.showsContacts
         var lastCells = spend.map { CellWriter.Cell.money($0.amount, exponent) }
         if !outcomeColumns.isEmpty {
-            let result = mark?.putOffUntil.map(dayText) ?? mark?.outcome?.rawValue
+            let result = (entry.callBackDay ?? mark?.putOffUntil).map(dayText) ?? mark?.outcome?.rawValue
             lastCells += [.text(result ?? ""), .text(showsNote ? mark?.note ?? "" : "")]
         }
         writer.append(
@@ -242,7 +250,8 @@ package struct FollowUpSearch {
                     json.string("urgency", entry.status == .open ? urgency : nil)
                 }
                 if !rules.hasLadder(named: "put_off") {
-                    self.write(entry.status == .done ? nil : mark, as: "put_off", to: json)
+                    self.write(
+                        entry.status == .done ? nil : mark, returnsOn: entry.callBackDay, as: "put_off", to: json)
                 }
                 self.write(entry.status == .done ? mark : nil, as: "done", to: json)
             },
@@ -252,5 +261,15 @@ package struct FollowUpSearch {
                 // The last day on which an order would keep the customer on their rung.
                 .formatted(entry.due.map { dayText(rules.zone.day(of: $0.at - 1)) } ?? ""),
             ], last: lastCells)
+    }
+}
+
+extension FollowUpMark {
+    func write(showsNote: Bool, to json: JSONWriter) {
+        if let putOffUntil { json.string("until", dayText(putOffUntil)) }
+        json.string("by", by)
+        json.timestamp("at", at)
+        json.string("outcome", outcome?.rawValue)
+        if showsNote { json.string("note", note) }
     }
 }

@@ -32,11 +32,13 @@ package struct FollowUpEffect: Sendable {
         let span = (now - FollowUpEffect.maxAgeDays * day)...(now - FollowUpEffect.minAgeDays * day)
         let marksByCustomer = followUpStore.marks
         // The comparison group has warnings, so customers who were called for less would flatter the result.
-        let ignoredReasons = FollowUpReason.mildNames + [FollowUpMark.putOff]
         let markedCustomers = marksByCustomer.flatMap { customer, marks in
-            marks.filter { span.contains($0.at) && !ignoredReasons.contains($0.reason) }.map {
-                (customer: customer, at: $0.at)
-            }
+            // Several calls about one warning count as one.
+            var episodes = Set<Int64>()
+            return marks.filter {
+                !FollowUpReason.isMild($0.reason) && $0.putOffUntil == nil && !$0.isNoteOnly
+                    && episodes.insert($0.episode).inserted && span.contains($0.at)
+            }.map { (customer: customer, at: $0.at) }
         }
         guard markedCustomers.count >= FollowUpEffect.minMarks else { return nil }
         let warnedCustomers = try history.raisedWarnings(

@@ -1,5 +1,6 @@
 // Decides whether a customer is on the follow-up list, why, and since when. The list holds the at-risk customers to
 // contact. One reason is an imminent downgrade from the top rung (segment) of the first ladder (segmentation).
+import Analysis
 import Engine
 import History
 import Model
@@ -8,11 +9,11 @@ import Worker
 
 /// Computes the follow-up entries of one shard. It is only valid while that shard is being queried.
 package struct FollowUpEntries {
+    typealias Cause = (reason: FollowUpReason, episode: Int64)
+
     private static let week: Int64 = 7 * CivilTime.millisecondsPerDay
     /// How far ahead to look for a customer's next move, in milliseconds.
     private static let horizon: Int64 = 180 * CivilTime.millisecondsPerDay
-    /// The horizon that is assumed without a churn model, in days.
-    private static let defaultRiskDays: Int64 = 90
 
     /// The names of all reasons.
     let reasons: [String]
@@ -23,22 +24,17 @@ package struct FollowUpEntries {
     /// The indices of the warnings, most severe first.
     private let warnings: [Int]
     let consent: CustomerReader
-    /// The index of the warning that an unpaid order holds back longest.
-    private let longestHold: Int?
+    let ranking: CallRanking
     private let topRung: TopRung?
     /// The string id of the top rung.
     private let topRungID: Int32?
-    /// The churn model's horizon, in days.
-    private let riskDays: Int64
-    private let storedMarks: [[UInt8]: [FollowUpMark]]
+    let storedMarks: [[UInt8]: [FollowUpMark]]
     private let findsRising: Bool
     /// The wall clock's time and day. Users plan their calls by it, even if the shard's clock is far behind.
     private let now = TrustedClock.systemClocks().real
     package let today: Int64
-    /// Whether a recent order keeps a customer off the list. A configured condition replaces that rule.
-    private let restsAfterOrder: Bool
-    /// The rungs whose customers are excluded from the list, as a ladder index and rung string ids.
-    private let excluded: (ladder: Int, rungs: [Int32])?
+    /// Whether lost customers and those who have just ordered are left out. A configured condition replaces that rule.
+    let usesDefaultRule: Bool
 
     /// `condition` is the rule that decides who may appear on the list. If it is nil, the list excludes lost customers
     /// and customers who have just ordered. Rising customers without a mark get an entry only if `findsRising` is
@@ -58,18 +54,13 @@ package struct FollowUpEntries {
         consent = CustomerReader(shard.engine)
         reasons = FollowUpReason.names(rules)
         storedMarks = marks
-        restsAfterOrder = condition == nil
+        usesDefaultRule = condition == nil
         self.findsRising = findsRising
         today = rules.zone.day(of: now)
-        riskDays = display.model?.horizon ?? FollowUpEntries.defaultRiskDays
-        longestHold = rules.warnings.indices.max { rules.warnings[$0].source.hold < rules.warnings[$1].source.hold }
+        ranking = CallRanking(reader, display.model)
         warnings = rules.warnings.indices.sorted { rules.warnings[$0].rank > rules.warnings[$1].rank }
         topRung = TopRung(rules)
         topRungID = topRung.map { rules.ladders[0].code.stringID(ofRung: $0.index) }
-        excluded = (condition == nil ? LostRungs(rules) : nil).map { lost in
-            let ladder = rules.ladders[lost.index]
-            return (lost.index, ladder.source.rungs.indices.filter(ladder.source.isLost).map(ladder.code.stringID))
-        }
     }
 
     func hasIncompleteWindow(_ ordinal: Int) -> Bool { scored.hasIncompleteWindow(ordinal) }
@@ -88,29 +79,40 @@ package struct FollowUpEntries {
     func entryIgnoringConsent(_ ordinal: Int, _ features: Features, usesFullHorizon: Bool) -> FollowUpEntry? {
         guard features.ordersTotal > 0 else { return nil }
         let marks = CustomerMarks(of: ordinal, lastOrder: features.lastOrder, reader, among: storedMarks)
-        let isExcluded = excluded.map { $0.rungs.contains(features.rungStringIDs[$0.ladder]) } ?? false
+        let isExcluded = usesDefaultRule && ranking.isLost(features)
         guard !isExcluded || marks.hasCallBack else { return nil }
-        let rung = features.rungStringIDs[0]
         guard let (reason, episode) = reason(ordinal, features, marks) else { return nil }
         // Rising customers order often, so a week's rest would hide most of them, and the calls promised to them.
-        let restDays: Int64 = !restsAfterOrder ? 0 : reason == .nearTop || marks.hasCallBack ? 1 : 7
+        let restDays: Int64 = !usesDefaultRule ? 0 : reason == .nearTop || marks.hasCallBack ? 1 : CallRanking.restDays
         guard features.recency >= restDays, let spend = yearlySpend(ifEligible: ordinal) else { return nil }
 
-        let lookahead = usesFullHorizon ? FollowUpEntries.horizon : FollowUpEntries.week
-        var entry = FollowUpEntry(
-            reason: reason, episode: episode, due: nextDowngrade(ordinal, from: rung, within: lookahead),
-            valueAtRisk: CustomerMetrics.valueAtRisk(features) ?? 0, spend: spend)
-        entry.usualOrder = usualOrder(ifYearlyBuyer: ordinal, features)
+        var entry = entry(ordinal, features, (reason, episode), spend, usesFullHorizon: usesFullHorizon)
         entry.marks = marks.applying(to: reason, named: name(of: reason), episode: episode, now: now)
         if let mark = entry.mark { entry.status = mark.putOffUntil.map { $0 > today ? .putOff : .open } ?? .done }
         // A lost customer is listed only for the call that was promised.
         return isExcluded && entry.marks.isEmpty ? nil : entry
     }
 
-    package func name(of reason: FollowUpReason) -> String { reasons[reason.index(in: reasons)] }
+    /// Returns an open entry without marks.
+    func entry(_ ordinal: Int, _ features: Features, _ cause: Cause, _ spend: YearlySpend, usesFullHorizon: Bool)
+        -> FollowUpEntry
+    {
+        let lookahead = usesFullHorizon ? FollowUpEntries.horizon : FollowUpEntries.week
+        return FollowUpEntry(
+            reason: cause.reason, episode: cause.episode,
+            due: nextDowngrade(ordinal, from: features.rungStringIDs[0], within: lookahead),
+            valueAtRisk: CustomerMetrics.valueAtRisk(features) ?? 0, spend: spend,
+            usualOrder: ranking.usualOrder(ifYearlyBuyer: ordinal, features).map {
+                YearlySpend($0, scores: scored.features(ordinal))
+            })
+    }
+
+    package func name(of reason: FollowUpReason) -> String {
+        reason.index(in: reasons).map { reasons[$0] } ?? FollowUpReason.routineName
+    }
 
     /// Returns the first reason that applies to the customer, and its episode.
-    private func reason(_ ordinal: Int, _ features: Features, _ marks: CustomerMarks) -> (FollowUpReason, Int64)? {
+    func reason(_ ordinal: Int, _ features: Features, _ marks: CustomerMarks) -> Cause? {
         if let warning = warnings.first(where: { features.openWarnings & 1 << UInt32($0) != 0 }) {
             return (.warning(warning), reader.raiseTime(of: ordinal, warning: warning) ?? 0)
         }
@@ -119,9 +121,11 @@ package struct FollowUpEntries {
         {
             return (.falling, move.at)
         }
-        let gap = expectedGap(ordinal)
+        let gap = ranking.expectedGap(ordinal)
         // After a year, a customer has no yearly spend left at stake. Those who order that rarely get a second gap.
-        if features.recency > gap, features.recency < max(YearlySpend.days, 2 * gap), !isOnHold(ordinal, features) {
+        if features.recency > gap, features.recency < max(YearlySpend.days, 2 * gap),
+            !ranking.isOnHold(ordinal, features)
+        {
             return (.pastGap, features.lastOrder)
         }
         if marks.hasCallBack { return (.callBack, features.lastOrder) }
@@ -129,18 +133,10 @@ package struct FollowUpEntries {
         return topRung?.isWithinReach(of: ordinal, reader) == true ? (.nearTop, features.lastOrder) : nil
     }
 
-    /// Returns the customer's usual gap in days, or half a horizon if they have ordered on one day only.
-    private func expectedGap(_ ordinal: Int) -> Int64 { reader.usualGap(of: ordinal) ?? riskDays / 2 }
-
-    /// Returns true if an unpaid or refunded order holds back a warning. Such a customer has not been silent.
-    private func isOnHold(_ ordinal: Int, _ features: Features) -> Bool {
-        longestHold.flatMap { reader.holdEnd(of: ordinal, warning: $0, features) } != nil
-    }
-
     /// Returns true if the call should be made today, rather than some day this week.
     func isUrgent(_ ordinal: Int, _ entry: FollowUpEntry) -> Bool {
         if case .warning = entry.reason { return true }
-        return entry.isCallBackDue || reader.features(ordinal).recency >= 2 * expectedGap(ordinal)
+        return entry.isCallBackDue || reader.features(ordinal).recency >= 2 * ranking.expectedGap(ordinal)
             || entry.due?.at ?? .max <= reader.timestamp + 2 * CivilTime.millisecondsPerDay
     }
 
@@ -149,19 +145,15 @@ package struct FollowUpEntries {
     }
 
     /// Returns the customer's yearly spend, or nil if they do not meet the list's condition.
-    private func yearlySpend(ifEligible ordinal: Int) -> YearlySpend? {
+    func yearlySpend(ifEligible ordinal: Int) -> YearlySpend? {
         let (features, query) = (scored.features(ordinal), scored.query)
         guard query.matches(features) else { return nil }
         return YearlySpend(query.values[0].measure(features, query.constants) ?? 0, scores: features)
     }
 
-    /// Returns the average spend per purchase day of a customer who is in their second year of silence, but has missed
-    /// only one order.
-    private func usualOrder(ifYearlyBuyer ordinal: Int, _ features: Features) -> YearlySpend? {
-        guard features.recency >= YearlySpend.days, features.recency < 2 * min(expectedGap(ordinal), YearlySpend.days)
-        else { return nil }
-        let days = max(1, reader.purchases(of: ordinal, features).days)
-        return YearlySpend(features.spendTotal / days, scores: scored.features(ordinal))
+    /// Returns the revenue at risk of any buyer in minor units, whether or not they are on a list.
+    func revenueAtRisk(_ ordinal: Int, yearlySpend: Int64) -> Int64 {
+        yearlySpend > 0 ? YearlySpend(yearlySpend, scores: scored.features(ordinal)).expectedLoss ?? 0 : 0
     }
 
     /// Returns the customer's next move on the first ladder, but only if it is a downgrade. The passage of time can

@@ -15,21 +15,28 @@ package enum FollowUpReason: Equatable {
     case callBack
     /// The customer is rising, and close to the top rung. Such customers have their own list.
     case nearTop
+    /// No other reason applies. Only the call lists have such customers.
+    case routine
 
     package static let nearTopName = "near-top"
-    /// The names of the last three cases. The hyphens keep them apart from warnings with names such as `late`.
+    static let routineName = "routine-call"
+    /// The names of `pastGap`, `callBack` and `nearTop`. The hyphens keep them apart from warnings such as `late`.
     static let mildNames = ["past-gap", "call-back", nearTopName]
 
     static func names(_ rules: Ruleset) -> [String] { ["falling"] + rules.warnings.map(\.source.name) + mildNames }
 
-    /// Returns the reason's index in the result of `names`.
-    func index(in names: [String]) -> Int {
+    /// Returns true if a mark with this reason records a call to a customer without a warning or a near downgrade.
+    static func isMild(_ name: String) -> Bool { mildNames.contains(name) || name == routineName }
+
+    /// Returns the reason's index in the result of `names`, or nil for `routine`.
+    func index(in names: [String]) -> Int? {
         switch self {
         case .falling: 0
         case .warning(let index): 1 + index
         case .pastGap: names.count - 3
         case .callBack: names.count - 2
         case .nearTop: names.count - 1
+        case .routine: nil
         }
     }
 }
@@ -51,6 +58,8 @@ package struct FollowUpEntry {
     /// The marks that apply to this entry, oldest first.
     package var marks: [CustomerMarks.Stored] = []
     var status = Status.open
+    /// The day on which the customer returns to their call list. It is nil on the default follow-up list.
+    var callBackDay: Int64?
 
     /// The mark that decides the status.
     package var mark: FollowUpMark? { marks.last?.mark }
@@ -63,6 +72,8 @@ struct YearlySpend {
     static let days = RevenueAtRisk.days
 
     let amount: Int64
+    /// The churn risk in millionths, or nil without a churn model.
+    let risk: Int64?
     /// The amount times the churn risk, or nil without a churn model.
     let riskWeighted: Int64?
     /// The revenue at risk within the model's horizon, or nil without a churn model.
@@ -71,7 +82,7 @@ struct YearlySpend {
     /// `scores` supplies the churn risk and the horizon.
     init(_ amount: Int64, scores: Features?) {
         let risk = scores?.score(.churnRisk)
-        self.amount = amount
+        (self.amount, self.risk) = (amount, risk)
         riskWeighted = risk.map { Int64((Int128(amount) * Int128($0) + 500_000) / 1_000_000) }
         expectedLoss = RevenueAtRisk.expected(yearlySpend: amount, risk: risk, horizon: scores?.score(.horizon))
     }

@@ -299,19 +299,19 @@ package struct MonthlyReportPage {
                 "\(words.warning(warning.name))\(mark(warning.isEstimate ? .estimated : .recorded))",
                 .text(words.count(warning.raised)), .text(words.count(warning.right)),
                 warning.precision.map { "\(ReportCharts.shareBar($0))<b>\(words.percent($0))</b>" },
-                percent(warning.baseline), percent(warning.recall),
+                percent(warning.baseline), percent(warning.earlyRecall),
             ]
         }
         let headings = [
             words.pick("Warning", "预警"), words.pick("Raised", "触发"), words.pick("Right", "应验"),
-            words.pick("Precision", "准确率"), words.pick("At random", "随机挑选"), words.pick("Recall", "覆盖率"),
+            words.pick("Precision", "准确率"), words.pick("At random", "随机挑选"), words.pageText("backtest.early"),
         ]
         let (first, last) = (words.date(accuracy.days.lowerBound), words.date(accuracy.days.upperBound))
         let horizon = Int(accuracy.horizon)
-        let recallNote = accuracy.recall.map {
+        let recallNote = accuracy.earlyRecall.map {
             words.pick(
-                "Recall is the share of those who stopped ordering that was warned in time, by yearly spend: \(words.percent($0)) for all warnings together.",
-                "覆盖率是停止下单的客户中被及时预警的比例，按年消费计；全部预警合计为 \(words.percent($0))。")
+                "Together, the warnings came early for \(words.percent($0)) of the yearly spend of the regular customers who stopped ordering. Early means within two of their usual gaps and 14 days.",
+                "停止下单的老客户中，按年消费计共有 \(words.percent($0)) 被及早预警。“及早”指上次下单后两个平常间隔加 14 天以内。")
         }
         let laterPeriodNote = words.pick(
             "There is too little history before this month to check its warnings, so a later period is shown.",
@@ -328,10 +328,11 @@ package struct MonthlyReportPage {
     }
 
     private var modelNote: String? {
-        guard let auc = accuracy?.auc, let error = accuracy?.calibrationError else { return nil }
+        guard let error = accuracy?.calibrationError else { return nil }
+        let points = Int((error * 100).rounded())
         return words.pick(
-            "Among last year’s buyers, the churn risk had an AUC of \(words.percent(auc)), where 50% is guessing, and a calibration error of \(words.percent(error)).",
-            "在近一年下过单的客户中，流失风险的 AUC 为 \(words.percent(auc))（50% 相当于随机猜测），校准误差为 \(words.percent(error))。")
+            "Among last year’s buyers, the churn risk was off by \(points.counted("percentage point")) on average.",
+            "在近一年下过单的客户中，流失风险平均偏差 \(points) 个百分点。")
     }
 
     private var review: [Markup] {

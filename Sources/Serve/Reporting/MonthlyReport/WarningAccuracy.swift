@@ -11,7 +11,7 @@ package struct WarningAccuracy {
         var right: Int
         var precision: Double?
         var baseline: Double?
-        var recall: Double?
+        var earlyRecall: Double?
         var isWeak: Bool
         var isEstimate: Bool
     }
@@ -24,12 +24,11 @@ package struct WarningAccuracy {
     package var horizon: Int64
     var isSample: Bool
     var warnings: [Warning]
-    /// The recall of all warnings together.
-    var recall: Double?
+    /// The early recall of all warnings together.
+    var earlyRecall: Double?
     var repeatBuyerRecall: Double?
     var missesMost: Bool
-    /// The model's AUC and calibration error among last year's buyers.
-    var auc: Double?
+    /// The model's calibration error among last year's buyers.
     var calibrationError: Double?
     var isModelGuessing: Bool
 }
@@ -48,15 +47,16 @@ extension WarningAccuracy {
         let warnings = rows.children.map { row in
             Warning(
                 name: row.text("name"), raised: Int(row.text("raised")) ?? 0, right: Int(row.text("right")) ?? 0,
-                precision: row.measure("precision"), baseline: row.measure("baseline"), recall: row.measure("recall"),
+                precision: row.measure("precision"), baseline: row.measure("baseline"),
+                earlyRecall: row.measure("early_recall"),
                 isWeak: row.text("better_than_baseline") == "false",
                 isEstimate: row.member("estimated")?.element(0) != nil)
         }
         self.init(
             days: first...last, cut: cut, horizon: horizon, isSample: root.measure("sampled_share") ?? 1 < 1,
-            warnings: warnings, recall: combined.measure("recall"),
+            warnings: warnings, earlyRecall: combined.measure("early_recall"),
             repeatBuyerRecall: combined.measure("repeat_buyer_recall"),
-            missesMost: combined.text("misses_most") == "true", auc: lastYear.member("auc")?.measure("churn_risk"),
+            missesMost: combined.text("misses_most") == "true",
             calibrationError: lastYear.measure("calibration_error"),
             isModelGuessing: [root, lastYear].contains { $0.text("better_than_guessing") == "false" })
     }

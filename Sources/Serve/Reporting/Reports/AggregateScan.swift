@@ -180,6 +180,7 @@ extension CustomerAggregates {
                 }
             }
             if features.ordersTotal > 0, oneOrderShort?.matches(features) ?? false { self.oneOrderShort += 1 }
+            revenueAtRisk += Int128(followUps.revenueAtRisk(ordinal, yearlySpend: yearlySpend))
             if let entry = followUps.entry(ordinal, features, usesFullHorizon: false) {
                 followUp.add(FollowUpSum(entry))
             }

@@ -49,6 +49,8 @@ package struct CustomerAggregates: Sendable {
     /// rolled up into totals early.
     var customersWithIncompleteYear = 0
     var followUp = FollowUpSum()
+    /// The revenue at risk of all buyers within `riskHorizon`, in minor units.
+    var revenueAtRisk: Int128 = 0
     /// The days that the expected loss covers, or nil without a churn model.
     var riskHorizon: Int64?
     package var days: OrderDays
@@ -99,6 +101,7 @@ package struct CustomerAggregates: Sendable {
         oneOrderShort += other.oneOrderShort
         customersWithIncompleteYear += other.customersWithIncompleteYear
         followUp.add(other.followUp)
+        revenueAtRisk += other.revenueAtRisk
         days.add(other.days)
         grid.add(other.grid)
         engagement.add(other.engagement)

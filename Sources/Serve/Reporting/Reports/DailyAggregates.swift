@@ -101,6 +101,12 @@ package struct DailyAggregates {
         return try stored(HistoryQueries.expectedLossKey(aggregates.currency, days: horizon), day).map { Double($0) }
     }
 
+    /// Returns the same for all buyers, which is the figure that the backtest checks.
+    func revenueAtRisk(_ day: Int64, horizon: Int64) throws(DatabaseFailure) -> Double? {
+        if day == aggregates.today { return Double(aggregates.revenueAtRisk) }
+        return try stored(HistoryQueries.revenueAtRiskKey(aggregates.currency, days: horizon), day).map { Double($0) }
+    }
+
     /// Returns the share of buyers who ordered at least twice.
     func repeatRate(_ days: DayRange, _ kind: Period.Kind) throws(DatabaseFailure) -> Double? {
         guard hasRevenue(days) else { return nil }

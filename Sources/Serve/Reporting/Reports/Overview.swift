@@ -142,6 +142,11 @@ package struct Overview {
             let isFilling = daily.isFilling(window: Int64(YearlySpend.days), on: compared.upperBound)
             kpis.append(
                 KPI(id: "expected_loss", unit: .money, better: "down", at: at, values: losses, isFilling: isFilling))
+            let ofAll = try values { days throws(DatabaseFailure) in
+                try daily.revenueAtRisk(daily.countingDay(days), horizon: horizon)
+            }
+            kpis.append(
+                KPI(id: "revenue_at_risk", unit: .money, better: "down", at: at, values: ofAll, isFilling: isFilling))
         }
         return kpis
     }

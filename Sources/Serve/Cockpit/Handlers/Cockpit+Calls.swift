@@ -1,0 +1,66 @@
+// HTTP handlers for the calls and notes of one customer, who need not be on a list. Each call is kept beside the
+// earlier ones, and its time identifies it.
+import HTTPServer
+import History
+import Model
+import Reporting
+
+extension Cockpit {
+    func calls(of id: String, _ principal: Principal) throws(Problem) -> HTTPResponse {
+        let history = try callHistory(of: id)
+        return json { history.write(showsNotes: principal.canEdit, to: $0) }
+    }
+
+    func addCall(to id: String, _ request: HTTPRequest, _ principal: Principal) throws(Problem) -> HTTPResponse {
+        let (store, body) = (try requireFollowUpStore(), try MarkRequest(request.body))
+        let history = try callHistory(of: id)
+        let replaced = request.parameters["replaces"] == nil ? nil : try call(named: "replaces", request, in: history)
+        if body.until != nil && !history.mayCallBack {
+            throw Problem(
+                400, "the field 'until' is invalid",
+                "no list would show this customer: they have no order, may not be contacted, or fail cockpit.follow_up")
+        }
+        let time = replaced?.mark.at ?? MarkRequest.time(after: history.marks.last?.mark)
+        let call = try body.mark(
+            reason: history.reason, episode: history.episode, today: history.today, by: principal.name, at: time)
+        guard call != nil || body.note != nil && body.outcome == nil else {
+            throw Problem(
+                400, "this is neither a call nor a note", "send \"done\": true, an \"until\", or only a \"note\"")
+        }
+        let mark =
+            call
+            ?? FollowUpMark(reason: FollowUpMark.noteOnly, episode: time, by: principal.name, at: time, note: body.note)
+        try changeMarks { () throws(DatabaseFailure) in
+            try store.add(mark, of: history.id, keepsEarlier: true)
+            if let replaced { try store.remove(replaced.mark, of: replaced.id) }
+        }
+        return try calls(of: id, principal)
+    }
+
+    func deleteCall(of id: String, _ request: HTTPRequest, _ principal: Principal) throws(Problem) -> HTTPResponse {
+        let (store, call) = (try requireFollowUpStore(), try call(named: "at", request, in: callHistory(of: id)))
+        try changeMarks { () throws(DatabaseFailure) in try store.remove(call.mark, of: call.id) }
+        return try calls(of: id, principal)
+    }
+
+    private func call(named parameter: String, _ request: HTTPRequest, in history: CallHistory) throws(Problem)
+        -> (id: [UInt8], mark: FollowUpMark)
+    {
+        let text = request.parameters[parameter] ?? ""
+        guard let time = CivilTime.parse(text) else {
+            throw .invalidParameter(parameter, text, "expected the 'at' of a call, such as 2026-11-23T09:30:00.000Z")
+        }
+        if let call = history.marks.last(where: { $0.mark.at == time }) { return call }
+        throw Problem(404, "the customer has no call or note of that time", "somebody may have deleted it")
+    }
+
+    private func callHistory(of id: String) throws(Problem) -> CallHistory {
+        let marks = try requireFollowUpStore().marks
+        // An edit of the rules may have broken the configured condition, which must not hide the calls.
+        for condition in [options.followUpRule, nil] {
+            let found = try findCustomer(Array(id.utf8), marks: marks, condition: condition) { CallHistory(of: $1, $0) }
+            if let found { return found }
+        }
+        throw Problem(404, "there is no customer '\(id)'")
+    }
+}

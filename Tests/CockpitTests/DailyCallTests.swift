@@ -1,0 +1,222 @@
+// Tests the call lists that the page shows, and the calls and notes that users record for a customer.
+import Codec
+import Engine
+import Foundation
+import HTTPServer
+import History
+import Model
+import Rules
+import TestSupport
+import Testing
+import Worker
+
+@testable import Cockpit
+@testable import Reporting
+
+@Suite struct DailyCallTests {
+    private static let ladder = LadderSource(
+        name: "tier", rungs: [.init(name: "lost", rule: "recency >= 200"), .init(name: "other", rule: nil)])
+    /// The shop's average order is 100. Twelve regulars differ only in their spend, and none of them is late.
+    private static let orders: TestShop.Orders = Dictionary(
+        uniqueKeysWithValues: (10..<22).map {
+            ("r\($0)", TestShop.regular(4, gap: 56, silence: 36, amount: 9_000 - $0))
+        }
+    ).merging([
+        "late": TestShop.regular(4, gap: 20, silence: 90, amount: 200),
+        "tiny": TestShop.regular(2, gap: 20, silence: 90, amount: 10),
+        "fresh": TestShop.regular(4, gap: 56, silence: 6, amount: 90_000),
+        "lost": TestShop.regular(4, gap: 20, silence: 200, amount: 90_000),
+        "new": [(8, 100)], "newLarger": [(8, 60), (8, 60)], "older": [(60, 900)], "stale": [(61, 90_000)],
+        "cheap": [(7, 99)],
+    ]) { first, _ in first }
+    private static let firstTen = (10..<20).map { "r\($0)" }
+    private static let oneTime = ["newLarger", "new", "older"]
+
+    private let folder: TemporaryFolder
+    private let shop: TestShop
+    private let store: FollowUpStore
+    private let now = TrustedClock.systemClocks().real
+    private var today: Int64 { now / TestShop.day }
+
+    init() throws {
+        folder = try TemporaryFolder()
+        store = try FollowUpStore(folder.url("ticks.db").path)
+        let cockpit = try TestShop(Self.orders, ladders: [Self.ladder], fit: TestShop.fit).cockpit
+        shop = TestShop(Cockpit(cockpit.shards, cockpit.options, followUpStore: store))
+    }
+
+    private func rows(_ list: String) throws -> [TestShop.JSON] {
+        shop.cockpit.invalidateFollowUpCache()
+        return try shop.json("/v1/follow-up", ["list": list]).objects("rows")
+    }
+
+    private func ids(_ list: String, onlyOpen: Bool = false) throws -> [String] {
+        try rows(list).filter { !onlyOpen || $0.string("urgency") != nil }.compactMap { $0.string("customer_id") }
+    }
+
+    @discardableResult
+    private func record(_ id: String, _ body: String = #"{"done":true}"#, replacing at: String? = nil) throws
+        -> TestShop.JSON
+    {
+        try shop.json("/v1/calls", ["id": id, "replaces": at].compactMapValues(\.self), post: body)
+    }
+
+    private func called(_ id: String, daysAgo: Int64, _ outcome: FollowUpMark.Outcome) throws {
+        let mark = FollowUpMark(
+            reason: "routine-call", episode: 0, by: "mei", at: now - daysAgo * TestShop.day, outcome: outcome)
+        try store.add(mark, of: Array(id.utf8), keepsEarlier: true)
+    }
+
+    @Test func theListsHoldThoseWhoAreWorthACallLateOrNot() throws {
+        #expect(try ids("regular") == Self.firstTen + ["r20", "r21", "late"])
+        #expect(try ids("one-time") == Self.oneTime)
+        #expect(try rows("regular").first?.string("reason") == "routine-call")
+        #expect(try shop.text("/v1/follow-up.csv", ["list": "one-time"]).split(separator: "\r\n").count == 4)
+        let byDefault = try shop.json("/v1/follow-up").objects("rows").map { $0.string("customer_id") }
+        #expect(byDefault == ["stale", "older", "late", "tiny"])
+    }
+
+    @Test func aHighRiskCountsForMoreThanItsProductWithTheSpend() throws {
+        let orders: TestShop.Orders = [
+            "safe": TestShop.regular(10, gap: 30, silence: 10, amount: 1_000),
+            "slipping": TestShop.regular(2, gap: 30, silence: 150, amount: 1_000),
+        ]
+        let shop = try TestShop(orders, ladders: [Self.ladder], fit: TestShop.fit)
+        let rows = try shop.json("/v1/follow-up", ["list": "regular"]).objects("rows")
+        #expect(rows.map { $0.string("customer_id") } == ["slipping", "safe"])
+        #expect(rows.compactMap { $0.number("risk_weighted_spend") }.max() == rows.last?.number("risk_weighted_spend"))
+    }
+
+    @Test func todaysListEndsAndTomorrowsIsNew() throws {
+        let all = Self.firstTen + Self.oneTime
+        try record("r10", #"{"done":true,"outcome":"no_answer"}"#)
+        try record("r11", #"{"done":false,"until":"\#(dayText(today + 5))"}"#)
+        try record("r12", #"{"done":false,"note":"no call"}"#)
+        #expect(try ids("today") == all && ids("today", onlyOpen: true) == Array(all.dropFirst(2)))
+        for id in all.dropFirst(2) { try record(id) }
+        #expect(try ids("today") == all && ids("today", onlyOpen: true).isEmpty)
+        #expect(try ids("regular") == ["r20", "r21", "late"] && ids("put-off") == ["r10", "r11"])
+
+        for (id, marks) in store.marks {
+            for var mark in marks {
+                mark.at -= TestShop.day
+                try store.add(mark, of: id)
+            }
+        }
+        #expect(try ids("today") == ["r20", "r21", "late"])
+    }
+
+    @Test func aCustomerWhoOrdersAfterTheCallIsNotReplaced() throws {
+        try record("r10")
+        shop.cockpit.shards.query { [now] shard in
+            shard.engine.finishSlice(advancingTo: now)
+            Array("r10".utf8).withUnsafeBytes { id in
+                let time = TrustedClock.systemClocks().real + 1
+                let order = EngineInput(
+                    kind: .purchase, customer: id, event: id, order: id, occurredAt: time, amount: 1)
+                #expect(shard.engine.apply(order, at: time) == .accepted)
+            }
+        }
+        #expect(try ids("today").first == "r10" && !ids("today", onlyOpen: true).contains("r10"))
+    }
+
+    @Test func anUnansweredCallComesBackFirstUntilTheThirdTry() throws {
+        try called("late", daysAgo: 4, .noAnswer)
+        try called("r21", daysAgo: 1, .noAnswer)
+        try called("late", daysAgo: 2, .noAnswer)
+        #expect(try ids("today") == ["late"] + Self.firstTen.dropLast() + Self.oneTime)
+        #expect(try rows("put-off").map { $0.object("put_off").string("returns_on") } == [dayText(today + 1)])
+        #expect(try record("late", #"{"done":true,"outcome":"no_answer"}"#)["returns_on"] is NSNull)
+        #expect(try ids("done") == ["late"] && ids("today").first == "late")
+    }
+
+    @Test func everyCallBackIsMadeOnItsDay() throws {
+        let promised = Self.firstTen + ["fresh", "lost", "tiny"]
+        for id in promised { try called(id, daysAgo: 3, .noAnswer) }
+        #expect(try ids("today") == promised.sorted() + Self.oneTime)
+    }
+
+    @Test func aCallRestsUntilTheCustomerIsLate() throws {
+        for id in ["r10", "late"] { try called(id, daysAgo: 14, .reached) }
+        #expect(try ids("done") == ["r10"] && ids("regular").last == "late")
+    }
+
+    @Test func everyCallAndNoteIsKeptWithItsAuthor() throws {
+        let until = #""until":"\#(dayText(today + 5))""#
+        let bodies = [#"true,"note":"a""#, #"true,"note":"b""#, #"false,\#(until),"note":"c""#]
+        for (user, body) in zip(["mei", "bo", "mei", "al", "bo"], bodies + [bodies[2], #"false,"note":"e""#]) {
+            let request = HTTPRequest("/v1/calls", post: Array(#"{"done":\#(body)}"#.utf8))
+            _ = try shop.cockpit.addCall(to: "fresh", request, Principal(name: user, role: .editor))
+        }
+        let history = try shop.json("/v1/calls", ["id": "fresh"])
+        let calls = history.objects("calls")
+        #expect(calls.map { $0.string("note") } == ["e", "c", "c", "b", "a"])
+        #expect(calls.map { $0.string("by") } == ["bo", "al", "mei", "bo", "mei"])
+        #expect(history.string("returns_on") == dayText(today + 5))
+        #expect(try FollowUpStore(folder.url("ticks.db").path).marks == store.marks)
+
+        let response = try shop.cockpit.calls(of: "fresh", Principal(name: "vi", role: .viewer))
+        guard case .whole(let viewed) = response.body else { throw CancellationError() }
+        let shown = try #require(try JSONSerialization.jsonObject(with: Data(viewed)) as? TestShop.JSON)
+        #expect(shown.objects("calls").map { $0["note"] == nil } == [true, true, true, true])
+    }
+
+    @Test func oneCallIsCorrectedOrDeleted() throws {
+        try record("r10", #"{"done":true,"outcome":"no_answer"}"#)
+        let at = try #require(try record("r10").objects("calls").first?.string("at"))
+        let calls = try record("r10", #"{"done":true,"outcome":"will_order"}"#, replacing: at).objects("calls")
+        #expect(calls.map { $0.string("outcome") } == ["will_order", "no_answer"] && calls[0].string("at") == at)
+        var request = HTTPRequest("/v1/calls", ["id": "r10", "at": at])
+        request.method = "DELETE"
+        #expect([shop.cockpit.handle(request).status, shop.cockpit.handle(request).status] == [200, 404])
+        #expect(try ids("put-off") == ["r10"])
+    }
+
+    @Test func badRequestsStoreNothing() {
+        func status(_ path: String, _ parameters: [String: String], _ body: String? = nil) -> Int {
+            Int(shop.cockpit.handle(HTTPRequest(path, parameters, post: body.map { Array($0.utf8) })).status)
+        }
+        for body in [
+            #"{"done":false}"#, #"{"done":false,"until":"2001-01-01"}"#, #"{"done":false,"outcome":"reached"}"#,
+        ] {
+            #expect(status("/v1/calls", ["id": "r10"], body) == 400)
+        }
+        #expect(status("/v1/calls", ["id": "r10", "replaces": "today"], #"{"done":true}"#) == 400)
+        #expect(status("/v1/calls", ["id": "nobody"], #"{"done":true}"#) == 404)
+        #expect(status("/v1/follow-up", ["list": "best"]) == 400)
+        #expect(status("/v1/follow-up", ["list": "regular", "sort": "due"]) == 400)
+        #expect(store.marks.isEmpty)
+    }
+
+    @Test func callsFollowAMerge() throws {
+        for id in ["new", "r10"] { try record(id, #"{"done":true,"note":"\#(id)"}"#) }
+        shop.merge("new", into: "r10")
+        for id in ["new", "r10"] {
+            #expect(
+                try shop.json("/v1/calls", ["id": id]).objects("calls").map { $0.string("note") } == ["r10", "new"])
+        }
+    }
+
+    /// The customer 007 has refused `sms`.
+    @Test func aRefusalKeepsACustomerOffTheListsButNotTheirNotes() throws {
+        var version = NamedShop.version
+        version.contact.consent = "sms"
+        let cockpit = try NamedShop.make(version).cockpit
+        let shop = TestShop(Cockpit(cockpit.shards, cockpit.options, followUpStore: store))
+        let history = try shop.json("/v1/calls", ["id": "007"], post: #"{"done":true,"outcome":"no_answer"}"#)
+        #expect(history["may_call_back"] as? Bool == false && history["returns_on"] is NSNull)
+        for list in CallList.allCases {
+            #expect(try !shop.text("/v1/follow-up", ["list": list.rawValue]).contains("\"007\""))
+        }
+    }
+
+    @Test func theOverviewSumsTheRevenueAtRiskOfAllBuyers() throws {
+        let customers = try shop.json("/v1/customers", ["limit": "100"]).objects("rows")
+        let expected = customers.reduce(0.0) { sum, row in
+            let spend = Self.orders[row.string("customer_id") ?? "", default: []].reduce(0) { $0 + $1.amount }
+            return sum + Double(spend) * 60 / 365 * (row.object("scores").number("churn_risk") ?? 0)
+        }
+        let kpi = try shop.json("/v1/overview").objects("kpis").first { $0.string("id") == "revenue_at_risk" }
+        #expect(expected > 0 && abs((kpi?.number("value") ?? 0) - expected) < 1)
+    }
+}
