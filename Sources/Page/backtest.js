@@ -5,7 +5,6 @@ import { asTable, path, plot, text } from './charts.js';
 import { caution } from './fit.js';
 
 const share = x => (x === null ? '–' : pct(x));
-const measure = x => (x === null ? '–' : x.toFixed(3));
 const plain = (caption, columns, rows) => table(columns, rows, { caption, kind: 'plain' });
 const estimate = ({ estimated }) =>
   estimated.length ? [' ', h('span', { class: 'tag' }, t('origin.estimated'))] : null;
@@ -15,7 +14,7 @@ function calibration(x) {
   const bins = x.calibration.filter(bin => bin.customers),
     recentError = x.last_year.calibration_error,
     title = t('backtest.calibration'),
-    label = t('backtest.error', { x: num(x.calibration_error * 100, 1), brier: measure(x.brier) });
+    label = t('backtest.error', { x: num(x.calibration_error * 100, 1) });
   const chart = plot(250, label, width => {
     const [left, right, top, bottom] = [40, width - 14, 30, 210],
       at = (predicted, observed) => [left + predicted * (right - left), bottom - observed * (bottom - top)];
@@ -60,14 +59,11 @@ function calibration(x) {
   ];
 }
 
-function ranking(x) {
-  const predictors = Object.keys(x.auc).filter(name => x.auc[name] !== null),
-    columns = [
-      { head: t('backtest.predictor'), cell: name => t(`predictor.${name}`) },
-      { head: ['AUC', estimate(x)], num: true, cell: name => measure(x.auc[name]) },
-      { head: t('backtest.last.year'), num: true, cell: name => measure(x.last_year.auc[name]) },
-    ];
-  return predictors.length ? [plain(t('backtest.predictor'), columns, predictors), small(t('backtest.auc'))] : null;
+// Compares the call list of the day of the cut with calling as many of the top spenders.
+function calls({ call_list: check }) {
+  if (!check || check.list.spend_share === null) return null;
+  const [a, b] = [check.list, check.top_spenders].map(score => pct(score.spend_share));
+  return h('p', {}, t('backtest.calls', { n: check.days, names: check.names, a, b }));
 }
 
 // Judges the model by its weaker result: among all buyers, or among those of the last year.
@@ -86,25 +82,24 @@ function warnings({ warnings: rows, any_warning: all }) {
     { head: t('backtest.raised'), num: true, cell: row => num(row.raised) },
     { head: t('backtest.right'), num: true, cell: row => share(row.precision) },
     { head: t('backtest.baseline'), num: true, cell: row => share(row.baseline) },
-    { head: t('backtest.recall'), num: true, cell: row => share(row.recall) },
+    { head: t('backtest.early'), num: true, cell: row => share(row.early_recall) },
   ];
   const weak = rows.filter(row => row.better_than_baseline === false);
   return [
-    all.recall === null ? null : h('p', {}, t('backtest.caught', { x: pct(all.recall) })),
+    all.early_recall === null ? null : h('p', {}, t('backtest.caught', { x: pct(all.early_recall) })),
     all.misses_most ? caution(t('backtest.missed')) : null,
     weak.map(row => caution(t('backtest.weak', { name: warningName(row.name) }))),
     plain(t('warnings'), columns, rows),
-    rows.some(row => !row.raised && row.recall) ? small(t('backtest.outside')) : null,
+    rows.some(row => !row.raised && row.early_recall) ? small(t('backtest.outside')) : null,
   ];
 }
 
-function warningNotes({ warning_period: period, any_warning: all, horizon }) {
+function warningNotes({ warning_period: period, horizon }) {
   if (!period) return null;
   return [
     h('h3', {}, t('warnings')),
     small(t('backtest.period', { a: dated(period.from, true), b: dated(period.to, true), n: horizon })),
     small(t('backtest.columns')),
-    all.repeat_buyer_recall === null ? null : small(t('backtest.repeat', { x: pct(all.repeat_buyer_recall) })),
     period.no_model_reason ? small(t('backtest.period.no.model')) : null,
   ];
 }
@@ -115,13 +110,13 @@ function separation(ladder) {
     { head: t('nav.customers'), num: true, cell: row => share(row.customer_share) },
     { head: t('backtest.revenue'), num: true, cell: row => share(row.revenue_share) },
   ];
-  const title = t('backtest.separation', { name: ladderName(ladder.name), x: measure(ladder.separation) });
+  const title = t('backtest.separation', { name: ladderName(ladder.name), x: share(ladder.separation) });
   const order = ordered(ladder.name),
     rows = ladder.rungs.toSorted((a, b) => order.indexOf(a.name) - order.indexOf(b.name));
   return [h('h3', {}, title, estimate(ladder)), plain(title, columns, rows)];
 }
 
-const summary = x => (x.customers ? [verdict(x), warnings(x)] : small(t('backtest.short')));
+const summary = x => (x.customers ? [verdict(x), calls(x), warnings(x)] : small(t('backtest.short')));
 
 function details(x) {
   if (!x.customers) return null;
@@ -132,7 +127,6 @@ function details(x) {
     x.sampled_share < 1 ? small(t('backtest.sample', { x: pct(x.sampled_share, 1) })) : null,
     x.provisional ? small(t('backtest.provisional')) : null,
     x.expected_loss === null ? null : small(t('backtest.loss', { a: money(x.expected_loss), b: money(x.actual_loss) })),
-    ranking(x),
     x.calibration.length ? calibration(x) : null,
     warningNotes(x),
     x.ladders.map(separation),

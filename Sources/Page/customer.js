@@ -38,6 +38,7 @@ import { begun, changes, worthShowing } from './changes.js';
 import { tolerance } from './delays.js';
 import { bars } from './why.js';
 import { originOf, originTag } from './reconstruction.js';
+import { callsCard } from './outcome.js';
 import { orderValues, portraitCards, refusalsOf, tagsOf } from './portrait.js';
 import { rhythm, riskCard, scoreNotes, scoresCard } from './risk.js';
 
@@ -327,7 +328,8 @@ export default {
         ask('customer', { id }),
         session.history ? ask('changes', { customer: id, limit: 50 }) : null,
       ]);
-      return { ...customer, past, reconstruction: past?.reconstruction };
+      const callHistory = session.ticks ? await ask('calls', { id: customer.customer_id }) : null;
+      return { ...customer, past, callHistory, reconstruction: past?.reconstruction };
     } catch (error) {
       if (error.status === 404) return null;
       throw error;
@@ -371,6 +373,7 @@ export default {
       ordersNote = refunded ? t('orders.kept.refunded', { n: refunded }) : t('orders.kept.note');
     const left = [
       c.ladders.map(stand => pending(stand, c)),
+      callsCard(c.customer_id, c.callHistory),
       riskCard(c),
       card({ title: t('next'), note: t(knownUntil ? 'next.files' : 'next.note') }, next(c, ladder)),
       playbooksCard(c),

@@ -113,8 +113,8 @@ function ruleField(q, refusal) {
   );
 }
 
-export const portraitsLink = (q, words = t('portraits.open')) =>
-  h('a', { class: 'button', href: href('portraits', q) }, icon('portraits', 14), words);
+export const portraitsLink = q =>
+  h('a', { class: 'button', href: href('portraits', q) }, icon('portraits', 14), t('portraits.open'));
 
 const everywhere = q => href('customers', { ...unscoped(), q: q.q });
 const searchLabel = () => t(hasContacts() ? 'filter.contact' : 'filter.id');

@@ -1,29 +1,37 @@
-// Shows whom to contact and why, a day's work at a time, and the rising customers.
-import { names, session, ask, href, isFiles, may, outside, renew, scope } from './api.js';
+// Shows whom to call and why: today's calls, and the whole lists behind them.
+import { names, ask, href, isFiles, may, outside, renew, scope } from './api.js';
 import { h, t, rich, icon, about, card, table, pages, note, person, named, nameOf, rung } from './ui.js';
-import { bestName, rungName, ladderName, warningName, num, pct, money, day, dated, moment } from './ui.js';
-import { portraitsLink } from './customers.js';
+import { bestName, rungName, ladderName, warningName, num, pct, money } from './ui.js';
+import { ago, day, dated, dayNumber, isPresent, moment } from './ui.js';
 import { exportControl } from './export.js';
 import { campaignButton } from './one-off.js';
-import { editOutcome, noteOf, outcomeOf, putOff } from './outcome.js';
+import { callWords, editOutcome, mayRecord, putOff, removeCall } from './outcome.js';
 import { contactLinks, refusalsOf } from './portrait.js';
 import { noModel } from './fit.js';
 import { rhythm, riskText } from './risk.js';
 
-const CALLS_PER_PAGE = 10,
-  RISING_SHOWN = 5,
-  CLOSED = ['done', 'put-off'];
+const ROWS_PER_PAGE = 20,
+  // Today's list is one page, however many call-backs are due.
+  MAX_ROWS = 1000,
+  OPEN = ['regular', 'one-time', 'rising'],
+  CLOSED = ['put-off', 'done'];
 
+const isOneTime = row => row.purchase_days === 1;
+// Only a call that is still to be made has an urgency.
+export const isOpen = row => Boolean(row.urgency);
 const warningOf = reason => names.warnings.find(w => w.name === reason);
 
 // A sentence made of what is known of the customer, not of the rule's text.
-export function reason(row) {
+export function reason(row, now) {
   const [ladder] = names.ladders,
     n = row.recency;
   if (row.reason === 'near-top')
     return t('reason.rising', { x: money(row.spend_total / row.orders_total), tier: bestName() });
   if (row.reason === 'falling' && row.due)
     return t('reason.falling', { tier: rungName(ladder.name, row[ladder.name]), day: day(row.due) });
+  if (isOneTime(row)) return t('reason.first', { fact: rhythm(row), when: ago(n, now) });
+  if (['routine-call', 'call-back'].includes(row.reason))
+    return t(isPresent(now) ? 'reason.recent' : 'reason.recent.day', { fact: rhythm(row), when: ago(n, now) });
   const rule = warningOf(row.reason)?.rule ?? '';
   if (/\bactivity_trend\b/.test(rule) && row.activity_trend !== null && row.activity_trend < 1)
     return row.activity_trend < 0.01
@@ -35,58 +43,58 @@ export function reason(row) {
 }
 
 // A yearly buyer who is late has no spend within a year, so their usual order is what is at stake.
-const atStake = row => (row.usual_order > 0 ? t('call.usual', { x: money(row.usual_order) }) : money(row.yearly_spend));
+export const atStake = row =>
+  row.usual_order > 0 ? t('call.usual', { x: money(row.usual_order) }) : money(row.yearly_spend);
 
-// The two factors by which the list is sorted.
-export const stake = row =>
-  (row.risk_weighted_spend === null ? '' : `${riskText(row.scores.churn_risk)} × `) + atStake(row);
+export const chance = row =>
+  row.scores.churn_risk !== undefined && t('call.risk', { x: riskText(row.scores.churn_risk) });
 
-// When to get in touch. Files may be old, so their words name no day.
-function when({ urgency, put_off: later }) {
-  if (urgency === 'today') return h('span', { class: 'soon' }, t(isFiles() ? 'call.now' : 'call.today'));
-  if (urgency === 'this_week') return t(isFiles() ? 'call.soon' : 'call.week');
-  return later?.until ? dated(later.until) : '–';
+// A visit on the day of the last order is no news.
+function lastSeen({ last_event: seen, last_order: order }, now) {
+  if (!names.has_clicks || !seen || dayNumber(seen) <= dayNumber(order)) return null;
+  return h('small', {}, t('call.seen', { when: ago(Math.max(0, dayNumber(now) - dayNumber(seen)), now) }));
 }
 
-// Takes somebody off the list for all colleagues, or puts him back.
-async function tick(id, isDone) {
+// Records a call for all colleagues.
+async function tick(id) {
   try {
-    await ask('follow-up', { id }, { done: isDone });
-    if (isDone)
-      note(t('done.said', { id }), [t('outcome.add'), () => editOutcome(id)], [t('undo'), () => tick(id, false)]);
-    else note(t('done.back', { id }));
+    const [call] = (await ask('calls', { id }, { done: true })).calls;
+    const undo = [t('undo'), () => removeCall(id, call)];
+    note(t('done.said', { id }), [t('outcome.add'), () => editOutcome(id, call)], undo);
   } catch {
     note(t('done.failed', { id }));
   }
   renew();
 }
-const ticker = ({ customer_id: id, done }) =>
-  h(
+
+function ticker(row) {
+  const id = row.customer_id,
+    isDone = !isOpen(row);
+  const onclick = e => {
+    // A double click must neither record two calls nor undo the first.
+    if (e.detail > 1) return null;
+    if (isDone) return removeCall(id, row.done ?? row.put_off);
+    // Whoever works through the list by keyboard goes on with the next one.
+    e.currentTarget.closest('tr').nextElementSibling?.querySelector('.tick')?.focus();
+    return tick(id);
+  };
+  return h(
     'button',
     {
       type: 'button',
-      class: `over tick ${done ? 'on' : ''}`,
-      'aria-label': t(done ? 'done.undo' : 'done.mark', { id }),
-      title: t(done ? 'done.undo.short' : 'done.mark.short'),
-      // Whoever works through the list by keyboard goes on with the next one.
-      onclick: e => {
-        e.currentTarget.closest('tr').nextElementSibling?.querySelector('.tick')?.focus();
-        tick(id, !done);
-      },
+      class: `over tick ${isDone ? 'on' : ''}`,
+      'aria-label': t(isDone ? 'done.undo' : 'done.mark', { id }),
+      title: t(isDone ? 'done.undo.short' : 'done.mark.short'),
+      onclick,
     },
-    icon('check', 14),
+    icon(isDone && row.put_off ? 'wait' : 'check', 14),
   );
-
-const rowButton = (symbol, label, onclick) =>
-  h('button', { type: 'button', class: 'over square', 'aria-label': label, title: label, onclick }, icon(symbol));
+}
 
 function actions(row) {
-  const { customer_id: id, put_off: later } = row;
-  return [
-    later && !row.urgency ? rowButton('close', t('done.undo', { id }), () => tick(id, false)) : null,
-    rowButton('wait', t('later.title', { id }), () => putOff(id, later ?? row.done ?? {})),
-    ticker(row),
-  ];
+  const label = t('later.title', { id: row.customer_id }),
+    later = { type: 'button', class: 'over square', 'aria-label': label, title: label };
+  return [isOpen(row) && h('button', { ...later, onclick: () => putOff(row.customer_id) }, icon('wait')), ticker(row)];
 }
 
 const elsewhere = id =>
@@ -104,59 +112,48 @@ const elsewhere = id =>
     icon('out', 14),
   );
 
-const tabName = reason => (warningOf(reason) ? warningName(reason) : t(`tab.${reason}`));
+const listOf = q => ([...OPEN, ...CLOSED].includes(q.list) ? q.list : 'today');
+const selected = (list, q) => ({ ...(list === 'rising' ? { reason: 'near-top' } : { list }), where: scope(q) });
 
-function headline(x, q) {
-  const [first] = x.rows,
-    n = x.shown.customers,
-    header = (title, ...lead) => h('header', {}, h('h1', {}, title), h('p', { class: 'lead' }, lead));
-  if (CLOSED.includes(q.reason)) return header(t(q.reason === 'done' ? 'done.some' : 'later.some', { n }));
-  if (!n && !x.all.customers) return header(t('follow.nobody'), t('follow.nobody.note'));
-  if (!first || q.reason || x.page > 1)
-    return header(t('follow.some', { n }), t('follow.some.note', { x: money(x.shown.yearly_spend) }));
-  const shown = x.rows.length,
-    spend = x.rows.reduce((sum, row) => sum + +row.yearly_spend, 0);
+function headline(x, list) {
+  const header = (title, ...lead) => h('header', {}, h('h1', {}, title), h('p', { class: 'lead' }, lead));
+  if (list !== 'today') return header(t(`list.${list}`, { n: x.shown.customers }), t(`list.${list}.note`));
+  const left = x.rows.filter(isOpen),
+    [first] = left,
+    n = x.rows.length;
+  if (!n) return header(t('follow.nobody'), t('follow.nobody.note'));
+  if (!first) return header(t('follow.done'), t('follow.done.note', { n }));
   return header(
-    rich('follow.first', { id: person(first.customer_id, false, nameOf(first)), n: shown }),
-    spend ? t('follow.day', { x: money(spend) }) : null,
-    n > shown ? t('follow.behind', { n: n - shown }) : null,
+    rich('follow.first', { id: person(first.customer_id, false, nameOf(first)), n: left.length }),
+    left.length < n
+      ? t('follow.progress', { done: n - left.length, n })
+      : t('follow.day', { x: money(x.shown.yearly_spend) }),
   );
 }
 
-const selected = q => ({ reason: q.reason, where: scope(q) });
-
-// No rule selects exactly the customers of this list, so the link says that it leads to all who have a warning.
-function warnedPortraits({ reason }) {
-  if (!names.warnings.length || (reason && !warningOf(reason))) return null;
-  const rule = names.warnings.map(w => `warned("${w.name}")`).join(' || ');
-  return portraitsLink(reason ? { warning: reason } : { rule }, t('portraits.warned'));
-}
-
-const isTicking = () => session.ticks && may('tick');
-
 function explanation(row, x) {
-  const { done, put_off: later } = row,
+  const call = row.done ?? row.put_off,
     // A shard that lags may not have seen a refusal yet.
     mayLink = !(x.without_consent && x.shards.stale.length);
-  if (done)
+  if (!isOpen(row))
     return [
-      t(done.by ? 'done.by' : 'done.at', { name: done.by, at: moment(done.at, x.as_of) }),
-      outcomeOf(row.customer_id, done, isTicking()),
+      `${moment(call.at, x.as_of)} · `,
+      callWords(call, mayRecord() && row.customer_id),
+      call.returns_on && !call.until && h('small', {}, t('later.returns', { day: dated(call.returns_on) })),
     ];
   return [
-    reason(row),
+    reason(row, x.as_of),
+    warningOf(row.reason) && [' ', h('span', { class: 'tag warned' }, warningName(row.reason))],
     refusalsOf(row).map(tag => [' ', tag]),
-    later?.until && [
-      h('small', {}, t('later.until', { day: dated(later.until) }), later.by && t('aside', { x: later.by })),
-      noteOf(later),
-    ],
+    lastSeen(row, x.as_of),
+    call && h('div', {}, `${moment(call.at, x.as_of)} · `, callWords(call)),
     mayLink && contactLinks(row),
   ];
 }
 
-function calls(x, isRising) {
+function calls(rows, x, list) {
   const [ladder] = names.ladders,
-    hasRisk = !x.fit.no_model && !isRising;
+    hasRisk = !x.fit.no_model && list !== 'rising';
   const columns = [
     { head: t('customer'), class: 'm-a', cell: named },
     ladder && { head: ladderName(ladder.name), class: 'hide-s hide-m', cell: r => rung(ladder.name, r[ladder.name]) },
@@ -164,95 +161,86 @@ function calls(x, isRising) {
     hasRisk && {
       head: t('risk.in', { n: x.fit.horizon }),
       num: true,
-      class: 'm-b',
+      class: 'm-d',
       cell: r => [
-        h('b', {}, riskText(r.scores.churn_risk)),
-        h('span', { class: 'only-s' }, ` × ${atStake(r)}`),
+        h('b', { class: 'hide-s' }, riskText(r.scores.churn_risk)),
+        h('span', { class: 'only-s' }, chance(r)),
       ],
     },
-    {
-      head: t('spend.in', { n: 365 }),
-      num: true,
-      class: hasRisk ? 'hide-s' : 'm-b',
-      cell: r => h('b', {}, atStake(r)),
-    },
-    !isRising && { head: t('call.when'), class: 'm-d', cell: when },
-    (names.customer_link || isTicking()) && {
+    { head: t('spend.in', { n: 365 }), num: true, class: 'm-b', cell: r => h('b', {}, atStake(r)) },
+    (names.customer_link || mayRecord()) && {
       head: h('span', { class: 'sr' }, t('actions')),
       class: 'm-e',
-      cell: r => [isTicking() ? actions(r) : null, elsewhere(r.customer_id)],
+      cell: r => [mayRecord() ? actions(r) : null, elsewhere(r.customer_id)],
     },
   ];
-  const caption = t(isRising ? 'rising' : 'nav.follow-up');
-  return table(columns.filter(Boolean), x.rows, { caption, kind: 'rows calls' });
+  return table(columns.filter(Boolean), rows, { caption: t(`tab.${list}`), kind: 'rows calls' });
+}
+
+function today(x) {
+  return [
+    ['regular', x.rows.filter(row => !isOneTime(row))],
+    ['one-time', x.rows.filter(isOneTime)],
+  ].map(([list, rows]) => rows.length > 0 && card({ title: t(`tab.${list}`) }, calls(rows, x, list)));
 }
 
 function tabs(x, q) {
-  const tab = (key, words, sum) =>
+  const tab = (list, count) =>
     h(
       'a',
       {
         class: 'tab',
-        href: href('follow-up', { ...q, page: null, reason: key }),
-        'aria-current': (q.reason ?? null) === key ? 'true' : null,
+        href: href('follow-up', { ...q, page: null, list: list === 'today' ? null : list }),
+        'aria-current': listOf(q) === list ? 'true' : null,
       },
-      h('span', {}, words),
-      h('b', {}, num(sum.customers)),
+      // Files may be old, so their words name no day.
+      h('span', {}, t(list === 'today' && isFiles() ? 'tab.now' : `tab.${list}`)),
+      count !== undefined && h('b', {}, num(count)),
     );
-  const reasons = Object.entries(x.reasons)
-    .filter(([key, sum]) => sum.customers || key === q.reason)
-    .map(([key, sum]) => tab(key, tabName(key), sum));
-  return h('nav', { class: 'tab-list', 'aria-label': t('reasons') }, tab(null, t('all'), x.all), reasons);
-}
-
-function nobody({ reason }) {
-  if (reason === 'done') return t('done.none');
-  if (!reason) return t('follow.nobody');
-  return [t('customers.none'), ' ', h('a', { class: 'text', href: href('follow-up') }, t('follow.whole'))];
-}
-
-function risingCard(rising, q) {
-  if (!rising?.rows.length) return null;
-  const n = rising.shown.customers,
-    all = href('follow-up', { ...q, reason: 'near-top' }),
-    more = n > RISING_SHOWN && h('a', { class: 'button', href: all }, t('now.all', { n }));
-  return card({ kind: 'rising', title: t('rising'), note: t('rising.note'), more }, calls(rising, true));
+  const lists = [...OPEN, ...CLOSED].filter(list => x.counts[list] || list === q.list);
+  return h(
+    'nav',
+    { class: 'tab-list', 'aria-label': t('lists') },
+    tab('today'),
+    lists.map(list => tab(list, x.counts[list])),
+  );
 }
 
 export default {
   every: 30000,
   async load({ q }) {
-    const [list, rising] = await Promise.all([
-      ask('follow-up', { ...selected(q), page: q.page, limit: CALLS_PER_PAGE }),
-      q.reason || q.page ? null : ask('follow-up', { ...selected(q), reason: 'near-top', limit: RISING_SHOWN }),
+    const list = listOf(q),
+      isRising = list === 'rising',
+      size = list === 'today' ? { limit: MAX_ROWS } : { limit: ROWS_PER_PAGE, page: q.page };
+    // The rising customers are not among the call lists, so one more request counts them, or counts the call lists.
+    const [x, other] = await Promise.all([
+      ask('follow-up', { ...selected(list, q), ...size }),
+      ask('follow-up', { ...selected(isRising ? 'today' : 'rising', q), limit: 1 }),
     ]);
-    // Without its time, an unchanged list of rising customers causes no redraw.
-    return { ...list, rising: rising && { ...rising, as_of: null } };
+    const sums = { ...(isRising ? other : x).lists, rising: (isRising ? x : other).shown };
+    return { ...x, counts: Object.fromEntries(Object.entries(sums).map(([name, sum]) => [name, sum.customers])) };
   },
-  figures: x => x.all.customers || x.reasons.done?.customers,
+  figures: x => Object.values(x.counts).some(Boolean),
   render(x, { q }) {
-    const left = x.without_consent;
+    const list = listOf(q),
+      left = x.without_consent,
+      n = x.shown.customers,
+      rows = n ? calls(x.rows, x, list) : h('p', { class: 'none' }, t('customers.none'));
     return h(
       'div',
       { class: 'stack' },
-      headline(x, q),
-      h(
-        'section',
-        { class: 'card' },
-        h('div', { class: 'tabs-row' }, tabs(x, q)),
-        x.rows.length ? calls(x, q.reason === 'near-top') : h('p', { class: 'none' }, nobody(q)),
-        pages('follow-up', q, x),
-      ),
+      headline(x, list),
+      tabs(x, q),
+      list === 'today' ? today(x) : h('section', { class: 'card' }, rows, pages('follow-up', q, x)),
       h(
         'div',
         { class: 'with-action' },
-        may('export') ? exportControl('follow-up.csv', () => selected(q), x.shown.customers, 'button') : null,
-        CLOSED.includes(q.reason) ? null : campaignButton(() => ({ ...selected(q), list: 'follow-up' })),
-        x.all.customers ? warnedPortraits(q) : null,
+        n > 0 && may('export') && exportControl('follow-up.csv', () => selected(list, q), n, 'button'),
+        n > 0 && OPEN.includes(list) && campaignButton(() => ({ list: 'follow-up', ...selected(list, q) })),
       ),
-      risingCard(x.rising, q),
       about(
-        q.reason !== 'near-top' && t(`sorted.${x.sorted_by}`) + t('full.stop') + t('follow.formula'),
+        t('follow.rules'),
+        t(x.fit.no_model ? 'sorted.yearly_spend' : 'sorted.priority') + t('full.stop'),
         noModel(x.fit) ?? t('follow.risk', { n: x.fit.horizon }),
         left?.customers && t('follow.no.consent', { n: left.customers, x: money(left.yearly_spend) }),
       ),

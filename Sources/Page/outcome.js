@@ -1,57 +1,122 @@
-// The forms that record the outcome of a follow-up, or put it off.
-import { ask, renew } from './api.js';
-import { h, t, dated, dayNumber, note as confirm, DAY } from './ui.js';
+// Records calls and notes, and shows them in the call lists and on a customer's page.
+import { ask, may, renew, session } from './api.js';
+import { h, t, card, icon, day, dated, dayNumber, note as confirm, DAY } from './ui.js';
 import { field, inputField, InvalidField, openDialog, selectField } from './dialog.js';
 
-/** @typedef {{outcome?: ?string, note?: ?string}} Outcome */
+/**
+ * A call, a note or a postponement. `at` identifies it among those of its customer.
+ * @typedef {{at?: string, by?: ?string, outcome?: ?string, note?: ?string, until?: string, note_only?: boolean}} Call
+ */
+/** @typedef {{calls: Call[], returns_on: ?string, may_call_back: boolean}} CallHistory */
 
 const OUTCOMES = ['reached', 'no_answer', 'will_order', 'not_interested', 'wrong_contact'],
+  NOTE_ONLY = 'note_only',
   MAX_NOTE_BYTES = 2000,
   MAX_DAYS_AHEAD = 366;
 
+/** @type {() => boolean} */
+export const mayRecord = () => session.ticks && may('tick');
+
+/** @type {(n: number) => string} */
+const inDays = n => new Date((dayNumber(Date.now()) + n) * DAY).toISOString().slice(0, 10);
+
+/** @type {(label: string, attributes: Object) => HTMLElement} */
+const dateField = (label, attributes) =>
+  inputField('until', label, { type: 'date', min: inDays(1), max: inDays(MAX_DAYS_AHEAD), ...attributes });
+
+/** @type {(note?: ?string) => HTMLElement} */
 const noteField = note => field('note', t('outcome.note'), h('textarea', { id: 'dialog-note', name: 'note' }, note));
 
-/** @type {(id: string, mark: Object, note: string) => Promise<void>} */
-async function save(id, mark, note) {
-  const text = note.trim();
+/** @type {(id: string, values: Object<string, string>, replaces?: string) => Promise<void>} */
+async function save(id, { outcome, until, note }, replaces) {
+  const text = note.trim(),
+    isNote = outcome === NOTE_ONLY;
   if (new TextEncoder().encode(text).length > MAX_NOTE_BYTES) throw new InvalidField('note', t('outcome.too.long'));
-  await ask('follow-up', { id }, { ...mark, note: text || undefined });
+  if (isNote && !text && !until) throw new InvalidField('note', t('outcome.no.note'));
+  const call = {
+    done: !isNote && !until,
+    until: until || undefined,
+    outcome: (!isNote && outcome) || undefined,
+    note: text || undefined,
+  };
+  const { returns_on: returns } = await ask('calls', { id, replaces }, call);
+  if (returns) confirm(t('later.returns', { day: dated(returns) }));
   renew();
 }
 
-/** @type {(id: string, current: Outcome & {until?: string}) => void} */
-export function putOff(id, { until, outcome, note }) {
-  const inDays = n => new Date((dayNumber(Date.now()) + n) * DAY).toISOString().slice(0, 10),
-    range = { min: inDays(1), max: inDays(MAX_DAYS_AHEAD) },
-    date = { type: 'date', required: true, value: until >= range.min ? until : inDays(7), ...range },
-    fields = [inputField('until', t('later.date'), date), noteField(note)];
-  openDialog({ title: t('later.title', { id }), text: t('later.note'), action: t('save'), fields }, async values => {
-    await save(id, { done: false, until: values.until, outcome }, values.note);
-    confirm(t('later.until', { day: dated(values.until) }));
-  });
-}
-
-/** @type {(current: Outcome) => ?HTMLElement} */
-export const noteOf = ({ note }) => (note ? h('p', { class: 'outcome-note' }, h('bdi', {}, note)) : null);
-
-/** @type {(id: string, current?: Outcome) => void} */
-export function editOutcome(id, { outcome, note } = {}) {
-  const options = [['', t('outcome.none')], ...OUTCOMES.map(name => [name, t(`outcome.${name}`)])],
-    fields = [selectField('outcome', t('outcome.label'), options, outcome), noteField(note)];
-  openDialog({ title: t('outcome.title', { id }), action: t('save'), fields }, values =>
-    save(id, { done: true, outcome: values.outcome || undefined }, values.note),
+/** @type {(id: string) => void} */
+export function putOff(id) {
+  const fields = [dateField(t('later.date'), { required: true, value: inDays(7) }), noteField()];
+  openDialog({ title: t('later.title', { id }), text: t('later.note'), action: t('save'), fields }, values =>
+    save(id, values),
   );
 }
 
-/** @type {(id: string, current: Outcome, mayEdit: boolean) => Array} What the Done tab shows of it. */
-export function outcomeOf(id, current, mayEdit) {
-  const { outcome, note } = current,
+/** @type {(id: string, call: Call, mayCallBack?: boolean) => void} Changes `call`, or adds it if it has no time. */
+export function editOutcome(id, { at, outcome, note, until }, mayCallBack = true) {
+  const options = [
+    ['', t('outcome.none')],
+    ...[...OUTCOMES, ...(at ? [] : [NOTE_ONLY])].map(name => [name, t(`outcome.${name}`)]),
+  ];
+  const fields = [
+    selectField('outcome', t('outcome.label'), options, outcome),
+    noteField(note),
+    mayCallBack && dateField(t('outcome.again'), { value: until }),
+  ];
+  openDialog({ title: t('outcome.title', { id }), action: t('save'), fields }, values => save(id, values, at));
+}
+
+/** @type {(id: string, call: Call) => void} It asks first if a note would be lost. */
+export function removeCall(id, { at, note }) {
+  const remove = async () => {
+    await ask('calls', { id, at }, undefined, 'DELETE');
+    confirm(t('done.removed', { id }));
+    renew();
+  };
+  if (note) openDialog({ title: t('outcome.delete'), text: note, action: t('delete') }, remove);
+  else remove().catch(() => confirm(t('done.failed', { id })));
+}
+
+/** @type {(call: Call, id?: string) => Array} What happened and who recorded it. With an id, it can be changed. */
+export function callWords(call, id) {
+  const { by, outcome, note, until } = call,
+    plain = call.note_only ? 'outcome.note' : 'tab.done',
+    what = [
+      outcome ? t(`outcome.${outcome}`) : !until && t(plain),
+      until && t('later.until', { day: dated(until) }),
+    ].filter(Boolean),
     words = t(outcome || note ? 'outcome.edit' : 'outcome.add'),
     label = words + t('aside', { x: id }),
-    onclick = () => editOutcome(id, current);
+    onclick = () => editOutcome(id, call);
   return [
-    outcome ? [' ', h('span', { class: 'tag' }, t(`outcome.${outcome}`))] : null,
-    mayEdit && [' ', h('button', { type: 'button', class: 'over text', 'aria-label': label, onclick }, words)],
-    noteOf(current),
+    h('b', {}, what.join(' · ')),
+    by && h('bdi', {}, ` · ${by}`),
+    id && [' ', h('button', { type: 'button', class: 'over text', 'aria-label': label, onclick }, words)],
+    note && h('p', { class: 'outcome-note' }, h('bdi', {}, note)),
   ];
+}
+
+/** @type {(id: string, history: ?CallHistory) => ?HTMLElement} Every call and note of one customer, newest first. */
+export function callsCard(id, history) {
+  if (!history || !(history.calls.length || mayRecord())) return null;
+  const record = () => editOutcome(id, { outcome: 'reached' }, history.may_call_back),
+    more = mayRecord() && h('button', { type: 'button', class: 'button', onclick: record }, t('calls.record'));
+  const line = call => {
+    const label = t('delete') + t('aside', { x: day(call.at) }),
+      remove = { type: 'button', class: 'quiet square', 'aria-label': label, onclick: () => removeCall(id, call) };
+    return h(
+      'li',
+      {},
+      h('time', {}, day(call.at)),
+      h('div', {}, callWords(call)),
+      mayRecord() && h('button', remove, icon('close', 14)),
+    );
+  };
+  const note = history.returns_on && t('later.returns', { day: dated(history.returns_on) });
+  return card(
+    { kind: 'call-log', title: t('calls'), note, more },
+    history.calls.length
+      ? h('ol', { class: 'next' }, history.calls.map(line))
+      : h('p', { class: 'quiet-text' }, t('calls.none')),
+  );
 }

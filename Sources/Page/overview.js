@@ -22,7 +22,7 @@ import {
 } from './ui.js';
 import { amount, spark, sum, trend } from './charts.js';
 import { begun, changes } from './changes.js';
-import { reason, stake } from './follow-up.js';
+import { atStake, chance, isOpen, reason } from './follow-up.js';
 import { stopWords } from './operations.js';
 import { during, period, periodBar, periodName } from './periods.js';
 import { beginsWithData, originDetails, originOf, originTag, runningNotice } from './reconstruction.js';
@@ -30,6 +30,10 @@ import { shiftCard, shiftNotes, shiftSentence } from './shift.js';
 import { hasNonBuyers, nonBuyersNote } from './prospects.js';
 import { doubtNotice, knownOrdersNotice, uploadLink } from './source.js';
 import { ring } from './ring.js';
+
+// The KPIs that sum only the list of /v1/follow-up, which the page does not show.
+const FOR_PROGRAMS = ['value_at_risk', 'expected_loss'],
+  AT_RISK = { rule: 'spend(365d) > 0', sort: '-churn_risk * spend(365d)' };
 
 const worth = (x, unit) =>
   x === null ? '–' : unit === 'money' ? shortMoney(x) : unit === 'share' ? pct(x, 1) : num(x);
@@ -60,11 +64,11 @@ function figures(x, q) {
   const figure = k => {
     // A list shows customers as they are now, so a count of an earlier day has no link.
     const isListed = k.value !== null && (x.period.current || !k.at),
-      to = !isListed ? null : k.id === 'expected_loss' ? href('follow-up') : behind(k),
+      to = !isListed ? null : k.id === 'revenue_at_risk' ? href('customers', AT_RISK) : behind(k),
       since = x.since?.[isOfOrders(k) ? 'orders' : 'changes'],
-      when = k.id === 'expected_loss' && x.risk_horizon_days ? 'after.day' : 'on.day',
-      // Files have no earlier follow-up list, and will never get one.
-      isComparable = !(isFiles() && k.id === 'expected_loss');
+      when = k.id === 'revenue_at_risk' && x.risk_horizon_days ? 'after.day' : 'on.day',
+      // Files have no earlier revenue at risk, and will never get one.
+      isComparable = !(isFiles() && k.id === 'revenue_at_risk');
     return h(
       to ? 'a' : 'div',
       { class: 'figure', href: to },
@@ -77,7 +81,7 @@ function figures(x, q) {
           ? [change(k), h('span', {}, t(was, { x: worth(k.previous, k.unit) }))]
           : !isComparable
             ? null
-            : x.filter && (k.id === 'expected_loss' || (isOfOrders(k) && x.filter.omitted.includes('old_orders')))
+            : x.filter && (k.id === 'revenue_at_risk' || (isOfOrders(k) && x.filter.omitted.includes('old_orders')))
               ? t('scope.no.history')
               : k.value === null || (!k.at && since > x.period.from)
                 ? begun(since)
@@ -86,7 +90,7 @@ function figures(x, q) {
       k.at && h('span', { class: 'figure-note' }, t(when, { day: dated(k.at), n: x.risk_horizon_days })),
     );
   };
-  const shown = x.kpis.filter(k => k.id !== 'value_at_risk' && (best || !['best', 'churn_rate'].includes(k.id)));
+  const shown = x.kpis.filter(k => !FOR_PROGRAMS.includes(k.id) && (best || !['best', 'churn_rate'].includes(k.id)));
   return h('section', { 'aria-label': t('kpis') }, h('div', { class: 'card figures' }, shown.map(figure)));
 }
 
@@ -124,8 +128,8 @@ const queue = x =>
   card(
     {
       title: t('now'),
-      note: [t('on.day', { day: day(x.as_of) }), t('full.stop'), t(`sorted.${x.queue.sorted_by}`)],
-      more: h('a', { class: 'button', href: href('follow-up') }, t('now.all', { n: x.queue.all.customers })),
+      note: x.rows.length ? t('now.left', { n: x.queue.left }) : t('follow.done'),
+      more: h('a', { class: 'button', href: href('follow-up') }, t('now.all', { n: x.queue.all })),
     },
     h(
       'ol',
@@ -134,11 +138,12 @@ const queue = x =>
         h(
           'li',
           {},
-          h('div', {}, named(row), h('p', {}, reason(row))),
+          h('div', {}, named(row), h('p', {}, reason(row, x.as_of))),
           h(
             'div',
             { class: 'num' },
-            h('b', {}, stake(row)),
+            h('b', {}, atStake(row)),
+            h('p', {}, chance(row)),
           ),
         ),
       ),
@@ -260,7 +265,7 @@ function lostRungs() {
 
 const meanings = x =>
   x.kpis
-    .filter(({ id }) => !['best', 'value_at_risk'].includes(id))
+    .filter(({ id }) => !['best', ...FOR_PROGRAMS].includes(id))
     .map(({ id }) =>
       h(
         'p',
@@ -280,13 +285,15 @@ export default {
   every: 30000,
   async load({ q }) {
     const where = scope(q);
-    const [x, queue, newest, uploads] = await Promise.all([
+    const [x, calls, newest, uploads] = await Promise.all([
       ask('overview', { period: period(q), compare: q.compare === 'year' ? 'year' : null, where }),
-      ask('follow-up', { limit: 3, where }),
+      ask('follow-up', { list: 'today', limit: 1000, where }),
       session.history ? ask('changes', { limit: 30, where }) : null,
       mayUpload() ? ask('uploads') : null,
     ]);
-    const { rows, incomplete_customers } = queue;
+    const { incomplete_customers } = calls,
+      open = calls.rows.filter(isOpen),
+      [rows, queue] = [open.slice(0, 3), { all: calls.rows.length, left: open.length }];
     const trend = await past(x.reconstruction, where);
     const lastUpload = uploads?.latest.find(entry => entry.state === 'sent');
     return { ...x, queue, rows, incomplete_customers, trend, changes: newest, lastUpload };
@@ -318,7 +325,7 @@ export default {
       figures(x, q),
       shiftCard(x.change),
       x.alerts.length ? alerts(x, q) : null,
-      cards('half', [x.rows.length ? queue(x) : null, main && tierShares(main, x)]),
+      cards('half', [x.queue.all ? queue(x) : null, main && tierShares(main, x)]),
       cards('even', [chart, x.changes && changes(x.changes, x.as_of, { title: t('changes'), most: 3 })]),
       nonBuyersNote(x),
       about(shiftNotes(x.change), x.kpis.some(k => k.withheld) && t('was.withheld.note'), meanings(x), notes),

@@ -155,9 +155,8 @@ def answer(path: str, query: Query, told: Answer | None, name: str | None, state
         return status(state)
     if state == "recovering":
         raise Refused(503, "recovering", restored=1_200_000, customers=4_000_000)
-    if path == "follow-up" and told is not None:
-        shop(state).tick(query.get("id", ""), told, name)
-        return None
+    if path == "calls":
+        return shop(state).calls(query, told, name)
     if path == "campaigns" and told is not None:
         return campaigns.create(shop(state), query)
     if path == "report":
@@ -177,7 +176,7 @@ def answer(path: str, query: Query, told: Answer | None, name: str | None, state
 def bare(told: Answer) -> Answer:
     """The same of a configuration without ladders and warnings, in a currency and a zone that no browser knows."""
     nothing: Answer = dict.fromkeys(("ladders", "warnings", "alerts", "ahead", "rungs", "points", "versions"), [])
-    others: Answer = {"currency": "POINTS", "zone": "Mars/Base", "reasons": {}, "customer_link": None, "since": None}
+    others: Answer = {"currency": "POINTS", "zone": "Mars/Base", "customer_link": None, "since": None}
     changed = {**nothing, **others}
     kept = {key: changed.get(key, value) for key, value in told.items() if key not in LADDERS}
     if "kpis" in kept:

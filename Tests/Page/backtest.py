@@ -36,7 +36,7 @@ def ladder(name: str) -> Answer:
 
 def backtest(_: Query, state: str) -> Answer:
     """Returns a backtest in which the first warning is an estimate."""
-    score = {"raised": 80, "precision": 0.7, "baseline": 0.41, "better_than_baseline": True, "recall": 0.58}
+    score = {"raised": 80, "precision": 0.7, "baseline": 0.41, "better_than_baseline": True, "early_recall": 0.58}
     return {
         "cut": "2026-07-01",
         "horizon": 63,
@@ -57,7 +57,8 @@ def backtest(_: Query, state: str) -> Answer:
         },
         "expected_loss": 7216.3,
         "actual_loss": 6309.74,
-        "any_warning": score | {"recall": 0.66, "repeat_buyer_recall": 0.93, "misses_most": False},
+        "any_warning": score | {"early_recall": 0.66, "misses_most": False},
+        "call_list": {"names": 100, "days": 63, "list": {"spend_share": 0.75}, "top_spenders": {"spend_share": 0.62}},
         "brier": 0.171,
         "calibration_error": 0.027,
         "calibration": [calibration_bin(index) for index in range(10)],

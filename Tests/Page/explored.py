@@ -175,14 +175,33 @@ def check_groups(visit: Visit, orders: Orders) -> None:
     expect("today: Quiet &lt;i&gt;" in report and "(365d)" not in report, "the report does not name the segment")
 
 
+def check_calls(visit: Visit) -> None:
+    """The largest loss leads today's calls. Its page keeps an unanswered call and a note, and the list stays put."""
+    page = visit.open("follow-up", "main tbody").page
+    names = page.locator("tbody .person").all_inner_texts()
+    expect(visit.customer_id("main tbody .person") == f"c{STOPPED}", "the largest loss does not lead the call list")
+    page.locator("tbody .person").first.click()
+    for outcome, note in (("no_answer", "Tried the <b>office"), ("note_only", "Prefers mornings")):
+        page.get_by_role("button", name="Add a call or note").click()
+        page.get_by_label("Outcome").select_option(outcome)
+        page.get_by_label("Note", exact=True).fill(note)
+        page.get_by_role("button", name="Save").click()
+        page.locator(".call-log").get_by_text(note).wait_for()
+    log = visit.text(".call-log")
+    expect(re.search("Back on the list on.*mornings.*No answer.*<b>office", log, re.DOTALL), f"the page shows {log}")
+    visit.picture("explored-calls")
+    visit.open("follow-up", ".tick.on")
+    expect(page.locator("tbody .person").all_inner_texts() == names, "a call changed today's list")
+    expect(visit.text("h1").startswith(f"{len(names) - 1} calls left"), f"the headline is {visit.text('h1')}")
+
+
 def check(place: Place, orders: Orders) -> None:
     """Reads Overview, the call list, Rules and Operations, and then opens each in both languages."""
     with Visit(place) as visit:
         check_overview(visit, orders)
         check_segments(visit, orders)
         check_groups(visit, orders)
-        visit.open("follow-up").answered("follow-up")
-        expect(visit.customer_id("main tbody .person") == f"c{STOPPED}", "the largest loss does not lead the call list")
+        check_calls(visit)
         visit.open("rules").answered("rules")
         expect(re.search(r"top 20 ?%.*€[\d,]+", visit.text(), re.IGNORECASE), "the top tier lacks today's amount")
         reading = visit.open("operations", ".reading").text()

@@ -132,9 +132,9 @@ class Past:
             ("repeat_rate", "share", "up", self.repeat_rate, None, {"ordered": period.range, "min_orders": "2"}),
             ("churn_rate", "share", "down", self.churn_rate, None, moved),
             ("value_at_risk", "money", "down", self.value_at_risk, None, None),
-            ("expected_loss", "money", "down", self.value_at_risk, None, None),
+            ("revenue_at_risk", "money", "down", self.value_at_risk, None, None),
         ]
-        counts = ("best", "value_at_risk", "expected_loss")
+        counts = ("best", "value_at_risk", "revenue_at_risk")
         return {
             **members,
             "comparison": before.dates,

@@ -31,17 +31,19 @@ def own_calibration_chart(place: Place) -> None:
         )
         expect(sides == "+-++-+-+-", f"the dots lie on the sides {sides}")
         words = visit.text(".backtest")
-        for part in ("better than recency alone", "70%", "41%", "58%", "caught 66%"):
+        for part in ("better than recency alone", "70%", "41%", "58%", "early for 66%", "held 75%", "reached 62%"):
             expect(part in words, f"the card lacks '{part}'")
-        for part in ("0.812", "0.733", "2.7 percentage", "4.4 points", "7,216", "6,310", "93%", "no past clicks"):
+        for part in ("2.7 percentage", "4.4 points", "7,216", "6,310", "no past clicks"):
             expect(part in visit.text(".about") and part not in words, f"'{part}' is not behind the disclosure")
+        for jargon in ("AUC", "Brier", "lost"):
+            expect(jargon not in words + visit.text(".backtest-details"), f"the backtest says '{jargon}'")
         expect(visit.page.locator(".backtest .tag").count() == 1, "exactly one result should be an estimate")
 
 
 def own_backtest_explains_recall_without_raises(place: Place) -> None:
     """A warning can reach those who left without being raised in the tested period."""
     with Visit(place) as visit:
-        alter(visit, "backtest", lambda x: x["warnings"][0].update(raised=0, recall=0.2))
+        alter(visit, "backtest", lambda x: x["warnings"][0].update(raised=0, early_recall=0.2))
         visit.open("rules", ".backtest [aria-busy=false]")
         expect("before or after the tested period" in visit.text(".backtest"), "the recall is not explained")
 

@@ -4,6 +4,8 @@ import datetime
 import urllib.parse
 
 import answers
+from customers import NOW, instant
+from rules import DAY
 from see_risks import alter, expect_text
 from shop import Answer
 from visit import Place, Visit, expect
@@ -13,9 +15,10 @@ def change_rows(visit: Visit, changes: list[Answer]) -> None:
     """Replaces the list with one late customer for each change. The stand-in's empty list gets a rising customer."""
 
     def replace(answer: Answer) -> None:
-        row = answers.SHOP.queue[0] | {"reason": "past-gap", "recency": 40, "done": None}
+        row = answers.SHOP.queue[0] | {"reason": "past-gap", "recency": 40, "purchase_days": 9, "done": None}
         rising = row | {"reason": "near-top", "spend_total": "900.00", "orders_total": 3}
         answer["rows"] = [row | change for change in changes] if answer["rows"] else [rising]
+        answer["shown"]["customers"] = len(answer["rows"])
 
     alter(visit, "follow-up", replace)
 
@@ -27,18 +30,22 @@ def own_calls_give_true_reasons(place: Place) -> None:
         (2, 2, 1, 1): "Ordered on only two days, 1 day apart",
         (9, 9, 30, 95): "Usually orders every 30 days",
         (17, 16, 2, 24.4): "Orders irregularly, every 24 days on average",
-        (1, 1, None, None): "Ordered only once",
     }
     fields = ("orders_total", "purchase_days", "usual_gap_days", "typical_gap_days")
-    urgent = {"urgency": "today", "due": "2040-04-08T00:00:00.000Z", "usual_order": "5000.00"}
+    urgent = {"due": "2040-04-08T00:00:00.000Z", "usual_order": "5000.00"}
     with Visit(place) as visit:
-        change_rows(visit, [dict(zip(fields, case, strict=True)) | urgent for case in cases])
+        rows = [dict(zip(fields, case, strict=True)) | urgent for case in cases]
+        early = rows[2] | {"reason": "routine-call", "usual_gap_days": 56, "recency": 36}
+        seen = {"last_order": instant(NOW - 36 * DAY), "last_event": instant(NOW - 2 * DAY)}
+        change_rows(visit, [*rows, early | seen, {"orders_total": 1, "purchase_days": 1, "usual_gap_days": None}])
         visit.open("follow-up")
         for index, sentence in enumerate(cases.values()):
-            expect_text(visit, f"tbody tr >> nth={index}", f"{sentence}; no order for 40 days", "Today")
+            expect_text(visit, f"tbody tr >> nth={index}", f"{sentence}; no order for 40 days")
+        expect_text(visit, "tbody tr >> nth=4", "Usually orders every 56 days, and last ordered", "Last seen")
+        expect_text(visit, ".card:has(.calls) >> nth=1", "One-time buyers", "Ordered only once")
         expect_text(visit, "tbody tr", "usually ¥5,000")
         expect("2040" not in visit.text(), "the list names the day of the downgrade")
-        expect_text(visit, ".rising", "average of ¥300 would make them High value")
+        expect_text(visit.open("follow-up?list=rising"), "tbody", "average of ¥300 would make them High value")
         visit.quiet()
 
 
@@ -65,20 +72,20 @@ def own_calls_links_on_a_phone(place: Place) -> None:
 
 
 def own_calls_form_sends_the_date(place: Place) -> None:
-    """The form refuses a day in the past, and keeps the note of a call that was put off before."""
+    """The form refuses a day in the past, and a call-back shows the note that was left for it."""
     until = str(datetime.datetime.now(datetime.UTC).date() + datetime.timedelta(days=20))
     with Visit(place) as visit:
-        change_rows(visit, [{"put_off": {"until": "2020-01-02", "by": "Mei", "note": "<b>away"}}])
+        change_rows(visit, [{"put_off": {"until": "2020-01-02", "at": instant(NOW), "by": "Mei", "note": "<b>away"}}])
         page = visit.open("follow-up").page
-        page.route("**/v1/follow-up?id=*", lambda route: route.fulfill(status=204))
-        expect_text(visit, "tbody", "Put off until Jan 2, 2020 (Mei)", "<b>away")
+        page.route("**/v1/calls?id=*", lambda route: route.fulfill(json={}))
+        expect_text(visit, "tbody", "Put off until Jan 2, 2020 · Mei", "<b>away")
         page.get_by_role("button", name="Put off").first.click()
         with page.expect_request(lambda request: request.method == "POST") as sent:
             for date in ("2020-01-03", until):
                 page.get_by_label("Get in touch on").fill(date)
                 page.get_by_role("button", name="Save").click()
         body = sent.value.post_data_json
-        expect(body == {"done": False, "until": until, "note": "<b>away"}, f"it sends {body}")
+        expect(body == {"done": False, "until": until}, f"it sends {body}")
         page.wait_for_load_state("networkidle")
         page.unroute_all(behavior="ignoreErrors")
 
@@ -86,18 +93,19 @@ def own_calls_form_sends_the_date(place: Place) -> None:
 def demo_calls_are_put_off_and_put_back(place: Place) -> None:
     """On the real server, a call moves to its own tab and back."""
     with Visit(place) as visit:
-        # Other checks use the first page of the same list.
-        page = visit.open("follow-up?page=2", "main tbody").page
-        customer = visit.customer_id("tbody .person")
-        page.get_by_role("button", name="Put off").first.click()
+        # Other checks use the first rows of the same list.
+        page = visit.open("follow-up?list=regular", "main tbody").page
+        customer = visit.customer_id("tbody .person >> nth=-1")
+        page.get_by_role("button", name="Put off").last.click()
         page.get_by_label("Note").fill("on holiday")
         visit.usable()
         page.get_by_role("button", name="Save").click()
-        page.get_by_role("link", name="Put off").click()
+        page.get_by_role("link", name="Later").click()
         visit.answered("put-off")
         expect_text(visit, "tbody", customer, "Put off until", "on holiday")
         visit.picture("calls-put-off")
-        page.get_by_role("button", name="back on the list").click()
+        page.get_by_role("button", name="Undo the last entry").click()
+        page.get_by_role("button", name="Delete").click()
         page.wait_for_selector(".none")
         visit.quiet()
 

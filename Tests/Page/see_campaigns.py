@@ -272,7 +272,7 @@ def own_campaigns_outcome_of_a_follow_up(place: Place) -> None:
     with Visit(place, "zh-CN", "dark", 390) as visit:
         page = visit.page
         # Other checks use the first page of the same list.
-        visit.open("follow-up?page=2", "main tbody")
+        visit.open("follow-up?list=regular&page=2", "main tbody")
         customer = visit.text("tbody .person")
         page.locator(".tick").first.click()
         page.get_by_role("button", name="记录结果").click()
@@ -285,16 +285,17 @@ def own_campaigns_outcome_of_a_follow_up(place: Place) -> None:
         page.get_by_role("button", name="保存").click()
         page.wait_for_selector("dialog", state="detached")
         expect(not visit.text(".note"), "the confirmation still offers an empty form")
-        page.evaluate("location.hash = '#/follow-up?reason=done'")
-        visit.answered("reason=done")
+        page.evaluate("location.hash = '#/follow-up?list=done'")
+        visit.answered("list=done")
         row = f"tbody tr:has(.person bdi:text-is('{customer}'))"
         expect_text(visit, row, "有意下单", MARKUP)
         sound(visit, "outcome-done")
         page.locator(row).get_by_role("button", name="修改结果").click()
-        page.get_by_label("结果", exact=True).select_option("no_answer")
+        page.get_by_label("结果", exact=True).select_option("not_interested")
         page.get_by_role("button", name="保存").click()
-        page.wait_for_selector(f"{row}:has-text('无人应答') .outcome-note")
+        page.wait_for_selector(f"{row}:has-text('没有兴趣') .outcome-note")
         page.locator(f"{row} .tick").click()
+        page.get_by_role("button", name="删除").click()
         page.wait_for_selector(row, state="detached")
         visit.quiet()
 

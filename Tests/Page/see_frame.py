@@ -78,7 +78,7 @@ def own_figures_stay_when_the_daemon_goes(place: Place) -> None:
         visit.later(10)
         visit.page.wait_for_selector(".banner", state="detached")
         visit.state("down")
-        visit.page.get_by_text("Overdue").first.click()
+        visit.page.get_by_role("link", name="Regular customers").click()
         visit.page.wait_for_selector(".notice")
         expect(not visit.page.locator("tbody").count(), "the figures of another filter stay")
         visit.quiet(isRefused=True)

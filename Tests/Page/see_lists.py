@@ -133,37 +133,35 @@ def own_strange_names_stay_text(place: Place) -> None:
                 continue
             link = str(links[0].get_attribute("href")).removeprefix("https://crm.example/people/")
             expect(urllib.parse.unquote(link) == name and not set("/?#") & set(link), f"{name} is {link}")
-        waiting = [row["customer_id"] for row in answers.SHOP.follow_up({})[1]]
+        waiting = [row["customer_id"] for row in answers.SHOP.follow_up({"list": "regular"})[1]]
         at, name = next((at, name) for at, name in enumerate(waiting) if name in STRANGE)
-        visit.open(f"follow-up?page={at // 10 + 1}", "main tbody")
+        visit.open(f"follow-up?list=regular&page={at // 20 + 1}", "main tbody")
         expect(name in visit.text("tbody"), f"{name} is missing")
         expect(not visit.page.locator("main img").count(), "a name became an element")
         visit.quiet()
 
 
 def own_ticks(place: Place) -> None:
-    """Who was followed up leaves the list for everybody, and can be put back at once or later."""
+    """A call keeps its place in today's list, which ends. It can be undone at once or later."""
     with Visit(place) as visit:
-        visit.open("follow-up", "main tbody")
-        first = visit.text("tbody .person")
-        gone = f".rows:not(:has-text('{first}'))"
-        visit.page.locator(".tick").first.click()
-        visit.page.wait_for_selector(gone)
-        expect(first in visit.text(".note"), "nothing says who is off the list")
+        page = visit.open("follow-up", "main tbody").page
+        names = page.locator("tbody .person").all_inner_texts()
+        page.locator(".tick").first.click()
+        page.wait_for_selector("h1:has-text('9 calls left')")
+        expect(names[0] in visit.text(".note"), "nothing says whose call was recorded")
+        page.get_by_text("Undo").click()
+        page.wait_for_selector("h1:has-text('10 calls left')")
+        page.locator(".tick").first.focus()
+        # The keyboard goes on with the next customer.
+        for done in range(1, 11):
+            page.keyboard.press("Enter")
+            page.wait_for_selector(f".tick.on >> nth={done - 1}")
+        expect(visit.text("h1") == "Done for today.", f"the list does not end: {visit.text('h1')}")
+        expect(page.locator("tbody .person").all_inner_texts() == names, "the list was refilled")
         visit.usable()
-        visit.page.get_by_text("Undo").click()
-        visit.page.wait_for_selector(f".rows:has-text('{first}')")
-        visit.page.locator(".tick").first.focus()
-        visit.page.keyboard.press("Enter")
-        visit.page.wait_for_selector(gone)
-        expect(
-            visit.page.evaluate("document.activeElement.matches('.tick')"),
-            "the keyboard does not go on with the next one",
-        )
-        visit.page.get_by_role("link", name="Done").click()
-        visit.page.wait_for_selector(f".rows:has-text('{first}')")
-        visit.page.locator(".tick").first.click()
-        visit.page.wait_for_selector(".none")
+        for left in range(9, -1, -1):
+            page.locator(".tick.on").last.click()
+            page.wait_for_selector(f".tick.on >> nth={left}", state="detached")
         visit.quiet()
 
 

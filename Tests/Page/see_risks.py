@@ -40,8 +40,8 @@ def see_the_risk_of_the_first_follow_up(place: Place) -> None:
     with Visit(place) as visit:
         visit.open("follow-up", "main tbody")
         visit.page.click(".about > summary")
-        expect_text(visit, ".about", "Sorted by risk × spend")
-        risk = visit.text("tbody .m-b b")
+        expect_text(visit, ".about", "a high risk and a high spend come first")
+        risk = visit.text("tbody .m-d b")
         visit.page.locator("tbody .person").first.click()
         visit.page.wait_for_selector(".risk .forecast")
         visit.page.wait_for_selector(".radar", state="attached")

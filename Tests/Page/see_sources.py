@@ -170,14 +170,14 @@ def own_what_a_shop_lacks_is_hidden(place: Place) -> None:
 
     optional = {
         "overview": "h2:text-is('Alerts'), .figure:first-child .spark",
-        "follow-up": ".tab:has-text('Slipping')",
+        "follow-up": ".tab:has-text('Later')",
         "tiers": ".stages li:has-text('Visited')",
         "customers": "option[value=slipping]",
         addresses(place)[-1]: ".fact:has-text('Clicks')",
     }
     for has_data in (True, False):
         with Visit(place) as visit:
-            alter(visit, "follow-up", lambda a, n=int(has_data): a["reasons"]["slipping"].update(customers=n))
+            alter(visit, "follow-up", lambda a, n=int(has_data): a["lists"]["put-off"].update(customers=n))
             if not has_data:
                 alter(visit, "names", lambda answer: answer.update(has_clicks=False))
                 alter(visit, "overview", calm)

@@ -232,50 +232,30 @@ class Shop:
         return found
 
     def follow_up(self, query: Query) -> tuple[Answer, list[Answer]]:
-        """Whom to follow up: the sums, and the rows of a filter. Who was ticked off stands in a list of his own."""
-        waiting = [r for r in self.queue if not r["done"]]
-        done = [r for r in self.queue if r["done"]]
-        rows = [
-            r
-            for r in (done if query.get("reason") == "done" else waiting)
-            if query.get("reason") in (None, "done", r["reason"]) and (query.get("due") != "week" or r["soon"])
-        ]
+        """Returns the totals of the call lists, and the rows of one. There are no rising customers."""
+        ranked = sorted(self.queue, key=lambda r: -float(r["risk_weighted_spend"]))
+        lists = {
+            "regular": [r for r in ranked if not r["done"] and r["purchase_days"] > 1],
+            "one-time": [r for r in ranked if not r["done"] and r["purchase_days"] == 1],
+            "put-off": [],
+            "done": [r for r in ranked if r["done"]],
+        }
+        rows = ranked[:10] if query.get("list") == "today" else lists.get(query.get("list", ""), [])
 
-        def value(r: Answer) -> float:
-            return float(r["value_at_risk"] or 0)
+        def total(part: list[Answer]) -> Answer:
+            return {"customers": len(part), "yearly_spend": round(sum(float(r["yearly_spend"]) for r in part), 2)}
 
-        isByDue = query.get("sort") == "due"  # pylint: disable=invalid-name
-        rows.sort(key=lambda r: (r["due"] or "9") if isByDue else -float(r["risk_weighted_spend"]))
+        sums = {"shown": total(rows), "lists": {name: total(part) for name, part in lists.items()}}
+        return sums, [r | {"urgency": None} if r["done"] else r for r in rows]
 
-        def total(of: typing.Iterable[Answer]) -> Answer:
-            part = list(of)
-            return {
-                "customers": len(part),
-                "value_at_risk": round(sum(map(value, part)), 2),
-                "yearly_spend": round(sum(float(r["yearly_spend"]) for r in part), 2),
-            }
-
-        reasons = {name: total(r for r in waiting if r["reason"] == name) for name in ["falling", *WARNINGS]}
-        return {
-            "sorted_by": "due" if isByDue else "risk_weighted_spend",
-            "all": total(waiting),
-            "shown": total(rows),
-            "due_this_week": total(r for r in waiting if r["soon"]),
-            "reasons": reasons | {"done": total(done)},
-            "effect": {
-                "days": 14,
-                "done": {"customers": 64, "ordered": 19},
-                "others": {"customers": 171, "ordered": 31},
-            },
-        }, rows
-
-    def tick(self, name: str, body: Answer, by: str | None) -> None:
-        """Takes somebody off the list, or puts him back."""
-        found = [r for r in self.queue if r["customer_id"] == name]
-        if not found:
-            raise Refused(404, f"{name} is not on the list")
-        details = {key: body.get(key) or None for key in ("outcome", "note")}
-        found[0]["done"] = {"by": by, "at": instant(NOW), **details} if body["done"] else None
+    def calls(self, query: Query, body: Answer | None, by: str | None) -> Answer:
+        """Records or deletes a customer's call, and returns their calls. It keeps only one for each customer."""
+        found = next((r for r in self.queue if r["customer_id"] == query["id"]), {"done": None})
+        if body:
+            found["done"] = {"by": by, "at": instant(NOW), **{key: body.get(key) for key in ("outcome", "note")}}
+        elif "at" in query:
+            found["done"] = None
+        return {"calls": [found["done"]] if found["done"] else [], "returns_on": None, "may_call_back": True}
 
 
 def paged(rows: list[typing.Any], query: Query) -> tuple[Answer, list[typing.Any]]:
