@@ -55,6 +55,15 @@ struct OracleTests {
         #expect(run.status == 0, "\(run.errorText)")
     }
 
+    @Test(
+        "the call list names the customers who leave, in real order logs",
+        .enabled(if: data != nil, "set RFMD_TEST_DATA to the folder that holds science/ and online_retail/"),
+        arguments: ["one_cut"] + (TestMode.isLong ? ["all_cuts", "online_retail"] : []))
+    func callLists(check: String) throws {
+        let run = try compare([check], script: "call_lists.py")
+        #expect(run.status == 0, "\(run.outputText)\(run.errorText)")
+    }
+
     @Test("generated portraits and tags, with no contact details in the output")
     func randomPortraits() throws {
         let seeds = TestMode.choose(short: "12", long: "120")
