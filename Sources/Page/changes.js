@@ -13,7 +13,8 @@ export const begun = since => (since ? t('past.since', { day: dated(since.slice(
  */
 export const worthShowing = (rows, open = []) =>
   rows.filter(row => {
-    if (!row.warning) return !isRepetition(row.ladder, row.to) || !rows.some(x => x.at === row.at && x.to && !isRepetition(x.ladder, x.to));
+    const isOwnMove = x => x.at === row.at && x.to && !isRepetition(x.ladder, x.to);
+    if (!row.warning) return !isRepetition(row.ladder, row.to) || !rows.some(isOwnMove);
     const alike = rows.filter(x => x.warning && x.at === row.at && !x.resolved === !row.resolved).map(x => x.warning),
       lasting = open.filter(name => !rows.some(x => x.warning === name && x.resolved && x.at <= row.at));
     return strongest([...lasting, ...alike]) === row.warning;
@@ -37,8 +38,10 @@ export function changes({ rows, reconstruction }, now, { title, note, most, isOn
     origins = groups.map(group => originOf(group.find(row => row.estimated) ?? group[0])),
     // An origin that all entries share is marked once, on the card.
     isMixed = new Set(origins).size > 1,
-    cause = ({ cause: { kind }, tag }) =>
-      t(kind === 'event' && !names.has_clicks ? 'cause.order' : kind === 'deadline' && tag ? 'cause.date' : `cause.${kind}`);
+    cause = ({ cause: { kind }, tag }) => {
+      if (kind === 'deadline' && tag) return t('cause.date');
+      return t(kind === 'event' && !names.has_clicks ? 'cause.order' : `cause.${kind}`);
+    };
   const entry = ([first, ...more], i) =>
     h(
       'li',

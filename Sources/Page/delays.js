@@ -31,7 +31,7 @@ export const delays = ({ grace, hold, margin }) =>
     .filter(Boolean)
     .join(zh() ? '' : ' ');
 
-/** @type {(ladder: {name: string, rungs: {rung: string}[]}) => string} The page lists rungs by rank, not in this order. */
+/** @type {(ladder: {name: string, rungs: {rung: string}[]}) => string} The order in which the rules are checked. */
 export function evaluation({ name, rungs }) {
   if (ordered(name).every((rung, i) => rung === rungs[i]?.rung)) return t('rules.order');
   return t('rules.order.other', { order: rungs.map(r => rungName(name, r.rung)).join(t('comma')) });

@@ -4,12 +4,12 @@ import { h, t, small, about, card, choices, icon, money, num, pct } from './ui.j
 import { inWords } from './meaning.js';
 import { saveButton } from './segments.js';
 
-/** @typedef {{where: string, customers: number, spend: number, orders?: number, recency?: number}} Group It has sums. */
+/** @typedef {{where: string, customers: number, spend: number, orders?: number, recency?: number}} Group */
 
 const METHODS = ['kmeans', 'tree', 'percentiles'],
   SPEND = 'spend(365d)';
 
-/** @type {(where: string, method: string) => Promise<Group>} The figures come from the rule that a segment would have. */
+/** @type {(where: string, method: string) => Promise<Group>} Returns sums over the customers of today. */
 async function measure(where, method) {
   const sums = method === 'kmeans' ? [SPEND, 'orders(365d)', 'recency'] : [SPEND],
     counts = await Promise.all(sums.map(sum => ask('count', { where, sum }))),
@@ -19,7 +19,8 @@ async function measure(where, method) {
 
 /** @type {(group: Group) => Array} A cluster's rule has many alternatives, so its averages describe it. */
 function description({ where, customers, spend, orders, recency }) {
-  if (orders === undefined) return [h('p', { class: 'sentence' }, inWords(where))];
+  const rule = h('p', { class: 'sentence' }, inWords(where));
+  if (orders === undefined) return [rule];
   const averages = {
     days: t('n.days', { n: Math.round(recency / customers) }),
     orders: t('n.orders', { n: num(orders / customers, 1) }),
@@ -27,7 +28,7 @@ function description({ where, customers, spend, orders, recency }) {
   };
   return [
     h('p', { class: 'sentence' }, t('groups.averages', averages)),
-    h('details', {}, h('summary', {}, icon('right', 12), t('groups.rule')), h('p', { class: 'sentence' }, inWords(where))),
+    h('details', {}, h('summary', {}, icon('right', 12), t('groups.rule')), rule),
   ];
 }
 
@@ -51,7 +52,8 @@ export default {
     const method = METHODS.includes(q.groups) ? q.groups : METHODS[0],
       // The server refuses if the history is too short to learn from.
       orNothing = error => (error instanceof Refusal && error.status === 422 ? {} : Promise.reject(error)),
-      [{ proposals }, all] = await Promise.all([ask('suggest').catch(orNothing), ask('count', { sum: SPEND }), loadSegments({})]),
+      requests = [ask('suggest').catch(orNothing), ask('count', { sum: SPEND }), loadSegments({})],
+      [{ proposals }, all] = await Promise.all(requests),
       proposed = proposals?.find(each => each.method === method)?.groups ?? [],
       groups = await Promise.all(proposed.map(({ where }) => measure(where, method)));
     return { method, groups: groups.filter(group => group.customers), revenue: +all.sum };

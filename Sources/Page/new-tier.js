@@ -29,9 +29,11 @@ function preview(edits, addition) {
     // The reminder's rule restates the ladder, so it is derived again instead of being widened.
     objects = edits.objects.filter(({ kind, name }) => kind !== 'tag' || name !== REMINDER_TAG),
     isNewTop = ladder === topTier().name && other === topTier().top && place !== 'worse',
-    changes = withReminder(edits, { ...topTier(), ...(isNewTop && { top: rung.name }) }, rungEdits(objects, ranked, addition));
-  const narrowed = segments.filter(({ where }) => inherits(ranked, addition) && widened(where, ladder, other, rung.name) !== where),
-    words = { tier: rungName(ladder, other), name: rung.label.en, x: narrowed.map(({ name }) => name).join(t('comma')) },
+    tiers = isNewTop ? { name: ladder, top: rung.name } : topTier(),
+    changes = withReminder(edits, tiers, rungEdits(objects, ranked, addition));
+  const isNarrowed = ({ where }) => inherits(ranked, addition) && widened(where, ladder, other, rung.name) !== where,
+    narrowed = segments.filter(isNarrowed).map(({ name }) => name),
+    words = { tier: rungName(ladder, other), name: rung.label.en, x: narrowed.join(t('comma')) },
     body = () => [isNewTop && caution(t('tier.top', words)), narrowed.length > 0 && caution(t('tier.segments', words))];
   return review({ revision: edits.revision, file: edits.file, changes }, { title: t('tier.review', words), body });
 }
@@ -41,7 +43,8 @@ function openForm(edits, ladder) {
   const index = names.ladders.findIndex(({ name }) => name === ladder),
     { rungs } = names.ladders[index],
     // A rung's rule can read only the ladders before its own, and no tag or warning.
-    isReadable = ({ term }) => !/^(tagged|warned)\(/.test(term) && !names.ladders.slice(index).some(l => l.name === term),
+    isReadable = ({ term }) =>
+      !/^(tagged|warned)\(/.test(term) && !names.ladders.slice(index).some(l => l.name === term),
     options = ['better', 'worse', 'above'].flatMap(place =>
       ordered(ladder).map(name => [`${place} ${name}`, t(`tier.${place}`, { tier: rungName(ladder, name) })]),
     );
@@ -67,5 +70,9 @@ function openForm(edits, ladder) {
 }
 
 /** @type {(edits: ?import('./edits.js').Edits, ladder: string) => ?HTMLElement} */
-export const newTierButton = (edits, ladder) =>
-  edits && h('div', { class: 'buttons' }, editButton(t('tier.add.open'), 'text', () => openForm(edits, ladder)));
+export function newTierButton(edits, ladder) {
+  // While an edit takes effect, its rungs have no ranks yet.
+  const isRanked = ({ name }) => ordered(ladder).includes(name);
+  if (!edits?.settled || !definitionOf(edits.objects, 'ladder', ladder)?.rungs.every(isRanked)) return null;
+  return h('div', { class: 'buttons' }, editButton(t('tier.add.open'), 'text', () => openForm(edits, ladder)));
+}

@@ -27,7 +27,8 @@ const FACTORS = { k: 1e3, thousand: 1e3, 百: 100, 千: 1e3, 万: 1e4, 百万: 1
 const lengthOf = word => TIMES.find(([pattern]) => pattern.test(word))?.[1];
 
 /** @type {(unit: string) => 'money' | 'percent' | 'time' | 'number'} */
-const kindOf = unit => (unit === names.currency ? 'money' : unit === '%' ? 'percent' : lengthOf(unit) ? 'time' : 'number');
+const kindOf = unit =>
+  unit === names.currency ? 'money' : unit === '%' ? 'percent' : lengthOf(unit) ? 'time' : 'number';
 
 /** @type {(word: string) => boolean} Whether it is a symbol, the code or a name of the shop's currency. */
 function isCurrency(word) {
@@ -58,7 +59,7 @@ function decimal(digits, expectsFraction) {
   return whole ? +`${whole.replace(/\D/g, '')}.${fraction}` : NaN;
 }
 
-/** @type {(x: number, word: string, unit: string) => number} Converts x of `word` to the field's unit, or returns NaN. */
+/** @type {(x: number, word: string, unit: string) => number} Converts x of `word` to `unit`, or returns NaN. */
 function converted(x, word, unit) {
   const kind = kindOf(unit);
   if (!word) return x;

@@ -51,7 +51,7 @@ function quantity(feature, x, isExact) {
   return unit === 'days' ? days(x) : unit === 'duration' ? days(x / DAY) : num(x, digits);
 }
 
-/** @type {(feature: string, right: string, scale?: number) => ?string} The right side of a comparison, times `scale`. */
+/** @type {(feature: string, right: string, scale?: number) => ?string} The right side, times `scale`. */
 function limit(feature, right, scale = 1) {
   const [, number, isDays] = right.match(/^([\d.]+)(d)?$/) ?? [];
   if (number) return quantity(feature, scale * number * (isDays ? DAY : 1), scale === 1);
@@ -112,7 +112,8 @@ function phrase(feature, days, sign, x) {
 
 /** @type {(feature: string, sign: string, right: string) => ?string} "Over 2 orders" becomes "at least 3 orders". */
 function boundInWords(feature, sign, right) {
-  if (feature.startsWith('orders') && sign === '>' && /^\d+$/.test(right)) return boundInWords(feature, '>=', `${+right + 1}`);
+  if (feature.startsWith('orders') && sign === '>' && /^\d+$/.test(right))
+    return boundInWords(feature, '>=', `${+right + 1}`);
   const value = limit(feature, right);
   return value && t(`bound.${sign}`, { x: value });
 }

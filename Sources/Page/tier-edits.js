@@ -41,7 +41,7 @@ export function candidates(definition, ranked, place) {
   return [...rungs.slice(0, position).map(({ when }) => `!(${when})`), rungs[position].when].join(' && ');
 }
 
-/** @type {(rule: string, ladder: string, rung: string, added: string) => string} Where it names `rung`, it names both. */
+/** @type {(rule: string, ladder: string, rung: string, added: string) => string} Puts `added` beside `rung`. */
 export function widened(rule, ladder, rung, added) {
   const string = String.raw`"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'`,
     comparison = String.raw`(?<![\w.])${ladder}\s*(==|!=|in)\s*(${string}|\[[^\]]*\])`;
@@ -75,7 +75,8 @@ export function rungEdits(objects, ranked, addition) {
     return next;
   };
   return objects.flatMap(({ kind, name, definition }) => {
-    if (kind === 'ladder' && name === ladder) return [{ kind, name, definition: withRung(definition, ranked, addition) }];
+    if (kind === 'ladder' && name === ladder)
+      return [{ kind, name, definition: withRung(definition, ranked, addition) }];
     if (!definition || definition.trigger?.once || !inherits(ranked, addition)) return [];
     const next = following(definition);
     return JSON.stringify(next) === JSON.stringify(definition) ? [] : [{ kind, name, definition: next }];

@@ -88,10 +88,10 @@ export const describedFeature = name =>
   [...names.features, { name: 'horizon', unit: 'days' }].find(f => f.name === name && `feature.${name}` in catalog);
 export const labelled = ({ name, labels, display_labels: shown = labels }) =>
   shown?.[locale] ?? shown?.[zh() ? 'zh' : 'en'] ?? known('rung', name);
-/** @type {(ladder: string, name: string) => boolean} Whether it has the customers and label of another ladder's rung. */
+/** @type {(ladder: string, name: string) => boolean} Whether another ladder's rung, or its parts, say the same. */
 export function isRepetition(ladder, name) {
   const own = rungsOf(ladder).find(r => r.name === name),
-    [, other, otherRung] = own?.rule?.match(/^(\w+) == "(\w+)"$/) ?? [];
+    [, other, otherRung] = own?.rule?.match(/^(\w+) (?:== |in \[)"(\w+)"(?:(?:, "\w+")*\])?$/) ?? [];
   return rungsOf(other).some(r => r.name === otherRung && labelled(r) === labelled(own));
 }
 export function rungName(ladder, name) {

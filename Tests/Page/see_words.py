@@ -187,7 +187,7 @@ def own_jargon_is_gone(place: Place) -> None:
     draw = """async () => {
       const [{ portraitCards }, { changes }] = await Promise.all([import('/portrait.js'), import('/changes.js')]),
         portrait = { indices: { spending_power: 0, activity: 0, loyalty: 0 }, hours: [] },
-        row = { at: '2025-01-01T00:00:00Z', ladder: 'tier', from: 'potential', to: 'lost', cause: { kind: 'deadline' } };
+        row = { at: '2025-01-01', ladder: 'tier', from: 'potential', to: 'lost', cause: { kind: 'deadline' } };
       return portraitCards({ portrait }).textContent + changes({ rows: [row] }, row.at, { isOne: true }).textContent;
     }"""
     with Visit(place) as visit:
@@ -202,7 +202,8 @@ def own_a_manager_splits_a_tier(place: Place) -> None:
     edits = {"revision": 0, "settled": True, "objects": [ladder], "overridden": [], "history": [], "presets": []}
 
     def preview(route: Route) -> None:
-        change = {**ladder, "before": ladder["definition"], "after": route.request.post_data_json["changes"][0]["definition"]}
+        drafted = route.request.post_data_json["changes"][0]["definition"]
+        change = {**ladder, "before": ladder["definition"], "after": drafted}
         route.fulfill(json={"changes": [change], "moves": [], "moved": 0, "events": [], "holdout_seen_by": []})
 
     with Visit(place, width=390) as visit:
@@ -210,7 +211,11 @@ def own_a_manager_splits_a_tier(place: Place) -> None:
         page.route("**/v1/session", lambda route: route.fulfill(json=manager))
         page.route("**/v1/edits", lambda route: route.fulfill(json=edits))
         page.route("**/v1/edits/preview", preview)
-        visit.open("rules", ".rules").page.click("text=Add or split a tier…")
+        rungs.insert(0, {"name": "not_in_force_yet", "when": "false"})
+        expect("Add or split" not in visit.open("rules", ".rules").text(), "a changing ladder can be split")
+        del rungs[0]
+        page.reload()
+        page.click("text=Add or split a tier…")
         page.fill("#dialog-name", "Potential")
         page.select_option("#field-0", "spend_total")
         with page.expect_request(re.compile(r"/v1/count.*10000.*average_order")):
