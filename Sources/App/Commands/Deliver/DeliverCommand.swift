@@ -135,7 +135,7 @@ struct DeliverCommand {
             printError("warning: this does not test the identifier '\(identifier)': add --to with one of your own\n")
         }
         let now = TrustedClock.systemClocks().real
-        try check(destination.sendSample(to: address, now: now), from: destination, type: EventType.test.rawValue)
+        try check(destination.sendSample(to: address, now: now), from: destination, type: .test)
         printOut("\(name) accepted a sample event for the customer \(address ?? Destination.sampleCustomer).\n")
         // If an arm (variant) of a playbook (automated campaign) sends its actions here, test an action too.
         if let route = configuration.actionRoutes.first(where: { $0.destination == name }) {
@@ -145,33 +145,16 @@ struct DeliverCommand {
             if destination.kind.isChat { TrustedClock().sleep(1_100) }
             let verdict = destination.sendSampleAction(
                 of: .init(playbook: route.playbook, arm: route.arm), parameters: parameters, to: address, now: now)
-            try check(verdict, from: destination, type: EventType.actionDue.rawValue)
+            try check(verdict, from: destination, type: .actionDue)
             printOut("\(name) accepted a sample action for \(route.playbook) / \(route.arm).\n")
         }
     }
 
     /// Returns normally if the receiver accepted the sample. Otherwise it explains the verdict and throws.
-    private func check(_ verdict: Verdict, from destination: Destination, type: String) throws {
-        let name = destination.name
-        let (reason, advice): (String, String)
-        switch verdict {
-        case .done(let refused) where refused.isEmpty: return
-        case .done(let refused): (reason, advice) = (refused.values.first ?? "", "Check the receiver's settings")
-        case .rejected(let text) where destination.kind.isMarketing, .refused(let text):
-            (reason, advice) = (text, "Check that the receiver accepts events of type \(type)")
-        case .rejected(let text):
-            reason = text
-            advice =
-                "Check the secret, the clocks of both machines, and that the receiver accepts events of type \(type)"
-        case .slowDown: (reason, advice) = ("the receiver is rate limiting requests", "Try again later")
-        case .unavailable(let text): (reason, advice) = (text, "Check that the receiver is running and reachable")
-        case .unknown(let text): (reason, advice) = (text, "The sample may have arrived: check the receiver")
-        case .misconfigured(let text): (reason, advice) = (text, "Check the destination's URL and secrets")
-        case .gone(let text): (reason, advice) = (text, "The receiver has retired this URL: configure a new one")
-        }
+    private func check(_ verdict: Verdict, from destination: Destination, type: EventType) throws {
+        guard let (reason, advice) = destination.problem(withSample: verdict, type: type) else { return }
         printError(
-            "rfmd \(invocation.command): \(name) did not confirm the sample: \(destination.redacted(reason))\n\(advice).\n"
-        )
+            "rfmd \(invocation.command): \(destination.name) did not confirm the sample: \(reason)\n\(advice).\n")
         throw CommandExit(code: ExitCode.failure)
     }
 }

@@ -46,7 +46,7 @@ package struct ChatDigest {
     var actionLines: [String] = []
     /// Decides which customers may be listed. Set it before adding events.
     var mayContact: (OutputEvent) -> Bool = { ContactPolicy().mayContact($0.consents) }
-    private(set) var isTest = false
+    var isTest = false
     /// The number of changes caused by new rules or a new model, which have the cause `version`.
     private(set) var versionChanges = 0
     /// The count of each kind of change, in order of first appearance. A count can drop back to 0.

@@ -1,5 +1,5 @@
-// Sends the sample messages for `rfmd deliver test` to a destination (a webhook, chat or marketing system). The
-// messages are marked as tests. Sending them involves neither Kafka nor the delivery queue.
+// Sends the sample messages of `rfmd deliver test` and of the cockpit to a destination (a webhook, chat or marketing
+// system). The messages are marked as tests. Sending them involves neither Kafka nor the delivery queue.
 import HTTPClient
 import Intake
 import Model
@@ -23,15 +23,37 @@ extension Destination {
     package func sendSampleAction(
         of route: ActionPolicy.Route, parameters: [String: String], to address: String? = nil, now: Int64
     ) -> Verdict {
+        // A receiver drops a repeated id, and the samples of several arms may share a millisecond.
+        let trial = "\(now)-\(Digest(of: Array(route.arm.utf8)).short)"
         let with = parameters.sorted { $0.key < $1.key }.map { "\($0.key.quotedJSON):\($0.value.quotedJSON)" }
         let members = """
             ,"playbook":\(route.playbook.quotedJSON),"phase":"00000000","arm":\(route.arm.quotedJSON),\
-            "trial":"test-\(now)","with":{\(with.joined(separator: ","))},"triggered_at":"\(CivilTime.text(now))",\
+            "trial":"test-\(trial)","with":{\(with.joined(separator: ","))},"triggered_at":"\(CivilTime.text(now))",\
             "expires_at":"\(CivilTime.text(now + 3_600_000))"
             """
-        let id = "test-action-\(now)"
+        let id = "test-action-\(trial)"
         return send(
             request(id: id, type: EventType.actionDue.rawValue, members: members, to: address, now: now), now: now)
+    }
+
+    /// Returns why the receiver did not confirm a sample of this event type, or nil if it did. The reason has no secrets.
+    package func problem(withSample verdict: Verdict, type: EventType) -> (reason: String, advice: String)? {
+        let acceptance = "that the receiver accepts events of type \(type.rawValue)"
+        let (reason, advice): (String, String)
+        switch verdict {
+        case .done(let refused) where refused.isEmpty: return nil
+        case .done(let refused): (reason, advice) = (refused.values.first ?? "", "Check the receiver's settings")
+        case .rejected(let text) where kind.isMarketing, .refused(let text):
+            (reason, advice) = (text, "Check \(acceptance)")
+        case .rejected(let text):
+            (reason, advice) = (text, "Check the secret, the clocks of both machines, and \(acceptance)")
+        case .slowDown: (reason, advice) = ("the receiver is rate limiting requests", "Try again later")
+        case .unavailable(let text): (reason, advice) = (text, "Check that the receiver is running and reachable")
+        case .unknown(let text): (reason, advice) = (text, "The sample may have arrived: check the receiver")
+        case .misconfigured(let text): (reason, advice) = (text, "Check the destination's URL and secrets")
+        case .gone(let text): (reason, advice) = (text, "The receiver has retired this URL: configure a new one")
+        }
+        return (redacted(reason), advice)
     }
 
     /// `members` holds additional JSON members for `data`, with a leading comma.
@@ -52,6 +74,7 @@ extension Destination {
                     digest.add(event)
                 } else {
                     digest = ChatDigest(actions: [event], names: [:], for: self)
+                    digest.isTest = true
                 }
             }
             return chat.request(for: digest, to: self, now: now)
