@@ -70,6 +70,7 @@ import Testing
         "POST /v1/campaigns/{id}/recipients": .editor,
         "DELETE /v1/campaigns/{id}": .editor,
 
+        "POST /v1/edits/test": .manager,
         "GET /v1/uploads": .manager,
         "POST /v1/uploads": .manager,
         "GET /v1/uploads/{id}": .manager,

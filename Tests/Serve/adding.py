@@ -113,7 +113,9 @@ def test_the_first_route_and_destination_need_no_restart(shop: Shop) -> None:
     shop.rfmd(f"add destination webhook --name mail --url {shop.crm.url}")
     playbook = {"trigger": {"ladder": "tier", "to": "third"}, "holdout": "10%", "to": "mail"}
     changes = [{"kind": "playbook", "name": "win_back", "definition": playbook}]
-    ask_cockpit(shop, "/v1/edits", {"revision": ask_cockpit(shop, "/v1/edits")["revision"], "changes": changes})
+    # The new destination has the default events, so it hears of the holdout.
+    draft = {"revision": ask_cockpit(shop, "/v1/edits")["revision"], "changes": changes, "confirm": True}
+    ask_cockpit(shop, "/v1/edits", draft)
     expect_words(shop.rfmd("edits"), "win_back", "to: mail")
 
 

@@ -58,11 +58,13 @@ def reached(destination: Destination) -> list[str]:
 def test_a_campaign_with_a_holdout(shop: Shop) -> None:
     open_shop(shop, Destination(), backup={"folder": str(shop.folder / "backups")})
     shop.rfmd("backup --scheduled")
-    recipients = send(shop, "name=spring&to=crm&holdout=0.5")["recipients"]
+    counts = send(shop, "name=spring&to=crm&holdout=0.5")
+    recipients = counts["recipients"]
     shop.wait_for("all actions", lambda: outcomes(shop).total() == recipients)
     got = reached(shop.crm)
     expect(got, sorted(set(got)))
     expect(outcomes(shop), {"delivered": len(got), "skipped_again": recipients - len(got)})
+    expect((counts["reached"], counts["sharing_inbox"]), (len(got), recipients - len(got)))
 
     # Of the two accounts of each inbox that was reached, those that are no recipients are held out.
     sharing = 2 * len(got) - recipients
@@ -85,6 +87,12 @@ def test_the_cap_outlives_a_kill_and_spans_destinations(shop: Shop) -> None:
     open_shop(shop, mailer, contact={"at_most": {"times": 1, "in": "7d"}})
     send(shop, "name=north&to=crm&holdout=0&where=customer.region==%22north%22")
     shop.wait_for("the first campaign", lambda: len(shop.crm.bodies) == INBOXES)
+
+    def everybody() -> list[int]:
+        counts = send(shop, "name=all&to=crm&holdout=0&preview=1")
+        return [counts["capped"], counts["recipients"]]
+
+    shop.wait_for("a preview that counts the cap", lambda: everybody() == [INBOXES, INBOXES])
     shop.kill()
     shop.start()
     send(shop, "name=south&to=mailer&holdout=0&where=customer.region==%22south%22")

@@ -68,6 +68,11 @@ extension Configuration {
     }
 
     package var actionRoutes: [(playbook: String, arm: String, destination: String)] { settings.actionRoutes }
+
+    /// The labels of the playbooks that have one, by name.
+    package var playbookLabels: [String: String] {
+        settings.playbooks.reduce(into: [:]) { $0[$1.name.value] = $1.label }
+    }
 }
 
 extension Settings {

@@ -36,6 +36,12 @@ package final class Cockpit: Sendable {
         package var commands: ServerCommands?
         /// Nil unless `cockpit.editing` is on.
         package var editor: (any RuleEditor)?
+        /// Has the sender deliver a test, and returns once the destination has accepted it.
+        package var sendSample: @Sendable (SampleAction) throws(TextFailure) -> Void = { _ throws(TextFailure) in
+            throw TextFailure(text: "this cockpit has no sender")
+        }
+        /// The labels of the file's playbooks. With editing, the editor has the current ones.
+        package var playbookLabels: [String: String] = [:]
         /// Nil unless `cockpit.uploads` is on.
         package var uploads: (any UploadService)?
         package var version: String

@@ -200,21 +200,21 @@ extension CampaignStore {
     // MARK: Exports
 
     /// SQLite sorts every number before every blob, and erased members have negative numbers.
-    private static let armMembers = """
-        members m WHERE campaign = (SELECT min(id) FROM campaigns WHERE name = ?1) AND customer > 0 AND arm = ?2 AND NOT
+    private static let recipients = """
+        members m WHERE campaign = (SELECT min(id) FROM campaigns WHERE name = ?1) AND customer > 0 AND arm != ?2 AND NOT
         EXISTS (SELECT 1 FROM marks WHERE name = ?1 AND customer = m.customer AND mark = \(CampaignMark.withdrawn.rawValue))
         """
 
     /// Calls `body` for each member of one arm of a one-off campaign, unless they are erased or their action withdrawn.
-    package func forEachCustomer(of name: String, arm: String, _ body: ([UInt8]) -> Void) throws(DatabaseFailure) {
-        try run("SELECT customer, entered_at FROM \(Self.armMembers) ORDER BY customer", .text(name), .text(arm)) {
+    package func forEachRecipient(of name: String, holdout: String, _ body: ([UInt8]) -> Void) throws(DatabaseFailure) {
+        try run("SELECT customer, entered_at FROM \(Self.recipients) ORDER BY customer", .text(name), .text(holdout)) {
             if !isErased($0.bytes(0), at: $0.number(1)) { body($0.bytes(0)) }
         }
     }
 
-    package func memberCount(of name: String, arm: String) throws(DatabaseFailure) -> Int {
+    package func recipientCount(of name: String, holdout: String) throws(DatabaseFailure) -> Int {
         var count = 0
-        try run("SELECT count(*) FROM \(Self.armMembers)", .text(name), .text(arm)) { count = Int($0.number(0)) }
+        try run("SELECT count(*) FROM \(Self.recipients)", .text(name), .text(holdout)) { count = Int($0.number(0)) }
         return count
     }
 }

@@ -67,6 +67,10 @@ extension LiveConfiguration: RuleFile {
         file.settings.destinations.filter { $0.kind != .postgres }.map { ($0.name.value, $0.kind.rawValue) }
     }
 
+    func contact(of destination: String) -> String? {
+        file.settings.destinations.first { $0.name.value == destination && !$0.kind.isChat }?.contact?.value
+    }
+
     func consent(for destination: String) -> String? { file.settings.consent(for: destination) }
     func definitions(ofPreset name: String) -> Definitions? { Configuration.definitions(ofPreset: name) }
     func base(of object: Edit.Object) -> Digest? { file.base(of: object) }
@@ -93,6 +97,7 @@ extension LiveConfiguration: RuleFile {
 extension EditedConfiguration: EditedRules {
     package var compiled: VersionCompatibility.CompiledVersion { configuration.compiled }
     package var definitions: RuleFile.Definitions { configuration.definitions }
+    package var playbookLabels: [String: String] { configuration.playbookLabels }
 
     package func problem(with object: Edit.Object) -> String? {
         if case .unusable(let problem)? = states[object] { problem.description } else { nil }

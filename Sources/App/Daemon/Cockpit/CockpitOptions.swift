@@ -18,6 +18,7 @@ extension Cockpit.Options {
         fitHorizon = configuration.fitHorizon
         identity = configuration.identity
         isEmbedded = configuration.settings.data != nil
+        playbookLabels = configuration.playbookLabels
         shopName = settings.report.shop
         publicURL = configuration.settings.deliver.cockpitURL?.value
     }

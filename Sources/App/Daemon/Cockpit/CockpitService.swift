@@ -66,6 +66,7 @@ package final class CockpitService {
         let live = LiveConfiguration(configuration)
         editor = settings.allowsEditing ? CockpitEditor(live, fits, client, logger) : nil
         options.editor = editor
+        options.sendSample = SampleSocket(in: configuration.settings.deliver.folder.value).send
         let acceptsUploads = settings.uploads && stores.isWritable
         uploads =
             acceptsUploads ? configPath.map { UploadCoordinator(configuration.settings, configPath: $0, logger) } : nil

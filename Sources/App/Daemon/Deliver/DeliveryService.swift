@@ -1,8 +1,9 @@
 // Runs every configured destination, and replaces those that a reload or an edit changes. A destination is a webhook,
-// chat or marketing system to which the sender (`rfmd deliver`) passes events. It opens no listening socket.
+// chat or marketing system to which the sender (`rfmd deliver`) passes events.
 import Config
 import Delivery
 import Feed
+import HTTPServer
 import History
 import Intake
 import Model
@@ -47,6 +48,8 @@ package final class DeliveryService: Sendable {
     private let actionsTopic: String
     private let hasBackups: Bool
     private let slots = Mutex<[Slot]>([])
+    /// Takes the cockpit's tests while editing is on.
+    private let sampleServer = Mutex<HTTPServer?>(nil)
 
     /// `reopeningDelay` is the wait between attempts to open a queue. `stopTimeout` limits how long `stop` waits. Both
     /// are in ms.
@@ -78,6 +81,17 @@ package final class DeliveryService: Sendable {
         actionsTopic = configuration.outputs.actions
         apply(destinations)
         watch?.start(client, topic: configuration.outputs.erased)
+        if configuration.settings.cockpit.allowsEditing { acceptSamples() }
+    }
+
+    /// Delivery does not depend on tests, so a failure is only logged.
+    private func acceptSamples() {
+        do throws(HTTPFailure) {
+            let server = try SampleSocket(in: folder).listen { [weak self] name in
+                self?.slots.withLock { $0.first { $0.name == name && !$0.isRemoved }?.configured.destination }
+            }
+            sampleServer.withLock { $0 = server }
+        } catch { logger.warning(.samplesUnavailable, "the cockpit cannot send tests", [("reason", error.text)]) }
     }
 
     private static func startupKeys(_ configuration: Configuration) -> [String: [String]] {
@@ -266,6 +280,7 @@ package final class DeliveryService: Sendable {
     /// Stops the destinations and waits until the outcomes of all in-flight requests are stored. It does not wait for
     /// the brokers.
     package func stop() {
+        sampleServer.withLock { $0 = nil }
         watch?.stop()
         versions.stop()
         orphanWatch.stop()

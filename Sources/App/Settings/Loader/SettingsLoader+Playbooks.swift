@@ -35,6 +35,8 @@ extension SettingsLoader {
     private static func playbook(_ section: inout Section, _ name: Located<String>) -> PlaybookSettings {
         var playbook = PlaybookSettings(name: name, trigger: trigger(&section))
         checkName(name, section.problems)
+        playbook.label =
+            section.checked("label") { $0.isCampaignName ? nil : "expected \(String.campaignNameRule)" }?.value
         playbook.wait = section.duration("wait", in: delayRange)
         playbook.when = section.nonEmpty("when")
         playbook.again = section.duration("again", in: delayRange)

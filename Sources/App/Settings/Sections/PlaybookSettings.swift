@@ -29,6 +29,8 @@ package struct PlaybookSettings: Sendable {
     }
 
     package var name: Located<String>
+    /// The name that people see. It is not part of the rules, so changing it begins no phase.
+    package var label: String?
     /// The trigger, which is nil only if a problem has been reported.
     package var trigger: Trigger?
     package var wait: Int64?

@@ -203,6 +203,9 @@ extension Route {
         Route(.post, "/v1/edits/preview", parameters: [], role: .viewer) {
             call throws(Problem) in try call.cockpit.previewEdits(call.request)
         },
+        Route(.post, "/v1/edits/test", parameters: [], role: .manager) {
+            call throws(Problem) in try call.cockpit.sendSamples(call.request)
+        },
         Route(.post, "/v1/edits", parameters: [], role: .editor) {
             call throws(Problem) in try call.cockpit.applyEdits(call.request, call.principal)
         },

@@ -24,7 +24,7 @@ extension Cockpit {
     /// element for each phase, which is a period with unchanged experiment settings.
     func campaigns() throws(Problem) -> [Campaign] { try campaignSummaries().map(\.campaign) }
 
-    private func campaignSummaries() throws(Problem) -> [CampaignSummary] {
+    func campaignSummaries() throws(Problem) -> [CampaignSummary] {
         guard let recorder = campaignRecorder else { return [] }
         let playbooks = try AllShards(shards).activeRules().version.playbooks
         var summaries: [CampaignSummary]
@@ -44,9 +44,12 @@ extension Cockpit {
             }
         } catch { throw .campaignStore(error) }
         let byPlaybook = Dictionary(sentCampaigns.map { ($0.playbook, $0) }) { first, _ in first }
-        for index in summaries.indices {
-            guard let sent = byPlaybook[summaries[index].campaign.name] else { continue }
-            (summaries[index].sent, summaries[index].campaign.name) = (sent, sent.name)
+        let labels = playbookLabels
+        for index in summaries.indices where summaries[index].campaign.kind == .playbook {
+            let name = summaries[index].campaign.name
+            guard let label = labels[name] else { continue }
+            (summaries[index].sent, summaries[index].playbook) = (byPlaybook[name], name)
+            summaries[index].campaign.name = label
         }
         return summaries.sorted {
             ($1.campaign.lastEntryAt ?? .max, $0.campaign.name) < ($0.campaign.lastEntryAt ?? .max, $1.campaign.name)
@@ -57,9 +60,9 @@ extension Cockpit {
         let version = try AllShards(shards).activeRules().version
         let name = request.parameters["name"] ?? ""
         let summaries = try campaignSummaries().filter {
-            name.isEmpty || [$0.campaign.name, $0.sent?.playbook].contains(name)
+            name.isEmpty || [$0.campaign.name, $0.playbook].contains(name)
         }
-        let (metadata, matching) = (shards.query { _ in }, try matchingMembers(request))
+        let ((waiting, metadata), matching) = (shards.waitingCustomers(), try matchingMembers(request))
         let defaults = campaignRecorder?.settings ?? CampaignSettings()
         func endOfQuiet(_ time: Int64) -> Int64? { version.contact.quiet?.end(after: time, in: version.zone) }
         return json { json in
@@ -73,8 +76,10 @@ extension Cockpit {
                 for summary in summaries {
                     let result = JSONWriter()
                     CampaignResult(summary.campaign).write(to: result, exponent: version.money.exponent)
-                    let storedName = summary.sent?.playbook ?? summary.campaign.name
-                    let sentAt = version.playbooks.first { $0.name == storedName }?.onceTime
+                    let storedName = summary.storedName
+                    let playbook = version.playbooks.first {
+                        $0.name == storedName && $0.phase == summary.campaign.phase
+                    }
                     json.object {
                         json.members(result.out.array.dropFirst().dropLast())
                         json.number("unmeasurable", Int64(summary.unmeasurable))
@@ -83,8 +88,10 @@ extension Cockpit {
                             json.number("held_out_sharing_inbox", Int64(count))
                         }
                         if let matching { json.number("matching", Int64(matching[storedName] ?? 0)) }
-                        if let end = sentAt.flatMap(endOfQuiet) { json.timestamp("postponed_until", end) }
-                        writeSelection(of: summary, version.playbooks, to: json)
+                        if let end = playbook?.onceTime.flatMap(endOfQuiet) { json.timestamp("postponed_until", end) }
+                        if playbook != nil { json.number("waiting", Int64(waiting[storedName] ?? 0)) }
+                        if let name = summary.playbook { json.string("playbook", name) }
+                        writeSelection(of: summary, playbook, to: json)
                     }
                 }
             }
@@ -102,15 +109,13 @@ extension Cockpit {
     }
 
     /// Writes whom a campaign selects. Of a playbook, only the configured phase is known.
-    private func writeSelection(of summary: CampaignSummary, _ playbooks: [PlaybookSource], to json: JSONWriter) {
+    private func writeSelection(of summary: CampaignSummary, _ playbook: PlaybookSource?, to json: JSONWriter) {
         if let sent = summary.sent {
-            json.string("playbook", sent.playbook)
             return json.object("selection") {
                 json.object("trigger") { json.string("once", sent.time) }
                 json.string("where", sent.rule)
             }
         }
-        let playbook = playbooks.first { $0.name == summary.campaign.name && $0.phase == summary.campaign.phase }
         if playbook == nil && summary.selection.isEmpty { return json.string("selection", nil) }
         json.object("selection") {
             if let playbook {
@@ -133,25 +138,28 @@ extension Cockpit {
         for each in [name, identifier] {
             if try kind(ofCampaign: each, recorder, rules.version) != nil { throw .campaignNameTaken(name) }
         }
-        let draw = OneOffDraw(
-            name: identifier, holdout: holdout,
-            criteria: try CustomerQuery(request.parameters, showsContacts: principal.canEdit),
-            candidates: try sending == nil ? campaignCandidates(request, principal) : candidates(nil),
-            display: try displayFit(), isSent: sending != nil, consent: sending?.consent)
+        var playbook = PlaybookSource(name: identifier, trigger: .once(shardTime()))
+        (playbook.holdout, playbook.consent) = (holdout, sending?.consent)
+        playbook.destinations = [sending?.destination]
+        let criteria = try CustomerQuery(request.parameters, showsContacts: principal.canEdit)
+        let draw =
+            try sending == nil
+            ? OneOffDraw(playbook, criteria, campaignCandidates(request, principal), displayFit())
+            : self.draw(sending: playbook, criteria)
         let drawn = try draw.run(shards)
-        let heldOut = drawn.members.count { $0.arm == Assignment.holdoutName }
         var revision: Int?
         if let preview = request.parameters["preview"] {
             guard preview == "1" else { throw .invalidParameter("preview", preview, "expected 1") }
-        } else if heldOut == drawn.members.count {
+        } else if drawn.recipients == 0 && drawn.capped == 0 {
             throw Problem(
                 422, "the campaign would have no recipients",
-                "of the selected customers, \(drawn.leftOut) may not be contacted and \(heldOut) would be in the holdout"
+                "of the selected customers, \(drawn.leftOut) may not be contacted and \(drawn.heldOut) would be in the holdout"
             )
         } else if let sending {
-            let playbook = sending.playbook(
-                draw, label: name, at: drawn.time ?? options.now(), window: changes.window ?? recorder.settings.window)
-            do { revision = try applyEdits([playbook], comment: "", by: principal) } catch {
+            let change = sending.change(
+                playbook, label: name, at: drawn.time ?? options.now(),
+                window: changes.window ?? recorder.settings.window)
+            do throws(Problem) { revision = try applyEdits([change], comment: "", by: principal) } catch {
                 throw error.status == 409 ? .campaignNameTaken(name) : error
             }
         } else {
@@ -163,9 +171,7 @@ extension Cockpit {
         }
         return json { json in
             json.string("name", name)
-            json.number("recipients", Int64(drawn.members.count - heldOut))
-            json.number("held_out", Int64(heldOut))
-            json.number("left_out", Int64(drawn.leftOut))
+            drawn.write(to: json)
             if let revision { json.number("revision", Int64(revision)) }
         }
     }
@@ -211,7 +217,7 @@ extension Cockpit {
         do throws(DatabaseFailure) {
             try recorder.applyMerges(shards, now: options.now())
             let isOneOff = try recorder.store.kind(of: name) == .oneOff || sent != nil
-            count = isOneOff ? try recorder.store.memberCount(of: name, arm: PlaybookSource.Arm.defaultName) : nil
+            count = isOneOff ? try recorder.store.recipientCount(of: name, holdout: Assignment.holdoutName) : nil
         } catch { throw .campaignStore(error) }
         guard let count else { throw Problem(404, "there is no one-off campaign named '\(name)'") }
         try shards.query { _ in }.requireCurrentConsents()
@@ -273,10 +279,10 @@ extension Cockpit {
 
     func deleteCampaign(_ name: String) throws(Problem) -> HTTPResponse {
         let recorder = try requireCampaignRecorder()
+        let labelled = playbookLabels.values.contains(name) ? try campaignSummaries() : []
+        let storedName = labelled.first { $0.campaign.name == name }?.storedName ?? name
         let hasDeleted: Bool
-        do throws(DatabaseFailure) {
-            hasDeleted = try recorder.store.delete(sentCampaign(name)?.playbook ?? name)
-        } catch {
+        do throws(DatabaseFailure) { hasDeleted = try recorder.store.delete(storedName) } catch {
             throw .campaignStore(error)
         }
         guard hasDeleted else { throw .unknownCampaign(name) }
@@ -293,6 +299,7 @@ extension Cockpit {
         -> CampaignRecord.Kind?
     {
         if version.playbooks.contains(where: { $0.name == name }) || sentCampaign(name) != nil { return .playbook }
+        if playbookLabels.values.contains(name) { return .playbook }
         do throws(DatabaseFailure) { return try recorder.store.kind(of: name) } catch { throw .campaignStore(error) }
     }
 
@@ -316,7 +323,7 @@ extension Problem {
         Problem(500, "the campaigns cannot be read or saved", failure.text)
     }
 
-    fileprivate static func campaignNameTaken(_ name: String) -> Problem {
+    static func campaignNameTaken(_ name: String) -> Problem {
         Problem(409, "a campaign named '\(name)' already exists", "choose another name", parameter: "name")
     }
 

@@ -10,6 +10,7 @@ import Worker
 
 struct OneOffSending {
     private let parameters: [String: String]
+    let destination: String
     let consent: String?
 
     /// Returns nil unless `to` is a destination. Together with `moved`, it usually names rungs instead.
@@ -37,10 +38,10 @@ struct OneOffSending {
         if query.readsFit && rules.needsFit && fit == nil || query.readsModel && rules.needsModel && fit?.model == nil {
             throw Problem(422, "the rule needs a fit that the daemons lack", "run 'rfmd fit' first", parameter: "where")
         }
-        (self.parameters, consent) = (parameters, state.file.consent(for: destination))
+        (self.parameters, self.destination, consent) = (parameters, destination, state.file.consent(for: destination))
     }
 
-    func playbook(_ draw: OneOffDraw, label: String, at time: Int64, window: Int64) -> EditDraft.Change {
+    func change(_ playbook: PlaybookSource, label: String, at time: Int64, window: Int64) -> EditDraft.Change {
         let json = JSONWriter()
         func copy(_ key: String, digits: Int) {
             guard let value = parameters[key].flatMap(Double.init) else { return }
@@ -49,10 +50,10 @@ struct OneOffSending {
         json.object {
             json.object("trigger") { json.timestamp("once", time) }
             if let rule = parameters["where"] { json.string("when", rule) }
-            json.string("to", parameters["to"])
+            json.string("to", destination)
             if let consent { json.string("consent", consent) }
             json.object("with") { json.string("label", label) }
-            json.decimal("holdout", Int128(draw.holdout), digits: 4)
+            json.decimal("holdout", Int128(playbook.holdout), digits: 4)
             for key in ["cost", "cost_per_order"] { copy(key, digits: 6) }
             json.object("measure") {
                 let (days, rest) = window.quotientAndRemainder(dividingBy: CivilTime.millisecondsPerDay)
@@ -61,7 +62,7 @@ struct OneOffSending {
             }
         }
         let definition = String(decoding: json.out.array, as: UTF8.self)
-        return .init(object: .init(kind: .playbook, name: draw.name), definition: definition)
+        return .init(object: .init(kind: .playbook, name: playbook.name), definition: definition)
     }
 }
 
@@ -86,11 +87,33 @@ extension EditState {
 }
 
 extension Cockpit {
-    var sentCampaigns: [SentCampaign] {
+    func draw(sending playbook: PlaybookSource, _ criteria: CustomerQuery) throws(Problem) -> OneOffDraw {
+        let state = try editState()
+        let version = state.inForce.compiled.version
+        let contacts = zip(playbook.arms, playbook.destinations).reduce(into: [String: String]()) { contacts, arm in
+            contacts[arm.0.name] = arm.1.flatMap(state.file.contact)
+        }
+        let sending = OneOffDraw.Sending(
+            postponedUntil: playbook.onceTime.flatMap { version.contact.quiet?.end(after: $0, in: version.zone) },
+            contacts: contacts, identity: options.identity)
+        return OneOffDraw(playbook, criteria, try candidates(nil), try displayFit(), sending: sending)
+    }
+
+    private var campaignsInLog: SentCampaigns {
         sentCampaignCache.withLock { cache in
             cache.update(from: options.editor?.published?.edits.revisions ?? [])
-            return cache.all
+            return cache
         }
+    }
+
+    var sentCampaigns: [SentCampaign] { campaignsInLog.all }
+
+    /// The names that people see, by playbook. A playbook that is in force has its present label, or none.
+    var playbookLabels: [String: String] {
+        guard let state = try? editState() else { return options.playbookLabels }
+        let running = state.unpausedPlaybooks().filter { $0.onceTime == nil }.map(\.name)
+        return campaignsInLog.labels.filter { !running.contains($0.key) }
+            .merging(state.file.applying(state.inForce.edits).playbookLabels) { $1 }
     }
 
     func sentCampaign(_ name: String) -> SentCampaign? {

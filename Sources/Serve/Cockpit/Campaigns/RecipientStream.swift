@@ -37,7 +37,7 @@ final class RecipientStream: @unchecked Sendable {
         (self.identity, self.campaign) = (identity, campaign)
         do throws(DatabaseFailure) {
             sent = try Database(temporary: "sent (id PRIMARY KEY) WITHOUT ROWID")
-            try store.forEachCustomer(of: name, arm: PlaybookSource.Arm.defaultName) { [ids] in ids.append($0) }
+            try store.forEachRecipient(of: name, holdout: Assignment.holdoutName) { [ids] in ids.append($0) }
         } catch { throw .campaignStore(error) }
         do { _ = try ids.block(0) } catch { throw .temporaryFile(error) }
     }

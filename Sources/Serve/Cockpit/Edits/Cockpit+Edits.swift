@@ -15,7 +15,9 @@ extension Cockpit {
         var edited: any EditedRules
         var version: Version
         var newFit: FitRecord?
-        var needsConfirmation = false
+        var movesTooMany = false
+        /// The holdouts that a destination would newly hear of.
+        var exposed: [ExposedHoldout] = []
     }
 
     func editState() throws(Problem) -> EditState {
@@ -30,14 +32,24 @@ extension Cockpit {
 
     func previewEdits(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
         let state = try editState()
-        let plan = try plan(EditDraft(request.body, state.file), by: "", state)
+        let plan = try plan(checkedDraft(request, state), by: "", state)
         var (version, fit) = (plan.version, PreviewFit(fit: plan.version.fit, isPreviewOnly: plan.newFit != nil))
         var search = WhatIfSearch(version.ruleset(with: fit.fit), isDisconnected: request.isDisconnected)
         let metadata = try search.run(shards)
         let playbooks = plan.revision.edits.map(\.object).filter(\.isAboutPlaybook).map(\.name)
+        let drafted = version.playbooks.filter { playbooks.contains($0.name) }
+        var audiences: [(name: String, outcome: OneOffDraw.Outcome)] = []
+        for playbook in drafted where playbook.onceTime != nil {
+            let criteria = CustomerQuery(["where": playbook.condition ?? ""])
+            audiences.append((playbook.name, try draw(sending: playbook, criteria).run(shards)))
+        }
         // The other playbooks are replayed too, because they share the frequency cap.
-        if !version.playbooks.contains(where: { playbooks.contains($0.name) }) { version.playbooks = [] }
+        if drafted.count == audiences.count { version.playbooks = [] }
         let reach = try reach(of: version)?.playbooks.filter { playbooks.contains($0.playbook.name) }
+        let running = state.unpausedPlaybooks().filter { $0.onceTime == nil }
+        let newPhases = state.unpausedPlaybooks(after: plan.revision.edits).filter { next in
+            running.contains { $0.name == next.name && $0.phase != next.phase }
+        }
         return json { json in
             metadata.write(to: json)
             search.write(
@@ -46,13 +58,26 @@ extension Cockpit {
             if plan.edited.compiled.rules.needsFit { fit.write(to: json) }
             json.objects("changes", plan.revision.edits) { state.write($0, in: plan.revision, to: json) }
             json.strings("holdout_seen_by", Set(playbooks.flatMap(plan.edited.destinationsSeeingHoldout)).sorted())
-            json.bool("needs_confirmation", plan.needsConfirmation)
+            json.objects("exposed_holdouts", plan.exposed) { $0.write(to: json) }
+            json.bool("moves_too_many", plan.movesTooMany)
+            json.bool("needs_confirmation", plan.movesTooMany || !plan.exposed.isEmpty)
+            json.strings("new_phase", newPhases.map(\.name))
+            json.objects("audience", audiences) { name, outcome in
+                json.string("name", name)
+                outcome.write(to: json)
+            }
+            if let cap = version.contact.cap {
+                json.object("cap") {
+                    json.number("times", Int64(cap.times))
+                    json.measurement("days", PlaybookSource.days(cap.period))
+                }
+            }
             json.objects("reach", reach ?? []) { $0.write(to: json) }
         }
     }
 
     func applyEdits(_ request: HTTPRequest, _ principal: Principal) throws(Problem) -> HTTPResponse {
-        let number = try apply(EditDraft(request.body, editState().file), by: principal)
+        let number = try apply(checkedDraft(request, editState()), by: principal)
         return json { $0.number("revision", Int64(number)) }
     }
 
@@ -71,10 +96,11 @@ extension Cockpit {
         for _ in 0..<16 {
             let state = try editState()
             let plan = try plan(draft, by: author, state)
-            if plan.needsConfirmation && !draft.isConfirmed {
+            if plan.movesTooMany && !draft.isConfirmed {
                 let title = "this change moves more than \(state.file.maxMovedPercent) % of the buyers (fit.max_moved)"
                 throw Problem(428, title, "preview it, and send it again with \"confirm\": true")
             }
+            if let exposure = plan.exposed.first, !draft.isConfirmed { throw exposure.problem }
             do {
                 if try state.editor.publish(plan.revision, after: plan.newFit) { return plan.revision.number }
             } catch {
@@ -103,8 +129,10 @@ extension Cockpit {
         var plan = Plan(revision: revision, edited: edited, version: version, newFit: newFit)
         if !draft.discardsOverridden && !revision.edits.allSatisfy(\.object.isAboutPlaybook) {
             let moves = try Moves(fitter.shards, rules: version.ruleset(with: version.fit))
-            plan.needsConfirmation = moves.largestShare > Double(state.file.maxMovedPercent) / 100
+            plan.movesTooMany = moves.largestShare > Double(state.file.maxMovedPercent) / 100
         }
+        let known = ExposedHoldout.all(in: state.file.applying(state.inForce.edits))
+        plan.exposed = ExposedHoldout.all(in: edited).filter { !known.contains($0) }
         return plan
     }
 

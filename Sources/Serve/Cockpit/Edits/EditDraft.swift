@@ -27,14 +27,19 @@ struct EditDraft {
 
     var onlyPauses: Bool { !changes.isEmpty && changes.allSatisfy { $0.object.kind == .pause && $0.definition != nil } }
 
-    /// Throws if somebody else has changed one of the objects since `revision`. A pause is never out of date.
-    func edits(_ file: any RuleFile, _ log: EditLog) throws(Problem) -> [Edit] {
-        var edits = changes.map { change in
+    /// The edits that `changes` asks for, whatever the log has.
+    func proposedEdits(_ file: any RuleFile) -> [Edit] {
+        changes.map { change in
             let base = file.base(of: change.object)
             let removal: Edit.Change = base == nil ? .revert : .remove
             let text = change.definition.map { file.definition($0, of: change.object, expandsVariables: false) }
             return Edit(object: change.object, change: text.map { .set($0) } ?? removal, base: base)
         }
+    }
+
+    /// Throws if somebody else has changed one of the objects since `revision`. A pause is never out of date.
+    func edits(_ file: any RuleFile, _ log: EditLog) throws(Problem) -> [Edit] {
+        var edits = proposedEdits(file)
         let latest = log.revisions.latestEdits
         if onlyPauses {
             if edits.allSatisfy(latest.contains) { throw .invalidEdit("changes", "the playbook is already paused") }
@@ -63,7 +68,9 @@ struct EditDraft {
             if (undone.edits + edits).allSatisfy({ $0.change == .revert }) {
                 throw .invalidEdit("undo", "the configuration file overrides that edit: restore the file first")
             }
-            for case .set(let text) in edits.map(\.change) { try EditDraft.refuseOneOff(text, "undo") }
+            if edits.contains(where: { SentCampaign($0, Document()) != nil }) {
+                throw .invalidEdit("undo", "a one-off campaign cannot be sent again: create a new campaign")
+            }
         }
         if discardsOverridden {
             edits = file.editsOverriddenInDaemon(in: log).map {
@@ -90,17 +97,11 @@ struct EditDraft {
         if edits.isEmpty { throw .invalidEdit("changes", "this would change nothing") }
         return edits
     }
-
-    /// A one-off campaign that was defined again could be sent twice.
-    private static func refuseOneOff(_ definition: String, _ field: String) throws(Problem) {
-        let (document, bytes) = (Document(), Array(definition.utf8))
-        if bytes.withUnsafeBytes({ document.read($0)?.member("trigger")?.member("once") == nil }) { return }
-        throw .invalidEdit(field, "a one-off campaign cannot be changed or sent again: create a new campaign")
-    }
 }
 
 extension EditDraft {
-    init(_ body: [UInt8], _ file: any RuleFile) throws(Problem) {
+    /// `now` is called only for a one-off campaign whose time is `now`.
+    init(_ body: [UInt8], _ file: any RuleFile, now: () -> Int64) throws(Problem) {
         let document = Document()
         defer { withExtendedLifetime(document) {} }
         guard let root = body.withUnsafeBytes({ document.read($0) }), root.isObject else {
@@ -137,13 +138,13 @@ extension EditDraft {
             case "changes":
                 let items = member.isArray ? Array(member.children) : []
                 try expect((1...Self.maxChanges).contains(items.count), "a list of 1 to \(Self.maxChanges) changes")
-                for item in items { try add(item) }
+                for item in items { try add(item, now: now) }
             default: try expect(false, "only revision, file, comment, confirm, changes, preset, undo or discard")
             }
         }
     }
 
-    private mutating func add(_ item: Node) throws(Problem) {
+    private mutating func add(_ item: Node, now: () -> Int64) throws(Problem) {
         let field = "changes[\(changes.count)]"
         guard item.isObject, let kind = item.string("kind").flatMap(Edit.Kind.init), let name = item.string("name"),
             let definition = item.children.first(where: { $0.memberName == "definition" }),
@@ -156,10 +157,18 @@ extension EditDraft {
         if changes.map(\.object).contains(change.object) { throw .invalidEdit(field, "'\(name)' is changed twice") }
         if definition.isObject {
             let json = JSONWriter()
-            json.copy(definition)
-            let text = kind == .pause ? "{}" : String(decoding: json.out.array, as: UTF8.self)
-            try EditDraft.refuseOneOff(text, field)
-            change.definition = text
+            json.object {
+                for member in definition.children {
+                    if member.memberName == "trigger", member.children.map(\.text) == ["now"],
+                        member.member("once") != nil
+                    {
+                        json.object("trigger") { json.timestamp("once", now()) }
+                    } else {
+                        json.copy(member, as: member.memberName)
+                    }
+                }
+            }
+            change.definition = kind == .pause ? "{}" : String(decoding: json.out.array, as: UTF8.self)
         }
         changes.append(change)
     }
@@ -168,7 +177,7 @@ extension EditDraft {
 extension JSONWriter {
     /// Writes a value without the escaped surrogates and the white space that YAML rejects. No valid definition is
     /// deeper than `depth`.
-    fileprivate func copy(_ node: Node, as key: String? = nil, depth: Int = 8) {
+    fileprivate func copy(_ node: Node, as key: String? = nil, depth: Int = 7) {
         if node.isString || node.isNull { return string(key, node.text) }
         guard node.isContainer, depth > 0 else { return raw(key, node.bytes) }
         if node.isArray { return array(key) { for item in node.children { copy(item, depth: depth - 1) } } }

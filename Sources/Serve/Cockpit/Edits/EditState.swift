@@ -28,6 +28,12 @@ struct EditState {
         return result
     }
 
+    /// Returns the playbooks that would be in force after a valid draft, including the paused ones.
+    func unpausedPlaybooks(after draft: [Edit] = []) -> [PlaybookSource] {
+        let kept = inForce.edits.filter { edit in !draft.contains { $0.object == edit.object } }
+        return file.applying((kept + draft).filter { $0.object.kind != .pause }).compiled.version.playbooks
+    }
+
     private func edits(of object: Edit.Object, in numbers: some RangeExpression<Int>) -> [Edit] {
         published.edits.revisions.filter { numbers.contains($0.number) }.flatMap(\.edits).filter { $0.object == object }
     }

@@ -20,6 +20,8 @@ package protocol RuleFile: Sendable {
     var presets: [String] { get }
     /// The destinations that can take actions.
     var destinations: [(name: String, kind: String)] { get }
+    /// Returns the contact attribute by which the sender tells this destination's inboxes apart.
+    func contact(of destination: String) -> String?
     /// Returns the consent of a new playbook to this destination. Nil stands for all consents.
     func consent(for destination: String) -> String?
     func definitions(ofPreset name: String) -> Definitions?
@@ -40,6 +42,7 @@ package protocol EditedRules {
     var compiled: VersionCompatibility.CompiledVersion { get }
     /// Includes the paused playbooks.
     var definitions: RuleFile.Definitions { get }
+    var playbookLabels: [String: String] { get }
     /// Returns why the object's edit is unusable.
     func problem(with object: Edit.Object) -> String?
     func destinationsSeeingHoldout(of playbook: String) -> [String]

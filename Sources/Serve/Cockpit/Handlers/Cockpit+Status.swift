@@ -40,10 +40,10 @@ extension Cockpit {
                     json.string("phase", playbook.phase)
                 }
             }
-            if options.editor != nil {
-                json.objects("campaigns", sentCampaigns) { sent in
-                    json.string("name", sent.name)
-                    json.string("playbook", sent.playbook)
+            if case let labels = playbookLabels, options.editor != nil || !labels.isEmpty {
+                json.objects("campaigns", labels.sorted(by: <)) { playbook, label in
+                    json.string("name", label)
+                    json.string("playbook", playbook)
                 }
             }
             json.objects("features", Feature.standard) { feature in

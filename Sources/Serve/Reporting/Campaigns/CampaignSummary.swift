@@ -14,6 +14,10 @@ package struct CampaignSummary: Sendable {
     /// See `CampaignRecord.selection`.
     package var selection: [String: String] = [:]
     package var sent: SentCampaign?
+    /// The playbook's name in events and edits, if `campaign.name` is its label.
+    package var playbook: String?
+
+    package var storedName: String { playbook ?? campaign.name }
 
     /// Summarises every stored campaign.
     static func all(in store: CampaignStore, defaultMargin: Double) throws(DatabaseFailure) -> [CampaignSummary] {

@@ -1,6 +1,9 @@
 // Randomly splits a selection of customers into the recipients and the holdout (control group) of a one-off campaign.
+// For a campaign that the daemons will send, it foresees their draw, and whom the cap and the sender will skip.
+import Codec
 import Engine
 import History
+import Intake
 import Model
 import Rules
 import Worker
@@ -8,44 +11,87 @@ import Worker
 package struct OneOffDraw {
     package struct Outcome {
         package var members: [CampaignMember] = []
-        /// The number of selected customers who must not be contacted. They are in neither group.
+        /// For each member of a campaign that is sent, the digest of their inbox, if their destination knows it.
+        var inboxes: [Int64?] = []
+        /// The numbers of selected customers who must not be contacted, and who have reached the frequency cap. They
+        /// are in neither group.
         package var leftOut = 0
+        package var capped = 0
         /// The latest time at which a shard was read.
         package var time: Int64?
+        fileprivate var sending: Sending?
+        fileprivate var arms: [String] = []
+
+        package var heldOut: Int { members.count { $0.arm == Assignment.holdoutName } }
+        package var recipients: Int { members.count - heldOut }
+
+        package func write(to json: JSONWriter) {
+            json.number("recipients", Int64(recipients))
+            json.number("held_out", Int64(heldOut))
+            json.number("left_out", Int64(leftOut))
+            guard let sending else { return }
+            var (seen, reached) = (Set<Int64>(), [String: Int]())
+            for (member, inbox) in zip(members, inboxes) where member.arm != Assignment.holdoutName {
+                if inbox.map({ seen.insert($0).inserted }) != false { reached[member.arm, default: 0] += 1 }
+            }
+            let total = reached.values.reduce(0, +)
+            json.number("capped", Int64(capped))
+            json.number("sharing_inbox", Int64(recipients - total))
+            json.number("reached", Int64(total))
+            json.objects("arms", arms) { arm in
+                json.string("name", arm)
+                json.number("reached", Int64(reached[arm] ?? 0))
+            }
+            if let end = sending.postponedUntil { json.timestamp("postponed_until", end) }
+        }
     }
 
-    package let name: String
-    /// The size of the control group as a number of hash buckets, out of a total of `Assignment.buckets`.
-    package let holdout: Int
-    let criteria: CustomerQuery
-    let candidates: Candidates
-    let display: DisplayFit
-    /// Whether a playbook sends the campaign. It then respects `consent`, or all consents if that is nil.
-    let isSent: Bool
-    let consent: String?
+    package struct Sending {
+        /// The end of the quiet hours, if the campaign's time lies in them.
+        let postponedUntil: Int64?
+        /// The contact attribute that each arm's destination gets.
+        let contacts: [String: String]
+        let identity: IdentityPolicy?
 
+        package init(postponedUntil: Int64?, contacts: [String: String], identity: IdentityPolicy?) {
+            (self.postponedUntil, self.contacts, self.identity) = (postponedUntil, contacts, identity)
+        }
+    }
+
+    private let playbook: PlaybookSource
+    private let criteria: CustomerQuery
+    private let candidates: Candidates
+    private let display: DisplayFit
+    private let sending: Sending?
+
+    /// Without `sending`, the draw is for an export, which neither the cap nor the playbook's consent applies to.
     package init(
-        name: String, holdout: Int, criteria: CustomerQuery, candidates: Candidates, display: DisplayFit, isSent: Bool,
-        consent: String?
+        _ playbook: PlaybookSource, _ criteria: CustomerQuery, _ candidates: Candidates, _ display: DisplayFit,
+        sending: Sending? = nil
     ) {
-        (self.name, self.holdout, self.criteria) = (name, holdout, criteria)
-        (self.candidates, self.display, self.isSent, self.consent) = (candidates, display, isSent, consent)
+        (self.playbook, self.criteria, self.candidates) = (playbook, criteria, candidates)
+        (self.display, self.sending) = (display, sending)
     }
 
     package func run(_ shards: FollowedShards) throws(Problem) -> Outcome {
         let (parts, metadata) = try shards.map(draw)
         try metadata.requireCurrentConsents()
         return Outcome(
-            members: parts.flatMap(\.members), leftOut: parts.reduce(0) { $0 + $1.leftOut }, time: metadata.latestTime)
+            members: parts.flatMap(\.members), inboxes: parts.flatMap(\.inboxes),
+            leftOut: parts.reduce(0) { $0 + $1.leftOut }, capped: parts.reduce(0) { $0 + $1.capped },
+            time: metadata.latestTime, sending: sending, arms: playbook.arms.map(\.name))
     }
 
     private func draw(_ shard: ShardView) throws(Problem) -> Outcome {
         let selection = try Selection(criteria, shard, display)
-        let (reader, consents) = (selection.reader, CustomerReader(shard.engine))
-        let mayContact = isSent ? consents.consentCheck(named: consent) : consents.mayContact
+        let (reader, state) = (selection.reader, CustomerReader(shard.engine))
+        let mayContact = sending == nil ? state.mayContact : state.consentCheck(named: playbook.consent)
+        let attributes = shard.engine.rules.schema.attributes.map(\.name)
+        let contactFields = sending?.contacts.compactMapValues(attributes.firstIndex) ?? [:]
         // Members enter 1 ms after the shard's current time, so that an order placed at the current time counts as a
         // pre-campaign order.
         let enteredAt = (shard.asOf ?? 0) + 1
+        let sentAt = max(enteredAt, sending?.postponedUntil ?? playbook.onceTime ?? enteredAt)
         var drawn = Outcome()
         let neverCancelled = { false }
         try selection.forEach(of: candidates, neverCancelled) { ordinal, _ in
@@ -53,20 +99,31 @@ package struct OneOffDraw {
                 drawn.leftOut += 1
                 return
             }
+            if sending != nil && state.isCapped(ordinal, at: sentAt) {
+                drawn.capped += 1
+                return
+            }
             let rung = reader.query.rules.ladders.isEmpty ? nil : reader.rung(of: ordinal, on: 0)
             let member = reader.withID(ordinal) { id in
-                let isHeldOut = Assignment.arm(of: id, salt: name, holdout: holdout, weights: [1]) == nil
-                return CampaignMember(
-                    customer: [UInt8](id), arm: isHeldOut ? Assignment.holdoutName : PlaybookSource.Arm.defaultName,
-                    rung: rung ?? "", enteredAt: enteredAt)
+                CampaignMember(
+                    customer: [UInt8](id), arm: playbook.arm(of: id)?.name ?? Assignment.holdoutName, rung: rung ?? "",
+                    enteredAt: enteredAt)
             }
             drawn.members.append(member)
+            guard let sending else { return }
+            let contact = contactFields[member.arm].flatMap { state.portrait(of: ordinal).text($0) }
+            drawn.inboxes.append(contact.flatMap { Inbox(Array($0), sending.identity)?.digest })
         }
         return drawn
     }
 }
 
 extension CustomerReader {
+    fileprivate func isCapped(_ ordinal: Int, at time: Int64) -> Bool {
+        guard let cap = query.rules.contact.cap else { return false }
+        return playbooks(of: ordinal).entries.count { time - $0.time < cap.period } >= cap.times
+    }
+
     /// Returns `mayContact` for this consent, or for all consents if it is nil or no longer declared.
     package func consentCheck(named name: String?) -> (_ ordinal: Int) -> Bool {
         let rules = query.rules

@@ -135,7 +135,7 @@ package struct QueryMetadata: OrderKnowledge, Sendable {
     /// The earliest time at which a shard was evaluated, in milliseconds. It is nil if there are no customers.
     package private(set) var asOf: Int64?
     /// The latest time at which a shard was evaluated, in milliseconds.
-    private(set) var latestTime: Int64?
+    package private(set) var latestTime: Int64?
     /// The earliest time that a shard's rules see. It is earlier than `asOf` in a shop that lives on files.
     private(set) var rulesTime: Int64?
     /// The time up to which every shard knows the orders, or nil unless the shop lives on files.
