@@ -39,7 +39,7 @@ PREFIX ?= /usr/local
 SYSCONFDIR ?= /etc
 BINARY ?= .build/release/rfmd
 
-.PHONY: run dev build profile build-tests check test test-release page page-explored page-uploaded self-service screenshots browser long shop simulate chaos soak fuzz sanitize packages deps deps-test packages-test install uninstall deb deb-test format lint
+.PHONY: run dev build profile build-tests check test test-release page page-explored page-uploaded page-managed self-service screenshots browser long shop simulate chaos soak fuzz sanitize packages deps deps-test packages-test install uninstall deb deb-test format lint
 
 # The demo needs no speed, so it is built without optimisation, which takes a third of the time.
 # With FILE, it explores that file instead, and passes OPTIONS on. That needs the development build, whose hot modules are optimised.
@@ -114,6 +114,11 @@ page-uploaded: browser $(if $(filter file,$(origin BINARY)),dev)
 	@test -n "$(RFMD_TEST_DATA)" || { echo "page-uploaded needs Online Retail: set RFMD_TEST_DATA" >&2; exit 1; }
 	RFMD_BINARY=$(abspath $(if $(filter file,$(origin BINARY)),.build/debug/rfmd,$(BINARY))) RFMD_DISK_LIBRARY= \
 	    PYTHONPATH=Tests/Serve:Tests/Shop $(BROWSER)/bin/python -B Tests/Page/uploaded.py $(PICTURES)
+
+# Tests a manager's jobs in a browser against `rfmd serve`. If BINARY is given, it runs that file instead of building.
+page-managed: browser $(if $(filter file,$(origin BINARY)),dev)
+	RFMD_BINARY=$(abspath $(if $(filter file,$(origin BINARY)),.build/debug/rfmd,$(BINARY))) RFMD_DISK_LIBRARY= \
+	    PYTHONPATH=Tests/Serve:Tests/Shop $(BROWSER)/bin/python -B Tests/Page/managed.py $(PICTURES)
 
 # Tests a manager's jobs in a browser, with a broker and two daemons. If BINARY is given, it runs that file instead of building.
 self-service: browser packages-test $(if $(filter file,$(origin BINARY)),dev)

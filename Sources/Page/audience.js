@@ -6,10 +6,12 @@ import { inWords } from './meaning.js';
 import { daysName } from './periods.js';
 
 /** @type {(trigger: {warning?: string, tag?: string, ladder?: string, from?: string[], to?: string[]}) => string} */
-function triggered({ warning, tag, ladder, from, to }) {
+export function triggered({ warning, tag, ladder, from, to }) {
   if (warning) return t('audience.warning', { x: warningName(warning) });
   if (tag) return t('audience.tag', { x: tagName(tag) });
-  const rungs = list => [list ?? []].flat().map(name => rungName(ladder, name)).join(' / ') || t('any');
+  const rungs = list => [list ?? []].flat().map(name => rungName(ladder, name)).join(' / ');
+  if (!rungs(from)) return t('audience.reach', { x: rungs(to) });
+  if (!rungs(to)) return t('audience.leave', { x: rungs(from) });
   return t('audience.move', { ladder: ladderName(ladder), from: rungs(from), to: rungs(to) });
 }
 

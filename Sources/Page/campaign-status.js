@@ -1,6 +1,6 @@
 // Says whether a campaign is running, waiting or sent, and where its card belongs.
-import { href } from './api.js';
-import { h, t, DAY } from './ui.js';
+import { href, names } from './api.js';
+import { h, t, clock, day, DAY } from './ui.js';
 import { quietNotice } from './one-off.js';
 import { playbooksOf } from './playbooks.js';
 
@@ -10,8 +10,9 @@ import { playbooksOf } from './playbooks.js';
  * @property {string} id The name in edits and events.
  * @property {Campaign[]} phases The current one is first. A paused or starting playbook may have none.
  * @property {?Object} selection
+ * @property {?Object} [definition] Its latest one, if the history of edits still has it.
  * @property {number} startedAt In ms, or 0 if that is unknown.
- * @property {?('starting'|'running'|'paused'|'ended'|'waiting'|'sending'|'sent'|'unconfirmed'|'unsent')} status
+ * @property {?('starting'|'running'|'paused'|'ended'|'scheduled'|'waiting'|'sending'|'sent'|'unconfirmed'|'unsent')} status
  */
 
 // Customers can enter for an hour after the send, or after the quiet hours. Delivery usually takes minutes.
@@ -23,6 +24,7 @@ const total = (campaign, key) => campaign?.arms.reduce((sum, arm) => sum + arm[k
 
 /** @type {(campaign: ?Campaign, sentAt: number, isActive: boolean, isQuiet: boolean) => Card['status']} */
 function oneOffStatus(campaign, sentAt, isActive, isQuiet) {
+  if (isActive && sentAt > Date.now()) return 'scheduled';
   const postponed = campaign?.postponed_until,
     enteredBy = postponed ? Date.parse(postponed) + SPREAD_MS : sentAt,
     recipients = total(campaign, 'entered'),
@@ -50,11 +52,14 @@ export function cardsOf({ campaigns, quiet_until: quietUntil }, edits) {
       selection = current?.selection ?? (definition && { trigger: definition.trigger, where: definition.when }),
       once = selection?.trigger.once,
       adds = ({ kind, name, before }) => kind === 'playbook' && name === id && !before,
-      startedAt = Date.parse(edits?.history.find(({ changes }) => changes.some(adds))?.time ?? once) || 0,
+      defines = ({ kind, name, after }) => kind === 'playbook' && name === id && after,
+      edited = edits?.history.find(({ changes }) => changes.some(once ? defines : adds)),
+      startedAt = Math.max(Date.parse(edited?.time) || 0, Date.parse(once) || 0),
+      latest = definition ?? edits?.history.flatMap(({ changes }) => changes).find(defines)?.after,
       usual = paused ? 'paused' : current?.selection ? 'running' : definition ? 'starting' : 'ended',
       isActive = !edits || Boolean(definition),
       status = once && !paused ? oneOffStatus(current, startedAt, isActive, Boolean(quietUntil)) : usual;
-    return { id, phases, selection, startedAt, status };
+    return { id, phases, selection, definition: latest, startedAt, status };
   });
   // Entries and verdicts do not move a card. What began within a day is first, and the playbooks in use follow.
   const rank = ({ startedAt, status }) =>
@@ -64,13 +69,16 @@ export function cardsOf({ campaigns, quiet_until: quietUntil }, edits) {
 
 /** @type {(card: Card) => boolean} Whether its numbers may change by the second. */
 export const isChanging = ({ status, startedAt }) =>
-  Boolean(status) && Date.now() - startedAt < (status === 'sending' ? DELIVERY_MS : 60000);
+  Boolean(status) && Math.abs(Date.now() - startedAt) < (status === 'sending' ? DELIVERY_MS : 60000);
 
 /** @type {(card: Card, quietUntil: ?string) => Array} What the status means, unless that is obvious. */
-export function statusNotes({ status, phases: [current] }, quietUntil) {
+export function statusNotes({ status, startedAt, phases: [current] }, quietUntil) {
   const counts = { a: total(current, 'delivered'), b: total(current, 'entered') },
     link = status === 'unconfirmed' && h('a', { class: 'text', href: href('operations') }, t('nav.operations'));
   return [
+    status === 'scheduled' &&
+      h('p', {}, t('campaign.scheduled', { day: day(startedAt), time: clock(startedAt), zone: names.zone })),
+    current?.waiting > 0 && h('p', {}, t('campaign.waiting', { n: current.waiting })),
     ['running', 'waiting', 'unconfirmed'].includes(status) && quietNotice(quietUntil),
     ['sending', 'unconfirmed', 'unsent'].includes(status) && h('p', {}, t(`campaign.status.${status}.text`, counts), link),
   ];

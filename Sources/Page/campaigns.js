@@ -2,10 +2,11 @@
 import { names, ask, href, isFiles, knownUntil, scope, Refusal } from './api.js';
 import { h, t, small, about, icon, card, table, num, pct, money, day, clock, playbookName } from './ui.js';
 import { audience } from './audience.js';
+import { variantsOf } from './campaign-draft.js';
 import { cardsOf, isChanging, statusNotes } from './campaign-status.js';
-import { campaignTools, mayEditCampaigns, sendButton } from './one-off.js';
+import { campaignTools, formLink, mayEditCampaigns } from './one-off.js';
 import { loadEdits, mayManage } from './edits.js';
-import { playbookControls, playbooksOf, reachFigures, startButton } from './playbooks.js';
+import { playbookControls, playbooksOf, reachFigures } from './playbooks.js';
 import { editNotices } from './rule-edits.js';
 import { armFigures, armName, fold, groupsTable, tierBreakdown, verdictOf, verdictTag } from './uplift.js';
 
@@ -151,9 +152,17 @@ function reach(name, version) {
   return node;
 }
 
+/** @type {(definition: Object) => ?HTMLElement} What tells the variants apart. */
+function offers(definition) {
+  const variants = variantsOf(definition),
+    words = variants.map(({ name, code }) => `${armName(name)}${t('aside', { x: code || '–' })}`).join(t('comma'));
+  if (variants.length < 2 || !variants.some(({ code }) => code)) return null;
+  return h('p', { class: 'audience' }, h('b', {}, t('setting.arms'), t('colon')), words);
+}
+
 /** @type {(content: import('./campaign-status.js').Card, answer: Object) => HTMLElement} */
 function campaignCard(content, { rules_version: version, quiet_until: quietUntil, edits }) {
-  const { id, phases: [current, ...earlier], selection, status } = content,
+  const { id, phases: [current, ...earlier], selection, status, definition } = content,
     { name = id, kind = 'playbook', entered, measured, matching } = current ?? {},
     isInUse = status === 'running' || playbooksOf(edits).some(each => each.name === id),
     isSentOnce = Boolean(selection?.trigger?.once);
@@ -174,10 +183,11 @@ function campaignCard(content, { rules_version: version, quiet_until: quietUntil
       more: h('span', { class: 'tags' }, tags),
     },
     audience({ kind, selection }),
+    definition && offers(definition),
     matching > 0 && h('p', { class: 'matching' }, t('campaign.matching', { n: matching })),
     statusNotes(content, quietUntil),
     current && results(current, name, true),
-    status === 'running' && !measured && reach(name, version),
+    status === 'running' && !measured && reach(id, version),
     earlier.map(phase),
     playbookControls(edits, id, current && campaignTools(entered ? current : (earlier[0] ?? current), isInUse)),
   );
@@ -231,14 +241,10 @@ export default {
     return { ...answer, edits, cards, isChanging: cards.some(isChanging) };
   },
   figures: () => true,
-  render(answer, { q }) {
+  render(answer) {
     const { campaigns, cards, edits } = answer,
-      // The form offers only segments, so it would ignore a filter by attribute or tag.
-      selection = scope({ ...q, segment: null }) ? () => ({ where: scope(q) }) : undefined,
-      buttons = mayManage() && [
-        editNotices(edits, 'playbook'),
-        h('div', { class: 'buttons launch' }, sendButton(selection), startButton(edits, campaigns)),
-      ];
+      launch = h('a', { class: 'primary', href: formLink() }, icon('campaigns', 14), t('form.title')),
+      buttons = mayManage() && [editNotices(edits, 'playbook'), h('div', { class: 'buttons launch' }, launch)];
     if (!cards.length) return howToStart(buttons ? null : examplePlaybook(), buttons);
     const shown = cards.filter(({ phases }) => !phases.some(({ entered, matching }) => entered && matching === 0)),
       hidden = cards.length - shown.length;

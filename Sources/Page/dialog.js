@@ -32,11 +32,41 @@ export const inputField = (name, label, attributes, unit) =>
     ),
   );
 
-/** @type {(name: string, label: string, options: [string, string][], chosen: ?string) => HTMLElement} */
+/**
+ * An option is a value and its words, or the title of a group and its options.
+ * @type {(name: string, label: string, options: [string, string | Array][], chosen: ?string) => HTMLElement}
+ */
 export function selectField(name, label, options, chosen) {
-  const items = options.map(([value, words]) => h('option', { value, selected: value === chosen }, words)),
-    select = h('select', { id: `dialog-${name}`, name }, items);
+  const item = ([value, words]) =>
+    Array.isArray(words)
+      ? h('optgroup', { label: value }, words.map(item))
+      : h('option', { value, selected: value === chosen }, words);
+  const select = h('select', { id: `dialog-${name}`, name }, options.map(item));
   return field(name, label, h('span', { class: 'select' }, select, icon('down', 14)));
+}
+
+/**
+ * Runs one action of a form at a time. If it is refused, `problem` says why, and the field at fault gets the focus.
+ * @type {(form: HTMLFormElement, problem: HTMLElement, act: () => Promise<void>) => Promise<void>}
+ */
+export async function attempt(form, problem, act) {
+  if (form.classList.contains('busy')) return;
+  form.classList.add('busy');
+  problem.textContent = '';
+  for (const control of form.elements) control.removeAttribute('aria-invalid');
+  try {
+    await act();
+  } catch (error) {
+    if (!(error instanceof Refusal || error instanceof InvalidField)) throw error;
+    problem.textContent = explained(error);
+    const control = form.elements.namedItem(error.field ?? error.problem.parameter ?? '');
+    control?.setAttribute('aria-invalid', 'true');
+    control?.closest('details')?.setAttribute('open', '');
+    problem.scrollIntoView({ block: 'center' });
+    control?.focus();
+  } finally {
+    form.classList.remove('busy');
+  }
 }
 
 /** @type {(target: string) => void} */
@@ -52,24 +82,12 @@ export const download = target => h('a', { href: target, download: true }).click
 export function openDialog({ title, text, action, alternative, fields }, submit) {
   const problem = h('p', { id: 'dialog-problem', class: 'problem', role: 'alert' }),
     close = () => dialog.close();
-  const onsubmit = async event => {
+  const onsubmit = event => {
     event.preventDefault();
-    if (form.classList.contains('busy')) return;
-    form.classList.add('busy');
-    for (const control of form.elements) control.removeAttribute('aria-invalid');
-    try {
+    attempt(form, problem, async () => {
       const values = Object.fromEntries(new FormData(form));
       if ((await submit(values, Boolean(event.submitter?.formNoValidate))) !== false) close();
-    } catch (error) {
-      if (!(error instanceof Refusal || error instanceof InvalidField)) throw error;
-      problem.textContent = explained(error);
-      const control = form.elements.namedItem(error.field ?? error.problem.parameter ?? '');
-      control?.setAttribute('aria-invalid', 'true');
-      problem.scrollIntoView({ block: 'center' });
-      control?.focus();
-    } finally {
-      form.classList.remove('busy');
-    }
+    });
   };
   const form = h(
     'form',

@@ -1,11 +1,11 @@
 // Describes in words how an edit changes a ladder, a warning, a tag or a playbook.
-import { h, t, icon, labelled, ladderName, ownName, pct, playbookName, rungName, tagName, warningName } from './ui.js';
+import { h, t, clock, day, icon, labelled, ladderName, ownName, pct, playbookName, rungName, tagName, warningName } from './ui.js';
 import { inWords } from './meaning.js';
 
 /** @typedef {{kind: string, name: string, before: ?Object, after: ?Object}} Change */
 
 // The keys of a definition that have words. Others appear as the configuration spells them.
-const SETTINGS = ['when', 'label', 'trigger', 'to', 'holdout', 'wait', 'again', 'with', 'grace', 'hold', 'margin'];
+const SETTINGS = ['when', 'label', 'trigger', 'to', 'holdout', 'wait', 'again', 'with', 'arms', 'grace', 'hold', 'margin'];
 
 /** @type {(object: {kind: string, name: string}) => string} */
 export const objectName = ({ kind, name }) =>
@@ -19,10 +19,10 @@ export const span = text =>
   text.replace(/^(\d+)([dh])$/, (_, n, unit) => t(unit === 'd' ? 'n.days' : 'n.hours', { n: +n }));
 
 /** @type {(trigger: Object) => string} */
-function triggerName({ warning, tag, ladder, from, to }) {
+function triggerName({ warning, tag, ladder, from, to, once }) {
   const rungs = list => [list ?? []].flat().map(name => rungName(ladder, name)).join(t('comma')) || '…';
   if (ladder) return `${rungs(from)} → ${rungs(to)}`;
-  return warning ? warningName(warning) : tag ? tagName(tag) : t('edit.once');
+  return warning ? warningName(warning) : tag ? tagName(tag) : t('edit.once', { day: day(once), time: clock(once) });
 }
 
 /** @type {(key: string, value: *) => (string | HTMLElement)} */
@@ -31,6 +31,7 @@ function valueInWords(key, value) {
   if (key === 'trigger') return triggerName(value);
   if (key === 'to') return ownName(value);
   if (key === 'holdout' && !isNaN(value)) return pct(+value, 2);
+  if (key === 'arms') return value.map(arm => arm.name + (arm.with?.code ? t('aside', { x: arm.with.code }) : '')).join(t('comma'));
   if (typeof value !== 'object') return span(String(value));
   if (key === 'label') return [...new Set(Object.values(value))].join(' / ');
   return Object.entries(value).map(([name, x]) => name + t('colon') + valueInWords('', x)).join(t('comma'));
@@ -64,7 +65,7 @@ export const differs = (a, b) => rows({ ...a, name: '' }, { ...b, name: '' }).le
 export function difference(change, _, all) {
   const { kind, before, after } = change,
     [added, removed] = kind === 'pause' ? ['paused', 'resumed'] : isOneOff(change) ? ['sent', 'ended'] : [],
-    verb = after ? (added ?? (before ? 'changed' : 'added')) : (removed ?? 'removed'),
+    verb = after ? (before && kind !== 'pause' ? 'changed' : (added ?? 'added')) : (removed ?? 'removed'),
     title = h('b', {}, t(`edit.${verb}`, { name: objectName(change) })),
     list = h('dl', {}, verb !== 'ended' && rows(before, after));
   if (all.length <= 2) return h('div', { class: 'difference' }, title, list);

@@ -85,7 +85,7 @@ function staying(kept, changes) {
 }
 
 /** @type {(preview: Object, draft: Draft) => Array} Who moves, and which destinations get events. */
-function impact({ changes, moves, moved, customers, tags = [], kept = [], events }, { undo }) {
+export function impact({ changes, moves, moved, customers, tags = [], kept = [], events }, { undo }) {
   if (changes.every(({ kind }) => kind === 'playbook' || kind === 'pause') && !moved) return [];
   const sent = events.filter(({ count }) => count > 0),
     keepsGrace = ({ before, after }) => [before, after].every(ladder => parseFloat(ladder?.grace) > 0);
@@ -100,6 +100,18 @@ function impact({ changes, moves, moved, customers, tags = [], kept = [], events
   ];
 }
 
+/** @type {(preview: Object) => HTMLElement[]} A box to tick for each reason why the draft needs a confirmation. */
+export function confirmation({ moves_too_many: movesMany, exposed_holdouts: exposed = [] }) {
+  const box = (...words) => h('label', { class: 'warning' }, h('input', { type: 'checkbox', name: 'confirm', required: true }), words);
+  const exposure = ({ destination, events }) => {
+    const name = ownName(destination),
+      text = h('span', {}, t('edit.holdout', { name }), ' ', h('small', {}, t('edit.holdout.remedy', { name: destination, events })));
+    return box(text);
+  };
+  const distinct = new Map(exposed.map(each => [`${each.destination} ${each.events}`, each]));
+  return [...(movesMany ? [box(t('edit.confirm'))] : []), ...[...distinct.values()].map(exposure)];
+}
+
 /**
  * Shows what a draft would do, and applies it when the user agrees. Throws a Refusal if the draft is invalid.
  * @param {Draft} draft
@@ -109,25 +121,23 @@ function impact({ changes, moves, moved, customers, tags = [], kept = [], events
 export async function review(draft, { title, action = t('rule.apply'), body, onConflict }) {
   const preview = await post('edits/preview', draft, onConflict);
   useDraftFit(preview.fit);
-  const checkbox = h('input', { type: 'checkbox', name: 'confirm', required: true }),
-    comment = h('span', { class: 'entry' }, h('input', { name: 'comment', maxlength: 100, autocomplete: 'off' })),
+  const comment = h('span', { class: 'entry' }, h('input', { name: 'comment', maxlength: 100, autocomplete: 'off' })),
     summary = h('div', { class: 'review', tabindex: 0, autofocus: true }, preview.changes.map(difference));
   summary.append(h('div', {}, impact(preview, draft), body?.(preview)));
   // A long review scrolls, so its warnings come first.
   summary.prepend(...summary.querySelectorAll('.warning'));
-  summary.prepend(...preview.holdout_seen_by.map(name => caution(t('edit.holdout', { name: ownName(name) }))));
-  const confirmation = h('label', { class: 'warning' }, checkbox, t('edit.confirm')),
+  const boxes = h('div', { class: 'confirmations' }, confirmation(preview)),
     commentField = h('label', { class: 'field' }, h('span', {}, t('edit.comment')), comment),
-    fields = [summary, preview.needs_confirmation && confirmation, commentField];
+    fields = [summary, boxes, commentField];
   let isApplied = false;
   const dialog = openDialog({ title, action, fields }, async ({ comment, confirm }) => {
     try {
       await apply({ ...draft, comment, confirm: Boolean(confirm) }, onConflict);
       isApplied = true;
     } catch (error) {
-      // More customers would move now than at the time of the preview.
+      // More customers would move now than at the time of the preview, or the file has changed.
       if (error.status !== 428) throw error;
-      summary.after(confirmation);
+      boxes.replaceChildren(...confirmation(await post('edits/preview', draft, onConflict)));
     }
     return isApplied;
   });

@@ -27,6 +27,7 @@ import groups from './groups.js';
 import revenue from './revenue.js';
 import portraits from './portraits.js';
 import campaigns from './campaigns.js';
+import campaignForm from './campaign-form.js';
 import rules from './rules.js';
 import operations from './operations.js';
 import upload from './upload.js';
@@ -89,6 +90,7 @@ const here = () => {
   return VIEWS[a.view] ? a : { ...a, view: 'overview', id: null };
 };
 function viewOf({ view, id, q }) {
+  if (view === 'campaigns' && id !== null) return campaignForm;
   if (view !== 'customers') return VIEWS[view];
   return id !== null ? customer : q.groups ? groups : customers;
 }
@@ -274,7 +276,7 @@ function put(content) {
   for (const link of app.querySelectorAll('[data-view]'))
     link.dataset.view === a.view ? link.setAttribute('aria-current', 'page') : link.removeAttribute('aria-current');
   if (document.activeElement !== search) search.value = a.view === 'customers' && a.id === null ? (a.q.q ?? '') : '';
-  document.title = `${a.id ?? t(`nav.${a.view}`)} · rfmd`;
+  document.title = `${viewOf(a) === customer ? a.id : t(`nav.${a.view}`)} · rfmd`;
   tell();
   back();
 }

@@ -142,7 +142,7 @@ function undoButton({ revision: n, changes }, history, kind, label) {
   const isSend = changes.some(isOneOff),
     isRestored = each => each.kind !== 'pause' && JSON.stringify(latest(history, each).after) === JSON.stringify(each.after),
     stands = each => each.state !== 'overridden' && (each.state !== 'replaced' || isRestored(each));
-  if (!changes.every(stands) || (isSend && !changes[0].after)) return null;
+  if (!changes.every(stands) || (isSend && changes[0].before)) return null;
   const title = t(isSend ? 'edit.stop' : 'edit.undo', { n }),
     body = () => changes.some(each => each.kind === 'playbook' && !each.before) && caution(t('edit.stop.text')),
     options = { title, action: isSend ? title : t('undo'), body };

@@ -89,13 +89,19 @@ export function groupsTable({ name, comparison, baseline, arms }) {
     { head: t('group.name'), cell: group => h('bdi', {}, isBefore(group) ? t('group.before') : armName(group.name)) },
     count('entered'),
     count('delivered'),
-    { ...count('measured'), class: 'hide-s' },
+    count('measured'),
     { head: t('group.conversion'), num: true, cell: group => orDash(group.conversion, x => pct(x, 1)) },
     { head: t('group.revenue'), num: true, cell: group => orDash(group.revenue_per_customer, fineMoney) },
     ...['opened', 'clicked', 'unsubscribed'].filter(key => arms.some(arm => arm[key])).map(count),
   ];
+  // A phone has no room for the heads, so each cell then names itself.
+  const named = ({ head, cell, ...column }, index) => ({
+    ...column,
+    head,
+    cell: group => [index > 0 && h('small', { class: 'only-s', 'aria-hidden': 'true' }, head), cell(group)],
+  });
   const caption = t('group.caption', { name: playbookName(name) });
-  return scrolling(caption, table(columns, [baseline, ...arms].filter(Boolean), { caption, kind: 'plain' }));
+  return scrolling(caption, table(columns.map(named), [baseline, ...arms].filter(Boolean), { caption, kind: 'plain groups' }));
 }
 
 /** @type {(label: string, ...value: *) => HTMLElement} */

@@ -11,12 +11,11 @@ from playwright.sync_api import Download
 from rules import DAY
 from running import destination
 from see_risks import alter, expect_text
-from see_segments import DRAWN, QUIET, open_segment
+from see_segments import NO_EDITS, QUIET, allow_edits, open_segment
 from shop import Answer
 from visit import Place, Visit, expect
 
 MARKUP = "<img src=x> 双11/a?b#c"
-NO_EDITS: Answer = {"objects": [], "overridden": [], "history": []}
 
 
 def card(name: str) -> str:
@@ -33,6 +32,14 @@ def ids(download: Download) -> list[str]:
     """Returns the customer ids in a CSV file."""
     with open(download.path(), encoding="utf-8-sig", newline="") as file:
         return [line["customer_id"] for line in csv.DictReader(file)]
+
+
+def drafted(visit: Visit) -> Answer:
+    """Asks the form for its preview, and returns the playbook's definition."""
+    with visit.page.expect_request("**/v1/edits/preview") as request:
+        visit.page.get_by_role("button", name="Preview").click()
+    visit.page.wait_for_selector(".outcome form")
+    return request.value.post_data_json["changes"][0]["definition"]
 
 
 def sound(visit: Visit, name: str) -> None:
@@ -183,23 +190,50 @@ def own_campaigns_from_a_selection(place: Place) -> None:
 
 def own_campaigns_follow_the_filter(place: Place) -> None:
     """Campaigns without a matching customer are hidden, and a new one goes to the whole filter."""
-    edits = {"settled": True, "destinations": [{"name": "crm", "kind": "webhook"}], **NO_EDITS}
     holdout = group("holdout", 10)
     arms = [arm(group("action", 40), holdout)]
     answer = listed("") | {"campaigns": [campaign(f"c{n}", "one_off", holdout, arms, matching=n) for n in (0, 7)]}
     with Visit(place) as visit:
         page = visit.page
         alter(visit, "names", lambda names: names.update(tags=[{"name": "fan"}]))
-        page.route("**/v1/campaigns?*", lambda route: route.fulfill(json=answer | DRAWN))
-        page.route("**/v1/edits", lambda route: route.fulfill(json=edits))
+        page.route("**/v1/campaigns?*", lambda route: route.fulfill(json=answer))
+        allow_edits(visit, NO_EDITS)
         open_segment(visit, QUIET, editing=True, can_manage=True)
         visit.open(f"campaigns?segment={QUIET['name']}&tagged=fan", ".launch")
         expect_text(visit, "main", "The filter hides 1 campaign", "7 of its customers match")
         expect(page.locator(".campaign h2").all_inner_texts() == ["c7"], "other campaigns are listed")
-        page.click("#send-campaign")
-        with page.expect_request("**/v1/campaigns?*to=crm*") as request:
-            page.click("dialog .primary")
-        expect(parameters(request.value.url)["where"] == f'tagged("fan") && ({QUIET["where"]})', request.value.url)
+        page.click(".launch .primary")
+        page.get_by_label("Campaign name").fill("Fans")
+        rule = drafted(visit)["when"]
+        expect(rule == f'tagged("fan") && ({QUIET["where"]})', rule)
+
+
+def own_campaigns_keep_what_the_form_does_not_show(place: Place) -> None:
+    """Only the changed values are written. A template's own condition outlasts a change of the audience."""
+    arms = [{"name": "mail", "weight": 3, "to": "crm", "with": {"subject": "Hi"}}, {"name": "sms", "to": "gateway"}]
+    guarded = "recency < 21 && ({})"
+    definition = {
+        "name": "again", "trigger": {"tag": "one_order_only"}, "when": guarded.format("spend_total > 5"),
+        "wait": "90s", "salt": "s", "holdout": "0.125", "with": {"code": "X"}, "cost": "1.125", "arms": arms,
+        "measure": {"for": "36h", "limit": "500"}}
+    with Visit(place) as visit:
+        page = visit.page
+        allow_edits(visit, NO_EDITS | {"objects": [{"kind": "playbook", "name": "again", "definition": definition}]})
+        open_segment(visit, QUIET, editing=True, can_manage=True)
+        visit.open("campaigns/form?change=again", ".compose")
+        page.get_by_label("Campaign name").fill(MARKUP)
+        expect(drafted(visit) == definition | {"label": MARKUP}, "a new name changes more")
+        page.get_by_label("Who").select_option(label="Quiet ones")
+        page.get_by_label("Delay", exact=True).fill("36 hours")
+        page.get_by_label("Offer").last.fill("")
+        wanted = {key: value for key, value in definition.items() if key not in ("with", "cost")} | {
+            "label": MARKUP, "when": guarded.format(QUIET["where"]), "wait": "36h",
+            "arms": [arms[0] | {"with": {"subject": "Hi", "code": "X"}, "cost": "1.125"}, arms[1] | {"cost": "1.125"}]}
+        found = drafted(visit)
+        expect(found == wanted, f"the form sent {found}")
+        page.get_by_role("button", name="中文").click()
+        expect(page.get_by_label("活动名称").input_value() == MARKUP, "another language empties the form")
+        visit.quiet()
 
 
 def own_campaigns_sent_to_a_segment(place: Place) -> None:
@@ -210,8 +244,7 @@ def own_campaigns_sent_to_a_segment(place: Place) -> None:
         return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(now + count * 3600))
 
     trigger = {"once": hours(0)}
-    destinations = [{"name": "crm", "kind": "webhook"}]
-    edits: Answer = {"settled": True, "destinations": destinations, **NO_EDITS}
+    edits = dict(NO_EDITS)
     answer = listed("") | {"quiet_until": hours(2)}
 
     def advance(status: str, entered: int, delivered: int | None, **more: object) -> None:
@@ -225,29 +258,30 @@ def own_campaigns_sent_to_a_segment(place: Place) -> None:
     with Visit(place) as visit:
         page = visit.page
         page.route("**/v1/campaigns", lambda route: route.fulfill(json=answer))
-        page.route("**/v1/edits", lambda route: route.fulfill(json=edits))
-        page.route("**/v1/campaigns?*to=crm*", lambda route: route.fulfill(json=DRAWN))
+        allow_edits(visit, edits, postponed_until=hours(2))
         open_segment(visit, QUIET, editing=True, can_manage=True)
         visit.open("campaigns", ".launch")
-        page.click("#send-campaign")
+        page.click(".launch .primary")
         page.get_by_label("Campaign name").fill("Sale")
-        page.click("dialog .primary")
-        expect_text(visit, "dialog .problem", "Choose a segment")
-        page.locator("dialog").get_by_label("Segment").select_option(label="Quiet ones")
+        page.keyboard.press("Enter")
+        expect_text(visit, ".compose .problem", "Choose who gets it")
+        page.get_by_label("Who").select_option(label="Quiet ones")
+        found = drafted(visit)
+        wanted = {"with": {"label": "Sale"}, "trigger": {"once": "now"}, "when": QUIET["where"], "to": "crm"}
+        expect(found == wanted | {"name": "sale", "holdout": "20%"}, f"the form sent {found}")
+        figures = page.locator(".tally dd").all_inner_texts()
+        expect(figures == ["62", "− 7", "− 5", "− 10", "− 3", "37"], f"the preview does not add up: {figures}")
+        expect_text(visit, ".outcome", "at most 2 times in 7 days", "share an inbox")
         sound(visit, "campaigns-send")
-        page.click("dialog .primary")
-        page.wait_for_selector("dialog:has-text('about 40'):has-text('Of 57 selected, 50 may be contacted, and 10 of')")
         edits["objects"] = [{"kind": "playbook", "name": "sale", "definition": {"trigger": trigger}}]
-        with page.expect_request("**/v1/campaigns?*to=crm*") as request:
-            page.click("text=Send after quiet hours")
-        wanted = {"name": "Sale", "where": QUIET["where"], "to": "crm", "holdout": "0.2"}
-        expect(parameters(request.value.url) == wanted, f"the form sent {request.value.url}")
+        page.click("text=Send after quiet hours")
         expect_text(visit, ".launch + .campaign:has(.waiting)", "Quiet hours last until")
         answer["quiet_until"] = None
         advance("sending", 0, None)
         advance("sent", 40, 40)
         expect_text(visit, ".campaign", "Download recipients")
-        advance("sending", 20, 20, postponed_until=hours(-0.5))
+        advance("sending", 20, 20, postponed_until=hours(-0.5), waiting=25)
+        expect_text(visit, ".campaign", "25 customers are waiting")
         advance("unconfirmed", 40, 31, postponed_until=hours(-2))
         expect_text(visit, ".campaign", "31 of 40")
         sound(visit, "campaigns-unconfirmed")

@@ -3,7 +3,10 @@
 import server
 from visit import Place, Visit, expect
 
-DRAWN = {"recipients": 40, "held_out": 10, "left_out": 7}
+DRAWN = {"recipients": 40, "held_out": 10, "left_out": 7, "capped": 5, "sharing_inbox": 3, "reached": 37, "arms": []}
+NO_EDITS = {
+    "settled": True, "revision": 0, "destinations": [{"name": "crm", "kind": "webhook"}], "objects": [],
+    "overridden": [], "history": [], "declared": {"attributes": {}, "actions": []}}
 QUIET = {"id": 7, "name": "Quiet ones", "where": "recency >= 40", "author": "mei", "time": "2025-01-01T00:00:00Z"}
 
 
@@ -12,6 +15,14 @@ def open_segment(visit: Visit, segment: dict[str, object], **session: object) ->
     visit.page.route("**/v1/session", lambda r: r.fulfill(json=server.who("bo", "") | {"segments": True} | session))
     visit.page.route("**/v1/segments", lambda r: r.fulfill(json={"segments": [segment]}))
     visit.open(f"customers?segment={segment['name']}", ".segments")
+
+
+def allow_edits(visit: Visit, edits: dict[str, object], **counts: object) -> None:
+    """Stands in for the edits, and for the preview of a campaign."""
+    cap = {"times": 2, "days": 7}
+    preview = {"changes": [], "reach": [], "new_phase": [], "audience": [DRAWN | counts], "cap": cap}
+    visit.page.route("**/v1/edits", lambda route: route.fulfill(json=edits))
+    visit.page.route("**/v1/edits/preview", lambda route: route.fulfill(json=preview))
 
 
 def own_segment_that_is_broken(place: Place) -> None:
@@ -50,13 +61,13 @@ def own_segment_of_a_viewer(place: Place) -> None:
 def own_segment_sent_without_a_confirmation(place: Place) -> None:
     """The retry does not advise another name, which would send the campaign twice."""
     with Visit(place) as visit:
-        edits, statuses = {"settled": True, "destinations": [{"name": "crm", "kind": "webhook"}]}, [503, 409]
-        visit.page.route("**/v1/edits", lambda r: r.fulfill(json=edits))
-        visit.page.route("**/v1/campaigns?*to=crm*", lambda r: r.fulfill(status=statuses.pop(0), json={}))
-        visit.page.route("**/v1/campaigns?*preview=1*", lambda route: route.fulfill(json=DRAWN))
+        statuses = [503, 409]
+        allow_edits(visit, NO_EDITS)
+        visit.page.route("**/v1/edits", lambda r: r.fallback() if r.request.method == "GET" else r.fulfill(
+            status=statuses.pop(0), json={"parameter": "name"}))
         open_segment(visit, QUIET, editing=True, can_manage=True)
         visit.page.click("#send-campaign")
-        visit.page.click("dialog .primary")
+        visit.page.click(".compose .primary")
         for words in ("may have been sent", "has already started"):
             visit.page.click("text=Send now")
             visit.page.wait_for_selector(f"text={words}")

@@ -59,6 +59,34 @@ class Manager(Visit):
         self.main.locator(".rules input:visible").fill(str(amount))
         self.button("edit.apply").wait_for()
 
-    def preview_playbook(self, template: str) -> None:
-        self.dialog.get_by_label(self.words("playbook.template")).select_option(template)
-        self.preview(self.button("edit.next", self.dialog))
+    def card(self, name: str) -> Locator:
+        return self.main.locator(".campaign", has=self.page.get_by_role("heading", name=name, exact=True))
+
+    def open_form(self, **values: str) -> None:
+        """Begins a playbook or a one-off campaign."""
+        self.go("campaigns")
+        self.main.get_by_role("link", name=self.words("form.title")).click()
+        self.fill_form(**values)
+
+    def change_form(self, campaign: str, **values: str) -> None:
+        self.card(campaign).get_by_role("link", name=self.words("playbook.change")).click()
+        self.fill_form(**values)
+
+    def fill_form(self, **values: str) -> None:
+        for name, value in values.items():
+            control = self.main.locator(f".compose [name='{name}']")
+            if control.evaluate("control => control.tagName") == "SELECT":
+                control.select_option(value=value)
+            else:
+                control.fill(value)
+
+    def preview_form(self) -> Locator:
+        self.button("edit.next").click()
+        self.page.wait_for_selector(".outcome form, .compose .problem:not(:empty)")
+        assert self.main.locator(".outcome form").count(), self.text(".compose .problem")
+        return self.main.locator(".outcome")
+
+    def submit_form(self) -> None:
+        self.main.locator(".outcome .primary").click()
+        self.page.wait_for_selector(".launch, .outcome .problem:not(:empty)")
+        assert self.main.locator(".launch").count(), self.text(".outcome .problem")

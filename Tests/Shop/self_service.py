@@ -126,12 +126,10 @@ def discard_left_out(shop: ManagedShop, users: list[Manager]) -> None:
 
 
 def preview_templates(user: Manager) -> None:
-    user.go("campaigns")
-    user.button("playbook.open").click()
+    user.open_form()
     for template in TEMPLATES:
-        user.preview_playbook(template)
-        user.cancel()
-    user.cancel()
+        user.fill_form(template=template)
+        user.preview_form()
 
 
 def try_preset(shop: ManagedShop, user: Manager) -> None:
@@ -177,13 +175,11 @@ def send_campaign(shop: ManagedShop, user: Manager, name: str, victim: str) -> t
     user.confirm()
     user.answered("segment=")
     user.main.locator("#send-campaign").click()
-    user.dialog.locator("#dialog-name").fill(name)
-    user.dialog.locator("#dialog-to").select_option("erp")
-    user.dialog.locator(".primary").click()
-    expect(user.dialogs).to_have_count(2)
+    user.fill_form(name=name, to="erp")
+    user.preview_form()
     user.inspect("campaign")
     earlier = {each["playbook"] for each in shop.entries()}
-    user.confirm()
+    user.submit_form()
     shop.services[victim].crash()
     shop.services[victim].start()
 
@@ -204,17 +200,13 @@ def send_campaign(shop: ManagedShop, user: Manager, name: str, victim: str) -> t
 
 
 def win_back(shop: ManagedShop, users: list[Manager]) -> None:
-    for user in users:
-        user.go("campaigns")
-        user.button("playbook.open").click()
-        user.dialog.get_by_label(user.words("playbook.code")).fill(HOSTILE)
-        user.inspect("template")
-        user.preview_playbook("win_back")
+    for user, name in zip(users, ["Win-back", "Win-back 2"], strict=True):
+        user.open_form(template="win_back", name=name, **{"code-0": HOSTILE})
+        preview = user.preview_form()
         if user is not users[0]:
-            expect(user.dialog).to_contain_text(user.words("playbook.twin", name=user.words("template.win_back")))
-        expect(user.dialog.locator(".review .warning").last).to_be_in_viewport()
+            expect(preview).to_contain_text(user.words("playbook.twin", name="Win-back"))
         user.inspect("reach")
-        user.confirm()
+        user.submit_form()
     shop.agreed_rules()
     # Each customer enters at their own offset into the hour. Of so many, one is due every few seconds.
     shop.order({f"late{number}": 5 for number in range(1500)}, days_ago=21)
@@ -229,7 +221,7 @@ def pause_and_resume(shop: ManagedShop, manager: Manager, editor: Manager, viewe
         expect(user.button("rules.copy")).to_be_visible()
         expect(user.button("edit.apply")).to_have_count(0)
         user.go("campaigns")
-        expect(user.button("playbook.open")).to_have_count(0)
+        expect(user.main.locator(".launch")).to_have_count(0)
     expect(viewer.button("playbook.pause")).to_have_count(0)
     editor.button("playbook.pause", editor.main.locator(".campaign", has_text="Win-back 2")).click()
     editor.confirm()

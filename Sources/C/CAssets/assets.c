@@ -14,6 +14,15 @@ static const rfmd_asset assets[] = {
     {"Page/backtest.js", (const unsigned char[]){
 #embed "../../Page/backtest.js"
     , 0}},
+    {"Page/campaign-draft.js", (const unsigned char[]){
+#embed "../../Page/campaign-draft.js"
+    , 0}},
+    {"Page/campaign-form.js", (const unsigned char[]){
+#embed "../../Page/campaign-form.js"
+    , 0}},
+    {"Page/campaign-preview.js", (const unsigned char[]){
+#embed "../../Page/campaign-preview.js"
+    , 0}},
     {"Page/campaign-status.js", (const unsigned char[]){
 #embed "../../Page/campaign-status.js"
     , 0}},

@@ -1,0 +1,89 @@
+// The campaign form's preview: whom a draft would reach, whom it would leave out, and what to know before agreeing.
+import { names } from './api.js';
+import { h, t, small, clock, day, num, ownName, playbookName, rich } from './ui.js';
+import { templateOf, variantsOf } from './campaign-draft.js';
+import { span } from './difference.js';
+import { impact } from './edits.js';
+import { caution } from './fit.js';
+import { inWords } from './meaning.js';
+import { quietNotice } from './one-off.js';
+import { outlook, playbooksOf } from './playbooks.js';
+import { definitionOf } from './templates.js';
+
+/** @typedef {import('./campaign-draft.js').Form} Form */
+
+/** @type {(start: [string, number], losses: [string, number][], rest: number) => HTMLElement} A subtraction. */
+function tally(start, losses, rest) {
+  const row = ([label, n], sign = '') => h('div', {}, h('dt', {}, label), h('dd', {}, sign + num(n)));
+  return h('dl', { class: 'tally' }, row(start), losses.map(loss => row(loss, '− ')), row([t('reach.actions'), rest]));
+}
+
+/** @type {(skipped: Object<string, number>, cap: ?Object) => [string, number][]} Consent and a cap always have a row. */
+function skips(skipped, cap) {
+  const others = Object.keys(skipped).filter(reason => !['consent', 'again', 'cap'].includes(reason)),
+    reasons = [...others, 'consent', skipped.again && 'again', cap && 'cap'].filter(Boolean);
+  return reasons.map(reason => [t(reason === 'condition' ? 'tally.outside' : `skipped.${reason}`), skipped[reason] ?? 0]);
+}
+
+/** @type {(cap: ?{times: number, days: number}) => string} */
+function capInWords(cap) {
+  if (!cap) return t('cap.none');
+  const period = span(Number.isInteger(cap.days) ? `${cap.days}d` : `${Math.ceil(cap.days * 24)}h`);
+  return t('cap.set', { n: cap.times, x: period });
+}
+
+/** @type {(preview: Object, once: string) => Array} */
+function oneOffReach({ audience: [counts], cap }, once) {
+  const { left_out: consent, capped, held_out: held, sharing_inbox: shared, recipients, arms } = counts,
+    losses = [...skips({ consent, cap: capped }, cap), [t('reach.held_out'), held], shared && [t('tally.inbox'), shared]],
+    variants = arms.map(({ name, reached }) => name + t('colon') + num(reached)).join(t('comma'));
+  return [
+    h('h3', {}, once === 'now' ? t('tally.now') : t('tally.later', { day: day(once), time: clock(once), zone: names.zone })),
+    tally([t('tally.selected'), consent + capped + held + recipients], losses.filter(Boolean), counts.reached),
+    arms.length > 1 && small(t('tally.variants', { x: variants })),
+    small(capInWords(cap), ' ', t(once === 'now' ? 'tally.final' : 'tally.scheduled')),
+    !counts.reached && caution(t('tally.nobody')),
+    quietNotice(counts.postponed_until),
+  ];
+}
+
+/** @type {(preview: Object, isNew: boolean) => Array} A paused playbook has no reach. */
+function playbookReach({ reach: [reach], cap }, isNew) {
+  const figures = ({ triggered, skipped, held_out: held, actions }) =>
+    tally([t('reach.triggered'), triggered], [...skips(skipped, cap), [t('reach.held_out'), held]], actions);
+  return [
+    reach ? outlook(reach, figures) : h('p', {}, t('playbook.paused')),
+    small(isNew && [t('playbook.from.now'), ' '], capInWords(cap)),
+  ];
+}
+
+/** @type {(form: Form, changes: import('./edits.js').Edit[], preview: Object) => Array} */
+function cautions({ edits, id, base, values }, changes, preview) {
+  const [{ definition }] = changes,
+    { tagRule } = templateOf(edits, values.trigger),
+    ownRule = !id && tagRule && definitionOf(edits.objects, 'tag', definition.trigger.tag)?.when,
+    arms = ({ arms: list }) => list?.map(({ name }) => name) ?? ['action'];
+  const overlaps = trigger => Object.entries(definition.trigger).every(([key, x]) => [trigger?.[key]].flat().includes(x)),
+    twin = playbooksOf(edits).find(each => each.name !== id && !each.paused && overlaps(each.definition?.trigger)),
+    dropsArm = id && !base.trigger.once && arms(base).some(name => !arms(definition).includes(name));
+  return [
+    preview.new_phase.length > 0 && caution(t('playbook.phase')),
+    dropsArm && caution(t('playbook.dropped')),
+    twin && caution(t('playbook.twin', { name: playbookName(twin.name) })),
+    changes.some(({ kind }) => kind === 'ladder') && caution(t('playbook.grace')),
+    ownRule && ownRule !== tagRule && caution(h('span', {}, rich('playbook.own.tag', { x: inWords(ownRule) }))),
+  ];
+}
+
+/** @type {(form: Form, draft: import('./edits.js').Draft, preview: Object) => Array} */
+export function previewOf(form, draft, preview) {
+  const [{ name, definition }] = draft.changes,
+    { once } = definition.trigger,
+    destinations = new Set(variantsOf(definition).flatMap(({ arm }) => arm.to ?? definition.to ?? []));
+  return [
+    once ? oneOffReach(preview, once) : playbookReach(preview, !form.id),
+    destinations.size > 0 && small(t('form.id', { to: [...destinations].map(ownName).join(t('comma')), name })),
+    cautions(form, draft.changes, preview),
+    impact(preview, draft),
+  ];
+}
