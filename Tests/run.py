@@ -72,6 +72,7 @@ class Lane:
 
     def __init__(self, bundle: str, folder: pathlib.Path, share: Share) -> None:
         self.share, self.began, self.seconds = share, time.monotonic(), 0.0
+        self.processor_seconds = 0.0
         self.log, self.report = folder / f"{share.name}.log", folder / f"{share.name}.xml"
         command = self.command(bundle)
         if share.gives_way:
@@ -85,11 +86,13 @@ class Lane:
 
     def finish(self) -> "Lane":
         """Waits for its process, and reports how it ended."""
-        while self.process.poll() is None:
+        while not (ended := os.wait4(self.process.pid, os.WNOHANG))[0]:
             if ABORTED.wait(0.1):
                 self.process.kill()
                 return self
-        self.seconds = time.monotonic() - self.began
+        _, status, usage = ended
+        self.process.returncode = os.waitstatus_to_exitcode(status)
+        self.seconds, self.processor_seconds = time.monotonic() - self.began, usage.ru_utime + usage.ru_stime
         self.tell()
         return self
 
@@ -98,7 +101,8 @@ class Lane:
         if self.process.returncode:
             lines = self.log.read_text(errors="replace").splitlines()
             print("\n".join(line for line in lines if not line.startswith("◇")))
-        print(f"{self.share.name}: exit code {self.process.returncode} after {self.seconds:.0f} s", flush=True)
+        times = f"{self.seconds:.0f} s, and {self.processor_seconds:.0f} s of processor time"
+        print(f"{self.share.name}: exit code {self.process.returncode} after {times}", flush=True)
 
     def results(self) -> list[Result]:
         """Of every test that it ran; none if it died before its end."""
