@@ -274,7 +274,9 @@ def test_a_confirmation_that_is_refused_can_be_repeated(shop: Shop) -> None:
     refused = mei.wait(mei.confirm(upload))
     expect((refused["state"], refused["problem"]["code"], refused["result"]), ("ready", "incomplete", upload["result"]))
     hidden.rename(path)
-    expect(mei.send(refused)["problem"], None)
+    again = mei.read(refused)
+    expect(again["problem"], refused["problem"])
+    expect(mei.send(again)["problem"], None)
     await_totals(shop, TOTALS)
     expect([(entry["state"], entry["new"]) for entry in mei.call("GET", "")["latest"]], [("sent", 3)])
 

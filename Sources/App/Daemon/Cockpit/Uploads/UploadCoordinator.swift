@@ -139,7 +139,8 @@ final class UploadCoordinator: UploadService {
     // MARK: The import
 
     private func startReading(_ job: inout Job) {
-        (job.upload.state, job.upload.result, job.upload.failure, job.result) = (.reading, nil, nil, nil)
+        // The failure of a refused sending stays, because some of its orders may have been saved.
+        (job.upload.state, job.upload.result, job.result) = (.reading, nil, nil)
         job.upload.reading += 1
         job.configuration = ConfigurationWatcher.revision(of: configPath)
         startImport(&job)
