@@ -84,6 +84,6 @@ export function previewOf(form, draft, preview) {
     once ? oneOffReach(preview, once) : playbookReach(preview, !form.id),
     destinations.size > 0 && small(t('form.id', { to: [...destinations].map(ownName).join(t('comma')), name })),
     cautions(form, draft.changes, preview),
-    impact(preview, draft),
+    impact(preview),
   ];
 }

@@ -85,14 +85,14 @@ function staying(kept, changes) {
 }
 
 /** @type {(preview: Object, draft: Draft) => Array} Who moves, and which destinations get events. */
-export function impact({ changes, moves, moved, customers, tags = [], kept = [], events }, { undo }) {
+export function impact({ changes, moves, moved, customers, tags = [], kept = [], events, undo }) {
   if (changes.every(({ kind }) => kind === 'playbook' || kind === 'pause') && !moved) return [];
   const sent = events.filter(({ count }) => count > 0),
     keepsGrace = ({ before, after }) => [before, after].every(ladder => parseFloat(ladder?.grace) > 0);
   return [
     (moved > 0 || !tags.length) && h('h3', {}, t('rules.draft', { n: moved, all: customers })),
     h('ul', { class: 'moves' }, moves.slice(0, MOST_MOVES).map(each => move(each, changes)), tags.map(tagChange)),
-    undo && changes.some(keepsGrace) && h('p', {}, t('edit.grace.undo')),
+    undo?.restores === false && changes.some(keepsGrace) && h('p', {}, t('edit.grace.undo')),
     kept.map(each => staying(each, changes)),
     waitingMoves(moves) !== '' && caution(waitingMoves(moves)),
     sent.map(({ destination: name, count: n }) => caution(t('edit.events', { name: ownName(name), n }))),
@@ -123,7 +123,7 @@ export async function review(draft, { title, action = t('rule.apply'), body, onC
   useDraftFit(preview.fit);
   const comment = h('span', { class: 'entry' }, h('input', { name: 'comment', maxlength: 100, autocomplete: 'off' })),
     summary = h('div', { class: 'review', tabindex: 0, autofocus: true }, preview.changes.map(difference));
-  summary.append(h('div', {}, impact(preview, draft), body?.(preview)));
+  summary.append(h('div', {}, impact(preview), body?.(preview)));
   // A long review scrolls, so its warnings come first.
   summary.prepend(...summary.querySelectorAll('.warning'));
   const boxes = h('div', { class: 'confirmations' }, confirmation(preview)),

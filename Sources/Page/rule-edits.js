@@ -134,6 +134,15 @@ export function editNotices(edits, only) {
   ];
 }
 
+/** @type {(preview: {undo: Object}) => Array} What an undo restores, and what it cannot take back. */
+function undoOutlook({ undo }) {
+  const count = (key, n) => n > 0 && [' ', t(key, { n })],
+    limits = h('p', {}, t('edit.undo.sent'), count('edit.undo.entered', undo.entered_since));
+  if (!undo.restores) return [caution(`${t(undo.latest ? 'edit.undo.late' : 'edit.undo.older')} ${t('edit.undo.remains')}`), limits];
+  const waits = [count('edit.undo.waits', undo.waits_restored), count('edit.undo.ends', undo.waits_ended)];
+  return [h('p', {}, t('edit.undo.restores'), waits), limits];
+}
+
 /**
  * Returns null if a later change or the file has replaced the entry. A one-off campaign can only be stopped.
  * @type {(entry: Object, history: Object[], kind: string, label?: string) => ?HTMLElement}
@@ -144,7 +153,8 @@ function undoButton({ revision: n, changes }, history, kind, label) {
     stands = each => each.state !== 'overridden' && (each.state !== 'replaced' || isRestored(each));
   if (!changes.every(stands) || (isSend && changes[0].before)) return null;
   const title = t(isSend ? 'edit.stop' : 'edit.undo', { n }),
-    body = () => changes.some(each => each.kind === 'playbook' && !each.before) && caution(t('edit.stop.text')),
+    stops = changes.every(each => each.kind === 'playbook' && !each.before),
+    body = preview => (stops ? caution(t('edit.stop.text')) : undoOutlook(preview)),
     options = { title, action: isSend ? title : t('undo'), body };
   return editButton(label ?? title, kind, () => review({ revision: history[0].revision, undo: n }, options));
 }

@@ -26,6 +26,7 @@ import Testing
     @Test func addConnectsARunningShopWithoutRefusingAWebhook() throws { try run("adding") }
     @Test func uploadsAreConfirmedConfinedAndDeleted() throws { try run("uploads") }
     @Test func oneInboxGetsACampaignOnce() throws { try run("inboxes") }
+    @Test func undoRestoresDespiteKillsAndAPauseFreesTheCap() throws { try run("undo") }
 
     @Test func recountWarnsOfWaitingActionsAndKeepsThem() throws {
         try withKnownIssue("a recount forgets all waits") {

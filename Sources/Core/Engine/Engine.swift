@@ -105,6 +105,7 @@ package final class Engine {
     package var pausesActions = false
     var orderOutages = OrderOutages()
     var imports = ImportState()
+    var undo = UndoState()
     /// True if this slice reads all inputs as of `gapEnd`. It is an input too.
     package var hasReadGap = false
 

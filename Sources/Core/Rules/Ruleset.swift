@@ -87,6 +87,18 @@ package final class Warning: Sendable {
     }
 }
 
+/// The latest change that was made in the cockpit, for an undo.
+package struct LastEdit: Sendable {
+    package let id: Digest
+    /// The edit that this one undoes.
+    package let undoes: Digest?
+    package let rulesWithout: Ruleset
+
+    package init(id: Digest, undoes: Digest?, rulesWithout: Ruleset) {
+        (self.id, self.undoes, self.rulesWithout) = (id, undoes, rulesWithout)
+    }
+}
+
 /// All compiled ladders, warnings, tags and playbooks. It is immutable after `init`, so threads can share it.
 package final class Ruleset: Sendable {
     package let ladders: [Ladder]
@@ -142,6 +154,9 @@ package final class Ruleset: Sendable {
     package let mergesCustomers: Bool
     /// True if the engine must remember pending orders, for a hold, a playbook or `ordered_since`.
     package let readsPendingOrders: Bool
+    /// The engine evaluates both sets of rules on the same facts. So `readsPortraits`, `readsUsualGap`,
+    /// `readsPendingOrders` and `dependsOnClickOrder` are also true if they are true for the rules without this edit.
+    package let lastEdit: LastEdit?
 
     package var needsFit: Bool { needsModel || !statistics.isEmpty }
 
@@ -159,7 +174,7 @@ package final class Ruleset: Sendable {
         readsSignsOfLife: Bool = true, schema: PortraitSchema = PortraitSchema(), tags tagSources: [TagSource] = [],
         playbooks playbookSources: [PlaybookSource] = [], contact: ContactPolicy = ContactPolicy(),
         mergesCustomers: Bool = false, edition: Edition = .current, visitors: VisitorPolicy? = nil, keptWindow: Int = 0,
-        isUncorrected: Bool = false
+        isUncorrected: Bool = false, lastEdit: LastEdit? = nil
     ) throws(RulesetProblem) {
         try Ruleset.checkShape(ladderSources, warningSources)
         if tagSources.count > Limits.tags { throw .shape("there are more than \(Limits.tags) tags") }
@@ -176,7 +191,8 @@ package final class Ruleset: Sendable {
             try Playbook(source, condition: condition, contact, ladderSources, warningSources, tagSources, schema)
         }
         oneOffs = playbookSources.enumerated().compactMap { index, source in source.onceTime.map { (index, $0) } }
-        self.isUncorrected = isUncorrected
+        (self.isUncorrected, self.lastEdit) = (isUncorrected, lastEdit)
+        let without = lastEdit?.rulesWithout
         retention = EntryRetention(playbookSources, contact)
         (self.contact, self.mergesCustomers) = (contact, mergesCustomers)
         let rules =
@@ -190,7 +206,7 @@ package final class Ruleset: Sendable {
         if statistics.count > Fit.maxStatistics / 4 {
             throw .shape("the rules use more than \(Fit.maxStatistics / 4) different statistics")
         }
-        readsUsualGap = reads.contains(where: \.usualGap)
+        readsUsualGap = reads.contains(where: \.usualGap) || without?.readsUsualGap == true
         readsWarnings = reads.contains { $0.warnings != 0 }
         needsModel = reads.contains(where: \.model)
         (self.scores, self.fit) = (scope.scores, fit)
@@ -202,12 +218,12 @@ package final class Ruleset: Sendable {
         (addressField, addressedConsents) = (schema.addressField, schema.addressedConsents)
         readsPortraits =
             reads.contains(where: \.portrait) || playbookSources.contains { $0.favourite != nil }
-            || !playbookSources.isEmpty && !consentFields.isEmpty
+            || !playbookSources.isEmpty && !consentFields.isEmpty || without?.readsPortraits == true
         decisions = DecisionTable(ladders, warnings, tags, hasPlaybooks: !playbookSources.isEmpty)
         shared = SharedConstants(zone: zone, windows: scope.windows, halfLives: halfLives)
         constants = shared.constants
         self.currencyExponent = currencyExponent
-        dependsOnClickOrder = rules.contains { $0.dependsOnClickOrder }
+        dependsOnClickOrder = rules.contains { $0.dependsOnClickOrder } || without?.dependsOnClickOrder == true
         // The longest window must also cover the period in which a playbook's results are measured, so that those
         // orders are retained even when memory is short.
         let measuredDays = playbookSources.map { Int($0.window / CivilTime.millisecondsPerDay) + 30 }
@@ -219,6 +235,7 @@ package final class Ruleset: Sendable {
         readsPendingOrders =
             ladderSources.contains { $0.hold > 0 } || warningSources.contains { $0.hold > 0 }
             || edition >= .second && !(playbookSources.isEmpty && schema.actions.isEmpty)
+            || without?.readsPendingOrders == true
     }
 
     deinit { decisions.deallocate() }
@@ -230,6 +247,12 @@ package final class Ruleset: Sendable {
         return Scorer(
             scope.scores, scope.fit, window: scope.windows.firstIndex(of: days),
             currencyExponent: scope.currencyExponent, edition: scope.edition)
+    }
+
+    package func hasSameDefinitions(as other: Ruleset) -> Bool {
+        ladders.map(\.source) == other.ladders.map(\.source) && warnings.map(\.source) == other.warnings.map(\.source)
+            && tags.map(\.source) == other.tags.map(\.source)
+            && playbooks.map(\.source) == other.playbooks.map(\.source)
     }
 
     /// Returns the names of the required statistics that are missing from `fit`.

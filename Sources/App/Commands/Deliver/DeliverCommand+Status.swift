@@ -50,8 +50,8 @@ extension DeliverCommand {
             if let reason = status.reason { printOut("\(status.name): \(ShellText.escaped(reason))\n") }
             if case (let again, let cap) = status.inboxSkips, again + cap > 0 {
                 printOut(
-                    "\(status.name): skipped because accounts share an inbox: \(again) for a campaign that the inbox "
-                        + "had already received, and \(cap) for the contact cap\n")
+                    "\(status.name): skipped because accounts share an inbox, or a paused campaign had reached them: "
+                        + "\(again) for a campaign that they had already received, and \(cap) for the contact cap\n")
             }
             if status.isFull {
                 printOut("\(status.name): the queue is full, so newer events are waiting in their topics\n")

@@ -59,7 +59,8 @@ struct DeliveryEndpoints {
             "rfmd_deliver_finished_total", .counter, "Messages that have reached a final state.", by: "state",
             ["done", "skipped", "discarded", "expired", "withdrawn"], count)
         add(
-            "rfmd_deliver_inbox_skipped_total", .counter, "Actions that were skipped because accounts share an inbox.",
+            "rfmd_deliver_inbox_skipped_total", .counter,
+            "Actions that were skipped because their inbox had had enough.",
             by: "reason", ["again", "cap"]
         ) { $0.counts == nil ? nil : $1 == "again" ? $0.inboxSkips.again : $0.inboxSkips.cap }
         add("rfmd_deliver_responses_total", .counter, "Requests, by outcome.", by: "verdict", Verdict.metricNames) {

@@ -23,7 +23,7 @@ package struct DestinationStatus: Sendable {
 
     package var isFull: Bool { fill >= queueLimit }
 
-    /// The actions that were skipped because accounts share an inbox.
+    /// The actions that were skipped because their inbox or account had had enough.
     package var inboxSkips: (again: Int64, cap: Int64) {
         actions.reduce((0, 0)) { ($0.0 + $1.skippedAgain, $0.1 + $1.skippedCap) }
     }

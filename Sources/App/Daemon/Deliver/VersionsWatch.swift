@@ -73,7 +73,9 @@ final class VersionsWatch: Sendable {
     var inboxRules: InboxRules {
         let live = configuration.withLock { $0 }
         let version = live.edited(by: published.withLock { $0 }).compiled.version
-        return InboxRules(playbooks: version.playbooks, cap: version.contact.cap, identity: live.file.identity)
+        return InboxRules(
+            playbooks: version.playbooks, cap: version.contact.cap, identity: live.file.identity,
+            countsAccounts: live.editing != nil)
     }
 
     /// Whether the destination has the edited tags and labels, as far as Kafka can be read. A webhook needs neither.

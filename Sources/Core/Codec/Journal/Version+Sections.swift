@@ -36,17 +36,18 @@ extension Version {
         case keptWindow
         /// An empty section whose presence means that `usesCorrectedFeature` is true, and `isUncorrected` is false.
         case corrections
+        case lastEdit
     }
 
     var hasSections: Bool {
         hasLadderSection || scores != nil || fit != nil || readsSignsOfLife || hasHoldSection || hasPortraitSection
             || hasPlaybookSection || hasFeedbackSection || mergesCustomers || erasesCustomers
-            || edition > .first || visitors != nil || writesProfiles || keptWindow > 0
+            || edition > .first || visitors != nil || writesProfiles || keptWindow > 0 || lastEdit != nil
     }
 
     /// The first edition is never corrected, so its versions need no mark.
     private var usesCorrectedFeature: Bool {
-        edition > .first && (limits.bytes != nil || playbooks.contains { $0.onceTime != nil })
+        edition > .first && (limits.bytes != nil || playbooks.contains { $0.onceTime != nil || $0.isCountedBySender })
     }
 
     private var hasFeedbackSection: Bool { mappings.contains { !$0.feedback.isEmpty } }
@@ -129,6 +130,13 @@ extension Version {
         if writesProfiles { buffer.appendSection(Section.profiles) {} }
         if keptWindow > 0 { buffer.appendSection(Section.keptWindow) { buffer.append(keptWindow) } }
         if usesCorrectedFeature && !isUncorrected { buffer.appendSection(Section.corrections) {} }
+        if let lastEdit {
+            buffer.appendSection(Section.lastEdit) {
+                buffer.append(lastEdit.id)
+                buffer.append(lastEdit.undoes ?? lastEdit.id)
+                buffer.append(contentsOf: lastEdit.without)
+            }
+        }
     }
 
     mutating func readSections(_ reader: inout ByteReader) throws(ByteReader.CorruptDataError) {
@@ -190,6 +198,10 @@ extension Version {
             case .profiles: writesProfiles = true
             case .keptWindow: keptWindow = try reader.read()
             case .corrections: isUncorrected = false
+            case .lastEdit:
+                let (id, undoes) = try (reader.readDigest(), reader.readDigest())
+                let without = [UInt8](try reader.readBytes(reader.remaining))
+                lastEdit = LastEdit(id: id, undoes: undoes == id ? nil : undoes, without: without)
             }
         }
     }

@@ -49,9 +49,23 @@ package struct Version: Sendable, Equatable {
     package var writesProfiles = false
     /// A window, in days, whose orders are retained although an edit removed it from the rules. 0 means none.
     package var keptWindow: UInt16 = 0
-    /// True for a version of 0.4.0 that has a one-off campaign or a limit in bytes. Release 0.5.0 corrects
-    /// both features, but their old batches must replay with the same result. All other versions keep their digests.
+    /// True for a version of 0.4.0 that has a one-off campaign, a playbook that the cockpit can pause, or a limit in
+    /// bytes. Release 0.5.0 corrects these features, but their old batches must replay with the same result. All other
+    /// versions keep their digests.
     package var isUncorrected = false
+    package var lastEdit: LastEdit?
+
+    /// The stored form of `Rules.LastEdit`.
+    package struct LastEdit: Sendable, Equatable {
+        package var id: Digest
+        package var undoes: Digest?
+        /// The encoded version without this edit.
+        var without: [UInt8]
+
+        package init(id: Digest, undoes: Digest?, without: [UInt8]) {
+            (self.id, self.undoes, self.without) = (id, undoes, without)
+        }
+    }
 
     package init(
         engineNumber: UInt32, ladders: [LadderSource], warnings: [WarningSource], halfLives: [Int64], zone: ZoneTable,
@@ -77,7 +91,17 @@ package struct Version: Sendable, Equatable {
             ladders: ladders, warnings: warnings, zone: zone, currencyExponent: money.exponent, halfLives: halfLives,
             scores: scores, fit: fit, readsSignsOfLife: readsSignsOfLife, schema: schema, tags: tags,
             playbooks: playbooks, contact: contact, mergesCustomers: mergesCustomers, edition: edition,
-            visitors: visitors, keptWindow: Int(keptWindow), isUncorrected: isUncorrected)
+            visitors: visitors, keptWindow: Int(keptWindow), isUncorrected: isUncorrected,
+            lastEdit: compiledLastEdit)
+    }
+
+    /// Nil unless the rules without the edit can read the state that these rules keep.
+    private var compiledLastEdit: Rules.LastEdit? {
+        guard let lastEdit, let without = lastEdit.without.withUnsafeBytes({ Version(encoded: $0) }),
+            without.lastEdit == nil, (without.schema, without.zone, without.halfLives) == (schema, zone, halfLives),
+            let rules = try? without.ruleset()
+        else { return nil }
+        return Rules.LastEdit(id: lastEdit.id, undoes: lastEdit.undoes, rulesWithout: rules)
     }
 
     package var retention: EntryRetention { EntryRetention(playbooks, contact) }

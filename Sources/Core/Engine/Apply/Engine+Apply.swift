@@ -58,7 +58,7 @@ extension Engine {
         }
         let followsOnlyRefunds = (input.kind == .purchase || input.kind == .order) && hasOnlyRefunds(row)
         let followsOnlyProfiles = hasOnlyProfiles(ordinal, row)
-        if rules.decisions.hasPlaybooks { isApplyingOldOrder = isOldOrder(input, row, at: now) }
+        if rules.decisions.hasPlaybooks || now < undo.until { isApplyingOldOrder = isOldOrder(input, row, at: now) }
         let outcome: Outcome
         switch input.kind {
         case .purchase: outcome = applyPurchase(input, ordinal, row, horizon)

@@ -106,9 +106,13 @@ extension Engine {
         defer { catchUp.isAnnouncing = false }
         let pass = Reconciliation(
             engine: self, row: table.row(decision.ordinal), features: features, base: decision, isLeaving: isLeaving)
-        for ladder in rules.ladders.indices { pass.reconcile(ladder: ladder, known, catchUp.publishedUpTo) }
-        for last in known where last.kind.subject == .warningRaised { pass.reconcile(warning: last) }
-        for last in known where last.kind.subject == .tagEntered { pass.reconcile(tag: last) }
+        pass.run(known, publishedUpTo: catchUp.publishedUpTo)
+    }
+
+    /// Emits the differences between what subscribers have heard and the verdicts that an undo has restored.
+    func announceRestored(after known: [Announcement], _ features: Features, _ decision: Decision) {
+        Reconciliation(engine: self, row: table.row(decision.ordinal), features: features, base: decision, isUndo: true)
+            .run(known, publishedUpTo: .min)
     }
 
     /// Returns the rung that subscribers have for a customer, or an empty string if they have none.
@@ -135,9 +139,16 @@ private struct Reconciliation {
     let row: UnsafeMutablePointer<CustomerRow>
     let features: Features
     let base: Engine.Decision
-    let isLeaving: Bool
+    var isLeaving = false
+    var isUndo = false
 
-    func reconcile(ladder: Int, _ known: [Announcement], _ publishedUpTo: Int64) {
+    func run(_ known: [Announcement], publishedUpTo: Int64) {
+        for ladder in engine.rules.ladders.indices { reconcile(ladder: ladder, known, publishedUpTo) }
+        for last in known where last.kind.subject == .warningRaised { reconcile(warning: last) }
+        for last in known where last.kind.subject == .tagEntered { reconcile(tag: last) }
+    }
+
+    private func reconcile(ladder: Int, _ known: [Announcement], _ publishedUpTo: Int64) {
         let (source, code) = (engine.rules.ladders[ladder].source, engine.rules.decisions.ladders[ladder])
         let move = known.index(of: .rungChanged, source.name).map { known[$0] }
         let notice = known.index(of: .downgradePending, source.name).map { known[$0] }
@@ -174,7 +185,7 @@ private struct Reconciliation {
         for rule in [prevention.rule, nil] { engine.appendConditions(of: rule, features, engine.rules.constants) }
     }
 
-    func reconcile(warning last: Announcement) {
+    private func reconcile(warning last: Announcement) {
         guard !isLeaving, let warning = engine.rules.warnings.first(where: { $0.source.name == last.name }),
             let entry = engine.find(.warning, warning.key, row), entry.pointee.flags.contains(.open)
         else {
@@ -191,17 +202,18 @@ private struct Reconciliation {
         }
     }
 
-    func reconcile(tag last: Announcement) {
+    private func reconcile(tag last: Announcement) {
         let tags = isLeaving ? 0 : engine.tags(of: base.ordinal)
         let holds = engine.rules.tags.firstIndex { $0.source.name == last.name }.map { tags >> $0 & 1 == 1 } ?? false
         if holds != last.isOpen { emit(holds ? .tagEntered : .tagLeft, last) }
     }
 
-    /// Returns the time that identifies the entry's episode, which must follow the episodes that have ended.
+    /// Returns the time that identifies the entry's episode, which must follow the episodes that have ended. An undo
+    /// keeps the cooldown or the grace period of an episode that the edit may have ended, and so moves it by only 1 ms.
     private func beginEpisode(_ entry: UnsafeMutablePointer<Entry>, after last: Announcement) -> Int64 {
         let own = entry.pointee
-        entry.pointee = Entry(
-            own.kind, key: own.key, time: max(own.time, last.time + 1), value: own.value, flags: own.flags)
+        let time = isUndo ? own.time + 1 : max(own.time, last.time + 1)
+        entry.pointee = Entry(own.kind, key: own.key, time: time, value: own.value, flags: own.flags)
         return entry.pointee.time
     }
 

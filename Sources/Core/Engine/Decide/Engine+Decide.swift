@@ -13,10 +13,21 @@ extension Engine {
     ) {
         if !suspensions.isEmpty && defersDecision(ordinal, cause: cause, mute: mute, event: event) { return }
         if cause != .event { prune(ordinal, row, horizon(at: now)) }
+        if now < undo.until || !undo.verdicts.isEmpty {
+            decideTwice(ordinal, row, at: now) {
+                evaluate(ordinal, row, at: now, cause: cause, mute: mute, event: event)
+            }
+        } else {
+            evaluate(ordinal, row, at: now, cause: cause, mute: mute, event: event)
+        }
+    }
+
+    private func evaluate(
+        _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, at now: Int64, cause: Cause, mute: Mute,
+        event: UnsafeRawBufferPointer?
+    ) {
         let features = features(ordinal, row, at: now)
-        let decision = Decision(
-            ordinal: ordinal, decidedAt: now, cause: cause, mute: mute, event: event,
-            recency: features.ordersTotal == 0 ? -1 : Int32(truncatingIfNeeded: features.recency))
+        let decision = Decision(ordinal, features, at: now, cause: cause, mute: mute, event: event)
         var inheritedCauses = InheritedCauses()
         var nextTimer = Int64.max
         var dependsOnClicks = false
@@ -39,7 +50,7 @@ extension Engine {
                 row.pointee.setRung(ladder, UInt8(rung))
                 profileMarks?.insert(ordinal)
                 inheritedCauses.recordMove(on: ladder, decision)
-                customerCounters.move(on: ladder, from: before, to: UInt8(rung))
+                if !undo.isShadow { customerCounters.move(on: ladder, from: before, to: UInt8(rung)) }
                 if table.hasPlaybooks {
                     noteMove(on: ladder, from: before, to: rung, hasBought: features.ordersTotal > 0, decision)
                 }
@@ -82,6 +93,15 @@ extension Engine {
         var mute: Mute
         var event: UnsafeRawBufferPointer?
         var recency: Int32
+
+        @inline(__always)
+        init(
+            _ ordinal: Int, _ features: Features, at now: Int64, cause: Cause, mute: Mute,
+            event: UnsafeRawBufferPointer? = nil
+        ) {
+            (self.ordinal, decidedAt, self.cause, self.mute, self.event) = (ordinal, now, cause, mute, event)
+            recency = features.ordersTotal == 0 ? -1 : Int32(truncatingIfNeeded: features.recency)
+        }
     }
 
     func rungName(_ ladder: Int, _ rung: UInt8) -> UnsafeRawBufferPointer? {
@@ -105,12 +125,14 @@ extension Engine {
         }
     }
 
-    /// Appends an effect. Returns false if a catch-up withholds it, in which case the caller must append nothing to it.
+    /// Appends an effect. Returns false in a shadow decision, or if a catch-up withholds the effect. The caller must
+    /// then append nothing to it.
     @discardableResult
     func emit(
         _ decision: Decision, _ kind: EffectKind, name: UnsafeRawBufferPointer, from: UnsafeRawBufferPointer?,
         to: UnsafeRawBufferPointer, rung: Int, raisedAt: Int64
     ) -> Bool {
+        if undo.isShadow { return false }
         if catchUp != nil && withholds(decision, kind, name: name, from: from, to: to, time: raisedAt) { return false }
         let empty = UnsafeRawBufferPointer(start: nil, count: 0)
         let start = effects.count
@@ -195,7 +217,8 @@ extension Engine {
         var sums = OrderSums()
         if row.pointee.entryCount == 0 { return sums }
         let (version, windows) = (UInt32(truncatingIfNeeded: versionNumber), rules.constants.windows.count)
-        let summary = store.summary(of: row)
+        // The cache holds the windows of the real rules.
+        let summary = undo.isShadow ? nil : store.summary(of: row)
         if let cached = summary?.sums(today: today, version: version, windowValues, windows) { return cached }
         for window in 0..<windows {
             windowValues[window] = WindowValues(lastDayBeforeWindow: windowValues[window].lastDayBeforeWindow)

@@ -46,6 +46,7 @@ extension Engine {
         while let clock, visitors?.hasDue(at: clock) == true { expireVisitors(upTo: clock) }
         self.limits = limits
         installForVisitors(new)
+        prepareUndo(of: new)
         if rules.forgetsOneOffs || new.forgetsOneOffs || !retention.isEmpty {
             retention.add(rules.retention)
             retention.add(new.retention)
@@ -104,11 +105,12 @@ extension Engine {
     private func migrateToCurrentVersion(_ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>) -> Int {
         guard let sweep else { preconditionFailure("a customer has an old rules version after the sweep") }
         row.pointee.version = UInt8(truncatingIfNeeded: versionNumber)
+        let savedBlock = store.open(row)
+        defer { store.close(row, savedBlock) }
+        let verdictsToRestore = carryShadowVerdicts(ordinal, sweep)
         translateRungs(row, sweep)
         profileMarks?.insert(ordinal)
         customerCounters.addRungs(of: row)
-        let savedBlock = store.open(row)
-        defer { store.close(row, savedBlock) }
         let entries = store.entries(of: row)
         for index in entries.indices where ![.warning, .downgrade, .paid, .orderState].contains(entries[index].kind) {
             entries[index].setTime(entries[index].time, zone: rules.constants.zone)
@@ -128,6 +130,8 @@ extension Engine {
         resolveRemovedWarnings(ordinal, row, sweep, mute)
         for tag in removedTags { emitTag(.tagLeft, name: sweep.oldNames.tags[tag], removal(ordinal, row, sweep, mute)) }
         dropObsoleteDowngrades(row)
+        releaseEntries(ordinal, sweep)
+        if let verdictsToRestore { restore(verdictsToRestore, of: ordinal, at: sweep.clock, mute: mute) }
         isApplyingFirstFit = sweep.introducesFirstFit
         defer { isApplyingFirstFit = false }
         decide(ordinal, row, at: sweep.clock, cause: .version, mute: mute, event: nil)
@@ -169,9 +173,7 @@ extension Engine {
         -> Decision
     {
         let features = features(ordinal, row, at: sweep.clock)
-        return Decision(
-            ordinal: ordinal, decidedAt: sweep.clock, cause: .version, mute: mute, event: nil,
-            recency: features.ordersTotal == 0 ? -1 : Int32(truncatingIfNeeded: features.recency))
+        return Decision(ordinal, features, at: sweep.clock, cause: .version, mute: mute)
     }
 
     private func resolveRemovedWarnings(

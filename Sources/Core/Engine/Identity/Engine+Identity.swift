@@ -229,9 +229,7 @@ extension Engine {
         let features = features(ordinal, row, at: now)
         body(
             features,
-            Decision(
-                ordinal: ordinal, decidedAt: now, cause: .merge, mute: mute, event: nil,
-                recency: features.ordersTotal == 0 ? -1 : Int32(truncatingIfNeeded: features.recency)))
+            Decision(ordinal, features, at: now, cause: .merge, mute: mute))
         store.close(row, savedBlock)
     }
 

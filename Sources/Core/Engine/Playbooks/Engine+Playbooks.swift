@@ -47,6 +47,26 @@ extension Engine {
         while !pass.state.steps.isEmpty { pass.end(0, reason) }
     }
 
+    /// Forgets the customer's entries into removed playbooks whose actions may not have been sent yet, so that these
+    /// count neither towards the cap nor towards `again`. It does so in the holdout too. The sender, which knows who was
+    /// reached, applies both rules to those customers (decision 0092).
+    func releaseEntries(_ ordinal: Int, _ sweep: Sweep) {
+        guard playbookStates.hasState(ordinal), !sweep.oldRules.isUncorrected else { return }
+        for source in sweep.oldRules.playbooks.map(\.source)
+        where source.isCountedBySender && !rules.playbooks.contains(where: { $0.source.name == source.name }) {
+            playbookStates[ordinal].entries.removeAll {
+                $0.playbook == source.name && sweep.clock - $0.time < source.expires
+            }
+        }
+    }
+
+    /// Emits the withdrawal of an action, or the skip that ends a wait.
+    func emitEnd(of step: PlaybookState.Step, _ reason: PlaybookReason, _ features: Features, _ decision: Decision) {
+        emitTrial(
+            step.isAction ? .actionWithdrawn : .trialSkipped, step.playbook, arm: step.arm, word: reason.rawValue,
+            at: step.since, triggeredAt: step.isAction ? 0 : step.since, features, decision)
+    }
+
     /// Emits a marketing system's feedback about a campaign to the trials topic. Feedback from backfill is emitted too,
     /// so that past campaigns can be measured.
     @inline(never)
@@ -60,9 +80,7 @@ extension Engine {
         }
         guard let campaign else { return }
         let features = features(ordinal, table.row(ordinal), at: now)
-        let decision = Decision(
-            ordinal: ordinal, decidedAt: now, cause: .event, mute: input.mute, event: input.event,
-            recency: features.ordersTotal == 0 ? -1 : Int32(truncatingIfNeeded: features.recency))
+        let decision = Decision(ordinal, features, at: now, cause: .event, mute: input.mute, event: input.event)
         emitTrial(
             .feedback, campaign.name, arm: arm, word: campaign.kind.rawValue, at: input.occurredAt, features, decision)
     }
@@ -134,6 +152,7 @@ private struct PlaybookPass {
     mutating func checkWait(of playbook: Playbook) {
         guard let index = state.step(of: playbook.source.name, isAction: false) else { return }
         if let reason = reasonToEnd(state.steps[index], playbook) { return end(index, reason) }
+        if engine.undo.isShadow && hasEntered(during: state.steps[index]) { return end(index, .again) }
         if decision.cause == .deadline && engine.imports.hasResumed(at: now)
             && restsOnSilence(state.steps[index], playbook)
         {
@@ -159,9 +178,16 @@ private struct PlaybookPass {
             state.steps[index].until = entryTime(playbook, from: now + CivilTime.millisecondsPerDay)
         } else if let reason = reasonToSkip(playbook) {
             end(index, reason)
+        } else if engine.undo.isShadow {
+            // Only the edit has kept the customer out, so they enter after an undo.
+            state.steps[index].until = entryTime(playbook, from: now + 1)
         } else {
             enter(playbook, after: state.steps.remove(at: index))
         }
+    }
+
+    private func hasEntered(during wait: PlaybookState.Step) -> Bool {
+        state.entries.contains { $0.playbook == wait.playbook && $0.time > wait.since }
     }
 
     /// Returns true if orders may be missing, and one of them could show that the customer was not silent after all.
@@ -248,15 +274,11 @@ private struct PlaybookPass {
         {
             return .again
         }
-        guard let cap = rules.contact.cap else { return nil }
-        return entries.count { now - $0.time < cap.period } >= cap.times ? .cap : nil
+        return rules.contact.isCapped(after: entries, at: now) ? .cap : nil
     }
 
     mutating func end(_ index: Int, _ reason: PlaybookReason) {
-        let step = state.steps.remove(at: index)
-        engine.emitTrial(
-            step.isAction ? .actionWithdrawn : .trialSkipped, step.playbook, arm: step.arm, word: reason.rawValue,
-            at: step.since, triggeredAt: step.isAction ? 0 : step.since, features, decision)
+        engine.emitEnd(of: state.steps.remove(at: index), reason, features, decision)
     }
 
     private mutating func enter(_ playbook: Playbook, after wait: PlaybookState.Step) {
@@ -293,7 +315,18 @@ private struct PlaybookPass {
     }
 }
 
+extension ContactPolicy {
+    fileprivate func isCapped(after entries: [PlaybookState.Entry], at time: Int64) -> Bool {
+        cap.map { cap in entries.count { time - $0.time < cap.period } >= cap.times } == true
+    }
+}
+
 extension CustomerReader {
+    /// Returns true if the cap would keep the customer out of a playbook at `time`.
+    package func isCapped(_ ordinal: Int, at time: Int64) -> Bool {
+        engine.rules.contact.isCapped(after: playbooks(of: ordinal).entries, at: time)
+    }
+
     /// Returns a customer's past playbook entries, waits and actions. The result may include actions that have since
     /// expired.
     package func playbooks(of ordinal: Int) -> PlaybookState { engine.playbookStates[ordinal] }

@@ -94,6 +94,8 @@ extension Engine {
                 repeated.append((ordinal, known))
             }
             table.addToIndex(placed)
+            // The shadow decisions of the other engine do not go on here.
+            undo.verdicts[ordinal] = nil
             if !origin.rates.isEmpty { translateRates(table.row(ordinal), from: origin.rates) }
         }
         // Producers with different partitioners leave parts of one customer in several shards.

@@ -48,6 +48,8 @@ struct EncodedCustomerHeader: BitwiseCopyable {
         case formerIDs
         /// `RolledUpOrders.latestGaps`, unless it is 0.
         case latestGaps
+        /// The `Verdicts` of the shadow decisions, if they differ from the real ones.
+        case shadowVerdicts
     }
 
     /// Creates the header for a customer's row. `epoch` is the base time of the entries if they are packed.
@@ -105,6 +107,7 @@ struct EncodedCustomer {
     fileprivate(set) var portrait: UnsafeRawBufferPointer?
     fileprivate(set) var playbooks: UnsafeRawBufferPointer?
     fileprivate(set) var formerIDs: UnsafeRawBufferPointer?
+    fileprivate(set) var shadowVerdicts: UnsafeRawBufferPointer?
 
     private var rolledUpOffset: Int { EncodedCustomerHeader.bytes + Int(header.idLength) }
     private var entriesOffset: Int { rolledUpOffset + header.rolledUpBytes + header.activityBytes }
@@ -143,13 +146,15 @@ struct EncodedCustomer {
                 case .portrait: portrait = try reader.readBytes(reader.remaining)
                 case .playbooks: playbooks = try reader.readBytes(reader.remaining)
                 case .formerIDs: formerIDs = try reader.readBytes(reader.remaining)
+                case .shadowVerdicts: shadowVerdicts = try reader.readBytes(reader.remaining)
                 }
             }
         } catch { return false }
         if portrait?.isEmpty == true || formerIDs?.isEmpty == true { return false }
         if let latestGaps { return latestGaps != 0 && estimate != nil && rolledUpDays != estimate }
         return rolledUpDays == nil
-            ? portrait != nil || playbooks != nil || formerIDs != nil : estimate != nil && rolledUpDays != estimate
+            ? portrait != nil || playbooks != nil || formerIDs != nil || shadowVerdicts != nil
+            : estimate != nil && rolledUpDays != estimate
     }
 
     var activity: Activity? {

@@ -61,6 +61,7 @@ extension Engine {
         if let catchUp { buffer.appendSection(HeaderSection.catchUp) { catchUp.appendHeader(to: buffer) } }
         appendRetention(to: buffer)
         appendKnownOrders(to: buffer)
+        appendUndo(to: buffer)
     }
 
     private enum HeaderSection: UInt16 {
@@ -70,6 +71,11 @@ extension Engine {
         case retention
         case orderOutages
         case imports
+        case undo
+    }
+
+    private func appendUndo(to buffer: ByteBuffer) {
+        if undo.until != .min { buffer.appendSection(HeaderSection.undo) { buffer.append(undo.until) } }
     }
 
     private func appendKnownOrders(to buffer: ByteBuffer) {
@@ -179,7 +185,7 @@ extension Engine {
         let hasPortrait = !portraits.items(ordinal).isEmpty
         let hasSections =
             rolledUpDays != nil || latestGaps != 0 || hasPortrait || playbookStates.hasState(ordinal)
-            || formerIDs.contains(ordinal)
+            || formerIDs.contains(ordinal) || undo.verdicts[ordinal] != nil
         store.withStoredEntries(of: row) { entries, epoch in
             withUnsafeBytes(
                 of: EncodedCustomerHeader(
@@ -219,6 +225,9 @@ extension Engine {
         if latestGaps != 0 {
             buffer.appendSection(EncodedCustomerHeader.Section.latestGaps) { buffer.append(latestGaps) }
         }
+        if let verdicts = undo.verdicts[ordinal] {
+            buffer.appendSection(EncodedCustomerHeader.Section.shadowVerdicts) { buffer.append(contentsOf: verdicts) }
+        }
         buffer.replace(at: lengthOffset, with: UInt32(buffer.count - lengthOffset - 4))
     }
 
@@ -232,6 +241,7 @@ extension Engine {
         appendSuspensions(to: buffer)
         appendRetention(to: buffer)
         appendKnownOrders(to: buffer)
+        appendUndo(to: buffer)
         if let visitors { buffer.append(visitors.stateDigest()) }
         catchUp?.appendHeader(to: buffer)
         if var records = catchUp?.sortedRecords { CatchUp.appendChunk(of: &records, to: buffer, limit: .max) }
@@ -274,6 +284,9 @@ extension Engine {
                 case .retention: retention = try EntryRetention(&reader)
                 case .orderOutages: orderOutages = try OrderOutages(&reader)
                 case .imports: imports = try ImportState(&reader)
+                case .undo:
+                    undo.until = try reader.read()
+                    if !PackedTimestamp.canRepresent(undo.until) { throw .init(offset: reader.offset) }
                 }
             }
             // Unused fields must be 0. A state must have only one encoding, or equal states would have different
@@ -387,6 +400,10 @@ extension Engine {
         if let encoded = customer.formerIDs {
             guard let ids = try? FormerIDs.decode(encoded) else { throw Engine.invalidCustomer(ordinal) }
             formerIDs[ordinal] = ids
+        }
+        if let encoded = customer.shadowVerdicts {
+            guard (try? Verdicts(encoded: encoded)) != nil else { throw Engine.invalidCustomer(ordinal) }
+            undo.verdicts[ordinal] = Array(encoded)
         }
         row.pointee.queued = CustomerRow.never
         wheel.schedule(ordinal, table.rows)

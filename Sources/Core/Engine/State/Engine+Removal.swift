@@ -20,6 +20,7 @@ extension Engine {
         removePortrait(ordinal)
         playbookStates[ordinal] = PlaybookState()
         formerIDs[ordinal] = []
+        undo.verdicts[ordinal] = nil
         tableSize -= StateSize.customer(idLength: Int(row.pointee.idLength))
         customerCounters.removeRungs(of: row)
         customerCounters.moveDeadline(from: row.pointee.due, to: CustomerRow.never)
@@ -33,6 +34,7 @@ extension Engine {
             portraits.move(from: last, to: ordinal)
             playbookStates[ordinal] = exchange(&playbookStates[last], with: PlaybookState())
             formerIDs[ordinal] = exchange(&formerIDs[last], with: [])
+            undo.verdicts[ordinal] = undo.verdicts.removeValue(forKey: last)
             wheel.schedule(ordinal, table.rows)
         }
         (fireCursor, pruneCursor) = (min(fireCursor, last), min(pruneCursor, last))

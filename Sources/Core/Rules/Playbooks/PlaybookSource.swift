@@ -56,6 +56,9 @@ package struct PlaybookSource: Sendable, Equatable {
     /// sender otherwise finds the destinations in its own file.
     package var destinations: [String?] = []
 
+    /// True if the sender gets every action, and so knows whom the playbook has reached.
+    package var isCountedBySender: Bool { !destinations.isEmpty && !destinations.contains(nil) }
+
     /// The valid values of `wait` and `again`. The upper bound is how long rfmd remembers a customer's entries.
     package static let delays: ClosedRange<Int64> = 0...ContactHistory.Entry.lifetime
     /// The valid values of `expires` and `window`. A window must end while its orders are still retained.

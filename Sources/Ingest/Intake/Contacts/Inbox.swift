@@ -15,6 +15,9 @@ package struct Inbox: Hashable, Sendable {
         digest = Int64(bitPattern: Digest(of: plain).low)
     }
 
+    /// Stands for everything that one account is sent, wherever it goes.
+    package init(account: [UInt8]) { digest = Int64(bitPattern: Digest(of: [0] + account).low) }
+
     private static func plainPhoneNumber(_ contact: [UInt8]) -> [UInt8]? {
         guard contact.allSatisfy("0123456789+ -()/.".utf8.contains) else { return nil }
         let digits = contact.filter { (0x30...0x39).contains($0) }

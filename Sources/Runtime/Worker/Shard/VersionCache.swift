@@ -47,8 +47,9 @@ final class VersionCache {
 
     func setConfigured(_ version: Version, editing: EditableRules? = nil) throws(RulesetProblem) {
         let given = try add(version, bytes: version.encoded)
-        let edited = published.flatMap { editing?.inForce($0).compiled } ?? (version: version, rules: given.rules)
-        let fitted = published?.fits.inForce(for: edited).map { edited.version.with($0.fit) } ?? edited.version
+        let edited = published.flatMap { editing?.inForce($0).version(with: $0.fits) }
+        let fitted =
+            edited ?? published?.fits.inForce(for: (version, given.rules)).map { version.with($0.fit) } ?? version
         self.editing = editing
         configuredVersion = (given, try add(fitted, bytes: fitted.encoded))
     }

@@ -35,6 +35,10 @@ extension Cockpit {
         let plan = try plan(checkedDraft(request, state), by: "", state)
         var (version, fit) = (plan.version, PreviewFit(fit: plan.version.fit, isPreviewOnly: plan.newFit != nil))
         var search = WhatIfSearch(version.ruleset(with: fit.fit), isDisconnected: request.isDisconnected)
+        let undo = state.published.edits.revisions.first { $0.number == plan.revision.undoes }.map {
+            UndoEffect(of: $0.nonce, isLatest: $0 == state.published.edits.revisions.lastEdit, shards)
+        }
+        search.restores = undo?.restores == true
         let metadata = try search.run(shards)
         let playbooks = plan.revision.edits.map(\.object).filter(\.isAboutPlaybook).map(\.name)
         let drafted = version.playbooks.filter { playbooks.contains($0.name) }
@@ -53,9 +57,10 @@ extension Cockpit {
         return json { json in
             metadata.write(to: json)
             search.write(
-                to: json, includesConditions: true, usesActiveModel: !fit.isPreviewOnly,
+                to: json, includesConditions: !search.restores, usesActiveModel: !fit.isPreviewOnly,
                 deliveries: plan.edited.deliveries(of: search.events))
             if plan.edited.compiled.rules.needsFit { fit.write(to: json) }
+            undo?.write(to: json)
             json.objects("changes", plan.revision.edits) { state.write($0, in: plan.revision, to: json) }
             json.strings("holdout_seen_by", Set(playbooks.flatMap(plan.edited.destinationsSeeingHoldout)).sorted())
             json.objects("exposed_holdouts", plan.exposed) { $0.write(to: json) }

@@ -48,13 +48,14 @@ extension DeliveryQueue {
     func keepInboxes(of claims: [Claim]) throws(DatabaseFailure) { try updateInboxes(of: claims, set: "is_final = 1") }
 
     private func updateInboxes(of claims: [Claim], set change: String) throws(DatabaseFailure) {
-        guard claims.contains(where: { $0.inbox != nil }) else { return }
+        guard claims.contains(where: { !$0.inboxes.isEmpty }) else { return }
         try writing { database, _ throws(DatabaseFailure) in
             for claim in claims {
-                guard let inbox = claim.inbox else { continue }
-                try database.run(
-                    "UPDATE inboxes SET \(change) WHERE inbox = ? AND trial = (SELECT trial FROM actions WHERE number = ?)",
-                    .number(inbox.digest), .number(claim.number))
+                for inbox in claim.inboxes {
+                    try database.run(
+                        "UPDATE inboxes SET \(change) WHERE inbox = ? AND trial = (SELECT trial FROM actions WHERE number = ?)",
+                        .number(inbox.digest), .number(claim.number))
+                }
             }
         }
     }

@@ -1,5 +1,8 @@
 // Applies a playbook's `again` and the contact cap to the accounts that share an inbox (decision 0080). The engine
 // applies both to each account, but cannot see an account in another shard.
+//
+// With editing, the sender also applies both to each account, because the engine forgets the recent entries of a paused
+// playbook without knowing who was reached (decision 0092).
 import History
 import Intake
 import Model
@@ -10,14 +13,23 @@ package struct InboxRules: Sendable {
     var playbooks: [PlaybookSource]
     var cap: ContactPolicy.Cap?
     var identity: IdentityPolicy?
+    var countsAccounts: Bool
 
-    package init(playbooks: [PlaybookSource], cap: ContactPolicy.Cap?, identity: IdentityPolicy?) {
-        (self.playbooks, self.cap, self.identity) = (playbooks, cap, identity)
+    package init(
+        playbooks: [PlaybookSource], cap: ContactPolicy.Cap?, identity: IdentityPolicy?, countsAccounts: Bool = false
+    ) {
+        (self.playbooks, self.cap, self.identity, self.countsAccounts) = (playbooks, cap, identity, countsAccounts)
     }
 
     /// A playbook that the sender has not heard of yet has the default settings.
     private func playbook(of use: InboxUse) -> PlaybookSource {
         playbooks.first { $0.name == use.playbook } ?? PlaybookSource(name: use.playbook, trigger: .once(use.decidedAt))
+    }
+
+    /// Returns the inboxes for which an action counts.
+    fileprivate func inboxes(of item: DeliveryQueue.Claimed) -> [Inbox] {
+        let contact = item.message.contact.flatMap { Inbox(Array($0.revealed().utf8), identity) }
+        return [contact, countsAccounts ? Inbox(account: item.claim.customer) : nil].compactMap(\.self)
     }
 
     /// Returns how long after its expiry an action can still keep another one from being sent, in ms.
@@ -27,19 +39,22 @@ package struct InboxRules: Sendable {
     }
 
     /// Returns the reason for which the engine would have skipped the action, had all of these been one customer's.
-    /// Actions can be sent out of order, so a later one counts like an earlier one.
-    func reasonToSkip(_ action: InboxUse, after uses: [InboxUse]) -> PlaybookReason? {
+    func reasonToSkip(_ action: InboxUse, after uses: [InboxUse], in inbox: Inbox) -> PlaybookReason? {
         let (source, time) = (playbook(of: action), action.decidedAt)
+        let isAccount = inbox == Inbox(account: action.customer)
+        // Actions can be sent out of order, so a later one counts like an earlier one, unless the engine saw both.
+        let uses = uses.filter { $0.trial != action.trial && (!isAccount || $0.decidedAt <= time) }
+        // A shared inbox leaves the customer's own actions to the engine and to their account.
+        func matters(_ use: InboxUse) -> Bool { isAccount || use.customer != action.customer }
         let isRepeat = uses.contains { use in
-            use.playbook == action.playbook && use.customer != action.customer
-                && (abs(time - use.decidedAt) < source.again || time < use.expiresAt
+            use.playbook == action.playbook && matters(use)
+                && (abs(time - use.decidedAt) < source.again || !isAccount && time < use.expiresAt
                     || source.onceTime.map { $0 <= min(time, use.decidedAt) } == true)
         }
         if isRepeat { return .again }
         guard let cap else { return nil }
         let recent = uses.filter { abs(time - $0.decidedAt) < cap.period }
-        // The engine has already decided for an inbox that only this customer uses.
-        return recent.count >= cap.times && recent.contains { $0.customer != action.customer } ? .cap : nil
+        return recent.count >= cap.times && recent.contains(where: matters) ? .cap : nil
     }
 }
 
@@ -67,11 +82,12 @@ package struct InboxGuard {
     mutating func reserve(for messages: [DeliveryQueue.Claimed], in queue: DeliveryQueue, now: Int64)
         throws(DatabaseFailure) -> ContactResolver.Resolution
     {
-        guard messages.contains(where: { $0.claim.isAction && $0.message.contact != nil }) else {
-            return .init(ready: messages)
-        }
+        guard messages.contains(where: \.claim.isAction) else { return .init(ready: messages) }
         let rules = self.rules ?? latestRules()
         self.rules = rules
+        guard rules.countsAccounts || messages.contains(where: { $0.message.contact != nil }) else {
+            return .init(ready: messages)
+        }
         return try Self.lock.withLock { _ throws(DatabaseFailure) in
             for path in queuePaths() where path != queue.path && otherQueues[path] == nil {
                 otherQueues[path] = try? Database(store: path)
@@ -88,18 +104,23 @@ package struct InboxGuard {
         var result = ContactResolver.Resolution()
         let document = Document()
         for var item in messages {
-            if let contact = item.message.contact, let inbox = Inbox(Array(contact.revealed().utf8), rules.identity),
-                let action = InboxUse(item, document)
-            {
-                // A damaged queue stalls only its own destination.
-                let elsewhere = otherQueues.values.flatMap { (try? $0.uses(of: inbox)) ?? [] }
-                let uses = try database.uses(of: inbox) + elsewhere.filter(\.mayHaveArrived)
-                if let outcome = outcome(of: action, item.claim, among: uses, rules, now: now) {
-                    result.outcomes.append((item.claim, outcome))
+            if let action = InboxUse(item, document) {
+                let inboxes = rules.inboxes(of: item)
+                var refusal: DeliveryOutcome?
+                for inbox in inboxes where refusal == nil {
+                    // A damaged queue stalls only its own destination.
+                    let elsewhere = otherQueues.values.flatMap { (try? $0.uses(of: inbox)) ?? [] }
+                    let uses = try database.uses(of: inbox) + elsewhere.filter(\.mayHaveArrived)
+                    refusal = outcome(of: action, item.claim, among: uses, in: inbox, rules, now: now)
+                }
+                if let refusal {
+                    result.outcomes.append((item.claim, refusal))
                     continue
                 }
-                try database.add(action, to: inbox, keptUntil: action.expiresAt + rules.lifetime(of: action))
-                item.claim.inbox = inbox
+                for inbox in inboxes {
+                    try database.add(action, to: inbox, keptUntil: action.expiresAt + rules.lifetime(of: action))
+                }
+                item.claim.inboxes = inboxes
             }
             result.ready.append(item)
         }
@@ -107,19 +128,21 @@ package struct InboxGuard {
     }
 
     /// Returns nil if the action may be sent now.
-    private func outcome(of action: InboxUse, _ claim: Claim, among uses: [InboxUse], _ rules: InboxRules, now: Int64)
+    private func outcome(
+        of action: InboxUse, _ claim: Claim, among uses: [InboxUse], in inbox: Inbox, _ rules: InboxRules, now: Int64
+    )
         -> DeliveryOutcome?
     {
         // The repeat of an action is not a second message.
         let own = uses.filter { $0.trial == action.trial }
         if own.contains(where: \.mayHaveArrived) { return nil }
-        if let reason = rules.reasonToSkip(action, after: uses.filter { $0.mayHaveArrived && !$0.isOpen }) {
+        if let reason = rules.reasonToSkip(action, after: uses.filter { $0.mayHaveArrived && !$0.isOpen }, in: inbox) {
             return .skippedForInbox(reason)
         }
         // An action that is still open may fail or be withdrawn, and this one then takes its place. One that has been
         // turned down keeps its turn against untried actions only, so that two of them never wait for each other.
         let possible = uses.filter { $0.mayHaveArrived || $0.isOpen && own.isEmpty }
-        if rules.reasonToSkip(action, after: possible) == nil { return nil }
+        if rules.reasonToSkip(action, after: possible, in: inbox) == nil { return nil }
         return .later(
             due: now + min(max((now - claim.queuedAt) / 4, 250), 30_000), attempts: claim.attempts,
             reason: "it waits for the outcome of another action to the same inbox")

@@ -18,7 +18,7 @@ struct Claim: Sendable {
     /// Whether an earlier request with the action has fixed the message's contact, or that it has none.
     var hasSentContact = false
     /// The inbox that has been reserved for the action's present request.
-    var inbox: Inbox?
+    var inboxes: [Inbox] = []
 
     /// Whether the message is an action, which is an automated campaign's request to contact a customer. An action can
     /// expire or be withdrawn. This is false for the withdrawal itself.

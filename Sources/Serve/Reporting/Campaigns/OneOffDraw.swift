@@ -119,11 +119,6 @@ package struct OneOffDraw {
 }
 
 extension CustomerReader {
-    fileprivate func isCapped(_ ordinal: Int, at time: Int64) -> Bool {
-        guard let cap = query.rules.contact.cap else { return false }
-        return playbooks(of: ordinal).entries.count { time - $0.time < cap.period } >= cap.times
-    }
-
     /// Returns `mayContact` for this consent, or for all consents if it is nil or no longer declared.
     package func consentCheck(named name: String?) -> (_ ordinal: Int) -> Bool {
         let rules = query.rules

@@ -28,6 +28,8 @@ package struct WhatIfSearch {
     private let currency: String?
     private let isDisconnected: @Sendable () -> Bool
     private var total = Counts()
+    /// True if the new rules come from an undo that restores.
+    package var restores = false
 
     private struct Counts {
         /// The number of customers who would make each move.
@@ -104,7 +106,7 @@ package struct WhatIfSearch {
         for ordinal in 0..<reader.customerCount {
             if isAbandoned(at: ordinal, isDisconnected) { throw .disconnected }
             if reader.awaitsFirstDecision(ordinal) { continue }
-            let change = reader.change(of: ordinal)
+            let change = restores ? reader.changeByUndo(of: ordinal) : reader.change(of: ordinal)
             if change.hasOrder || countsProspects { part.customers += 1 }
             if !change.hasOrder { part.prospects.all += 1 }
             if clears && shard.engine.hasOnlyClicks(ordinal) {
@@ -138,7 +140,7 @@ package struct WhatIfSearch {
                     continue
                 }
                 part.moves[move, default: 0] += 1
-                if let from, let to, code.grace > 0, code.isDowngrade(from: from, to: to) {
+                if let from, let to, !restores, code.grace > 0, code.isDowngrade(from: from, to: to) {
                     part.effectiveAt[move] = reader.timestamp + code.grace
                 }
                 part.yearlySpend[move, default: 0] += Int128(reader.yearlySpend(of: ordinal))

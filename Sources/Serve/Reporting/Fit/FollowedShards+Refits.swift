@@ -10,7 +10,9 @@ extension FollowedShards {
         guard versions.count > 1 else { return [] }
         let stored = map { $0.storedVersions }.parts.max { $0.count < $1.count } ?? [:]
         let encoded = Dictionary(stored.map { ($0.key.short, $0.value) }) { $1 }
-        let rules: [Version?] = versions.map { encoded[$0]?.withUnsafeBytes { Version(encoded: $0) }?.with(nil) }
+        var rules: [Version?] = versions.map { encoded[$0]?.withUnsafeBytes { Version(encoded: $0) }?.with(nil) }
+        // The rules without the latest edit have a fit too.
+        for index in rules.indices { rules[index]?.lastEdit = nil }
         let refits = versions.indices.dropLast().filter { rules[$0] != nil && rules[$0] == rules[$0 + 1] }
         return Set(refits.map { versions[$0] })
     }

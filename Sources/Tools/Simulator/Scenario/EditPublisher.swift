@@ -61,7 +61,9 @@ final class EditPublisher {
             edits.append(Edit(object: .init(kind: .warning, name: "bad"), change: isUsable ? .revert : .set(bad)))
         }
         let (number, nonce) = (winners.count + 1, Digest(high: 0, low: UInt64(serial)))
-        let revision = Revision(number: number, nonce: nonce, author: "", time: world.scheduler.now, edits: edits)
+        var revision = Revision(number: number, nonce: nonce, author: "", time: world.scheduler.now, edits: edits)
+        // The shards then restore their shadow verdicts, and decide on top of those.
+        if serial % 2 == 0 && number > 1 { revision.undoes = number - 1 }
         var (isFirst, hasWon) = (false, Bool?.none)
         func write(_ record: (key: [UInt8], value: [UInt8])) throws(TransportFailure) {
             try process.request("edit") { [self] in

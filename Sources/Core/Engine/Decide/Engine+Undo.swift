@@ -1,0 +1,201 @@
+// Lets an undo give customers the verdicts that they would have had without the latest edit (decision 0092).
+//
+// For a day after an edit, each decision is made a second time, under the rules without that edit. This shadow decision
+// reads the same orders and clicks, but has verdicts of its own, emits nothing and enters no playbook. An undo adopts
+// its verdicts, and emits the differences.
+import Model
+import Rules
+
+struct UndoState {
+    /// The time at which shadow decisions end.
+    var until = Int64.min
+    /// The encoded verdicts of the shadow decisions, by ordinal. A customer is missing if theirs equal the real ones.
+    var verdicts: [Int: [UInt8]] = [:]
+    /// It is created on first use.
+    var shadow: ShadowRules?
+    /// True during a shadow decision.
+    var isShadow = false
+
+    subscript(ordinal: Int) -> Verdicts? {
+        verdicts[ordinal]?.withUnsafeBytes { try? Verdicts(encoded: $0) }
+    }
+}
+
+/// The rules without the latest edit, and what an engine needs to evaluate them.
+final class ShadowRules {
+    fileprivate var rules: Ruleset
+    fileprivate var names: RuleNames
+    fileprivate var scorer: UnsafeMutablePointer<Scorer>?
+    fileprivate var firedTriggers = FiredTriggers()
+
+    fileprivate init(_ rules: Ruleset) {
+        (self.rules, names, scorer) = (rules, RuleNames(rules), rules.allocateScorer())
+    }
+
+    deinit { scorer?.deallocate() }
+}
+
+extension Engine {
+    /// How long an undo is promised to restore, in ms.
+    private static let undoLimit = CivilTime.millisecondsPerDay
+    /// The shadow decisions go on for this much longer, so that an undo in the last minute still reaches every shard.
+    private static let undoSlack = CivilTime.millisecondsPerDay / 24
+
+    /// Returns the time from the edit until the last undo that restores, or nil if an undo no longer does.
+    package func undoPeriod(of edit: Digest) -> Range<Int64>? {
+        guard rules.lastEdit?.id == edit, let clock, clock + Engine.undoSlack < undo.until else { return nil }
+        let end = undo.until - Engine.undoSlack
+        return end - Engine.undoLimit..<end
+    }
+
+    /// Call this while `rules` is still the old version.
+    func prepareUndo(of new: Ruleset) {
+        undo.shadow = nil
+        guard new.lastEdit?.id != rules.lastEdit?.id, let clock else { return }
+        // If nothing changes now, the edit is older than this release, or than this state.
+        let isNew = new.lastEdit != nil && !new.hasSameDefinitions(as: rules)
+        undo.until = isNew ? clock + Engine.undoLimit + Engine.undoSlack : min(undo.until, clock)
+    }
+
+    /// Makes the real decision, and then the shadow decision. The customer's timer serves both.
+    @inline(never)
+    func decideTwice(_ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, at now: Int64, _ decide: () -> Void) {
+        guard now < undo.until, let without = rules.lastEdit?.rulesWithout else {
+            undo.verdicts[ordinal] = nil
+            return decide()
+        }
+        let before = (undo[ordinal] ?? verdicts(of: ordinal, under: rules)).restricted(to: without)
+        let isFirstFit = isApplyingFirstFit
+        decide()
+        let real = verdicts(of: ordinal, under: rules)
+        let (realRow, realPlaybooks) = (row.pointee, playbookStates[ordinal])
+        let shadow = asShadow(under: without, isFirstFit: isFirstFit) {
+            setVerdicts(before, of: ordinal)
+            decide()
+            return verdicts(of: ordinal, under: without)
+        }
+        setVerdicts(real, of: ordinal)
+        if rules.decisions.hasPlaybooks || without.decisions.hasPlaybooks { playbookStates[ordinal] = realPlaybooks }
+        let differs = shadow != real.restricted(to: without)
+        undo.verdicts[ordinal] = differs ? shadow.encoded : nil
+        // The last shadow timer frees the verdicts.
+        let shadowDue = row.pointee.due < undo.until ? row.pointee.due : differs ? undo.until : .max
+        customerCounters.moveDeadline(from: row.pointee.due, to: min(realRow.due, shadowDue))
+        row.pointee.due = min(realRow.due, shadowDue)
+        if !realRow.ignoresClicks { row.pointee.ignoresClicks = false }
+    }
+
+    private func asShadow(under without: Ruleset, isFirstFit: Bool, _ body: () -> Verdicts) -> Verdicts {
+        let shadow = undo.shadow ?? ShadowRules(without)
+        undo.shadow = shadow
+        func swapRules() {
+            swap(&rules, &shadow.rules)
+            swap(&names, &shadow.names)
+            swap(&scorer, &shadow.scorer)
+            swap(&firedTriggers, &shadow.firedTriggers)
+            undo.isShadow.toggle()
+        }
+        let real = (profileMarks.take(), catchUp.take(), exchange(&isApplyingFirstFit, with: isFirstFit))
+        swapRules()
+        defer {
+            swapRules()
+            (profileMarks, catchUp, isApplyingFirstFit) = real
+        }
+        return body()
+    }
+
+    /// Prepares the shadow verdicts of a customer who still has the old rules' verdicts. If the new rules undo the
+    /// latest edit, returns the verdicts to restore.
+    func carryShadowVerdicts(_ ordinal: Int, _ sweep: Sweep) -> Verdicts? {
+        guard sweep.clock < undo.until || !undo.verdicts.isEmpty else { return nil }
+        let (stored, oldEdit) = (undo[ordinal], sweep.oldRules.lastEdit?.id)
+        let next = (rules.lastEdit?.id == oldEdit ? stored : nil) ?? verdicts(of: ordinal, under: sweep.oldRules)
+        undo.verdicts[ordinal] = sweep.clock < undo.until ? next.encoded : nil
+        return oldEdit != nil && rules.lastEdit?.undoes == oldEdit ? stored : nil
+    }
+
+    /// Gives the customer these verdicts, and emits the differences. The customer's entries must be open.
+    func restore(_ stored: Verdicts, of ordinal: Int, at now: Int64, mute: Mute) {
+        let (row, restored) = (table.row(ordinal), stored.restricted(to: rules))
+        // The file may have changed a ladder at the same time. A suspended customer is decided after their merge.
+        guard Set(restored.placements.map(\.ladder)).count == rules.ladders.count,
+            table.withID(ordinal, { suspensions[Array($0)] == nil })
+        else { return }
+        let (announced, before) = (announcements(of: ordinal), row.pointee)
+        let waits = playbookStates[ordinal].steps.filter { !$0.isAction }
+        setVerdicts(restored, of: ordinal)
+        for (index, ladder) in rules.decisions.ladders.enumerated() {
+            let rung = row.pointee.rung(index)
+            rungStringIDs[index] = ladder.stringID(ofRung: Int(rung))
+            if rung != before.rung(index) { customerCounters.move(on: index, from: before.rung(index), to: rung) }
+        }
+        let features = features(ordinal, row, at: now)
+        let decision = Decision(ordinal, features, at: now, cause: .version, mute: mute)
+        if mute == .none { announceRestored(after: announced, features, decision) }
+        for wait in waits where !restored.waits.contains(where: { $0.playbook == wait.playbook }) {
+            let isRemoved = !rules.playbooks.contains { $0.source.name == wait.playbook }
+            emitEnd(of: wait, isRemoved ? .removed : .ended, features, decision)
+        }
+    }
+
+    /// Returns what subscribers have heard last about each of the customer's ladders, warnings and tags.
+    private func announcements(of ordinal: Int) -> [Announcement] {
+        let row = table.row(ordinal)
+        var result: [Announcement] = []
+        for (index, ladder) in rules.ladders.enumerated() {
+            let rung = rungName(index, row.pointee.rung(index)).map { String(decoding: $0, as: UTF8.self) }
+            result.append(Announcement(.rungChanged, name: ladder.source.name, value: rung ?? ""))
+            if let pending = find(.downgrade, ladder.code.key, row)?.pointee, !pending.flags.contains(.muted) {
+                result.append(Announcement(.downgradePending, name: ladder.source.name, time: pending.time))
+            }
+        }
+        for warning in rules.warnings {
+            let (source, entry) = (warning.source, find(.warning, warning.key, row)?.pointee)
+            let kind: EffectKind = entry?.flags == .open ? .warningRaised : .warningResolved
+            result.append(
+                Announcement(kind, name: source.name, value: source.severity.rawValue, time: entry?.time ?? 0))
+        }
+        for (index, tag) in rules.tags.enumerated() {
+            result.append(
+                Announcement(tags(of: ordinal) >> index & 1 == 1 ? .tagEntered : .tagLeft, name: tag.source.name))
+        }
+        for index in result.indices { result[index].cause = .version }
+        return result
+    }
+}
+
+extension CustomerReader {
+    /// Returns how an undo of the latest edit would change a customer. The query must have the rules without that edit.
+    package func changeByUndo(of ordinal: Int) -> Change {
+        var change = change(of: ordinal)
+        guard let restored = engine.undo[ordinal] else { return change }
+        let (rules, features) = (query.rules, features(ordinal))
+        for index in change.rungs.indices { features.rungStringIDs[index] = change.rungs[index].after }
+        for case (let ladder, let rung)? in restored.placements.map(rules.position) {
+            let after = rules.ladders[ladder].code.stringID(ofRung: rung)
+            (change.rungs[ladder].after, change.rungs[ladder].selected) = (after, after)
+            features.rungStringIDs[ladder] = after
+        }
+        var announced: Set<UInt64> = []
+        engine.store.forEach(of: engine.table.row(ordinal)) {
+            if $0.kind == .warning && $0.flags == .open { announced.insert($0.key) }
+        }
+        (change.openWarnings, change.mutedWarnings) = (0, 0)
+        var raised = 0
+        for entry in restored.entries where entry.kind == .warning && entry.flags.contains(.open) {
+            if let index = rules.warnings.firstIndex(where: { $0.key == entry.key }) {
+                change.openWarnings |= 1 << index
+            }
+            if announced.remove(entry.key) == nil && !entry.flags.contains(.muted) { raised += 1 }
+        }
+        change.warnings = raised + announced.count
+        return change
+    }
+
+    /// Returns how many waits for a playbook an undo of the latest edit would bring back, and how many it would end.
+    package func waitsChangedByUndo(of ordinal: Int) -> (restored: Int, ended: Int) {
+        guard let restored = engine.undo[ordinal].map({ Set($0.waits.map(\.playbook)) }) else { return (0, 0) }
+        let current = Set(playbooks(of: ordinal).steps.filter { !$0.isAction }.map(\.playbook))
+        return (restored.subtracting(current).count, current.subtracting(restored).count)
+    }
+}

@@ -1,0 +1,145 @@
+"""Makes a mistaken edit and undoes it, with kills in between. The oracle never hears of the edit, and must still agree
+on every customer after the undo, and on every later event. RFMD_TEST_SEED chooses the shop."""
+
+import collections
+import itertools
+import json
+import os
+import pathlib
+import random
+import sys
+
+from inboxes import ask, outcomes, send
+from served_shop import Shop, expect
+from silence import DAY, HOUR, START, instant
+from till import Till
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "Oracle"))
+
+from playbook_oracle import DUE, PlaybookOracle  # noqa: E402
+
+SEED = int(os.environ.get("RFMD_TEST_SEED", 1))
+
+
+def rules(gold: int, silence: int) -> dict:
+    return {
+        "ladders": [{"name": "tier", "margin": "1.25", "grace": "4d", "rungs": [
+            {"name": "gold", "when": f"spend(10d) >= {gold}"}, {"name": "member"}]}],
+        "warnings": [{"name": "silent", "severity": "low", "when": f"since_order > {silence}d"}],
+        "tags": [{"name": "quiet", "when": f"recency >= {silence}"}],
+        "playbooks": [
+            {"name": name, "trigger": trigger, "wait": "2d", "holdout": "20%"}
+            for name, trigger in {"win_back": {"warning": "silent"}, "survey": {"tag": "quiet"}}.items()]}
+
+
+def edits(shop: Shop) -> dict:
+    return json.loads(ask(shop, "/v1/edits"))
+
+
+def publish(shop: Shop, **draft: object) -> None:
+    ask(shop, "/v1/edits", json.dumps(draft | {"revision": edits(shop)["revision"], "confirm": True}).encode())
+
+
+def await_rules(shop: Shop) -> None:
+    shop.wait_for("the new rules", lambda: edits(shop)["settled"])
+
+
+class Story:
+    def __init__(self, shop: Shop, seed: int) -> None:
+        self.shop, self.random, self.now, self.numbers = shop, random.Random(seed), START, itertools.count()
+        given = rules(gold=300, silence=5)
+        self.oracle = PlaybookOracle(given | {"currency": "EUR", "contact": {}})
+        self.till = Till(
+            shop, **given, time={"zone": "UTC", "clock": "event"}, cockpit=shop.settings["cockpit"] | {"editing": True})
+        # One shard has one clock, as the oracle does.
+        shop.configure(partitions=1)
+        self.till.start()
+
+    def trade(self, seconds: int, orders: int) -> None:
+        for _ in range(orders):
+            self.now += seconds // orders
+            event = {
+                "type": "purchase", "event_id": f"e{next(self.numbers)}", "occurred_at": instant(self.now),
+                "customer_id": f"c{self.random.randrange(40)}", "amount": str(self.random.randrange(20, 250))}
+            expect(self.shop.post(event), 200)
+            self.oracle.apply(self.oracle.read(json.dumps(event)), None)
+        self.oracle.advance_all(self.now * 1000)
+        self.shop.wait_for("the orders", lambda: self.states("orders_total") == self.wanted("orders_total"))
+
+    def crash(self) -> None:
+        self.shop.kill()
+        self.till.start()
+
+    def states(self, *keys: str) -> dict:
+        rows = map(json.loads, ask(self.shop, "/v1/customers.ndjson").splitlines())
+        return {row["customer_id"]: [row[key] for key in keys] for row in rows}
+
+    def wanted(self, *keys: str) -> dict:
+        return {row["customer_id"]: [row[key] for key in keys] for row in map(json.loads, self.oracle.state_lines())}
+
+    def run(self, mistake: dict) -> None:
+        self.trade(15 * DAY + 7 * HOUR, 130)
+        publish(self.shop, changes=[
+            {"kind": kind, "name": definition["name"], "definition": definition}
+            for kind in ("ladder", "warning", "tag") for definition in mistake[f"{kind}s"]])
+        await_rules(self.shop)
+        self.trade(11 * HOUR, 8)
+        self.crash()
+        self.trade(11 * HOUR, 8)
+        found, wanted = self.states("tier"), self.wanted("tier")
+        moved = sum(found[name] != wanted[name] for name in wanted)
+        preview = json.loads(ask(self.shop, "/v1/edits/preview", b'{"revision": 1, "undo": 1}'))
+        assert moved > 0
+        expect((preview["undo"]["restores"], preview["moved"]), (True, moved))
+        publish(self.shop, undo=1)
+        self.crash()
+        await_rules(self.shop)
+        expect(self.states("tier", "warnings"), self.wanted("tier", "warnings"))
+        # An entry that the edit has held up follows within an hour.
+        self.trade(2 * HOUR, 1)
+        since = instant(self.now)
+        self.trade(12 * DAY, 40)
+        events = [event["data"] | {"type": event["type"]} for event in self.till.events()]
+        found, wanted = (summaries(side, since) for side in (events, self.oracle.decisions))
+        assert sum(kind == DUE for _, kind, *_ in wanted) > 5
+        assert found == wanted, f"missing: {list(wanted - found)[:5]}; extra: {list(found - wanted)[:5]}"
+
+
+def summaries(events: list[dict], since: str) -> collections.Counter:
+    """A restored warning or grace period begins 1 ms later, so times are compared to the second."""
+    return collections.Counter(
+        (event["customer_id"], event["type"], event["decided_at"][:19], *map(event.get, ("to", "playbook", "reason")))
+        for event in events if event["decided_at"][:19] > since[:19])
+
+
+def test_undo_of_thresholds_that_were_too_generous(shop: Shop) -> None:
+    Story(shop, 2 * SEED).run(rules(gold=30, silence=500))
+
+
+def test_undo_of_thresholds_that_were_too_strict(shop: Shop) -> None:
+    mistake = rules(gold=3000, silence=3)
+    mistake["ladders"][0]["grace"] = "1h"
+    Story(shop, 2 * SEED + 1).run(mistake)
+
+
+def test_a_correction_reaches_those_whom_a_paused_campaign_missed(shop: Shop) -> None:
+    def reached(playbook: str) -> list[str]:
+        events = map(json.loads, shop.crm.bodies)
+        return [event["subject"] for event in events if (event["type"], event["data"]["playbook"]) == (DUE, playbook)]
+
+    shop.start(
+        destinations=[shop.destination("crm", shop.crm, rate=3, events=["warnings"])],
+        contact={"at_most": {"times": 1, "in": "7d"}}, cockpit=shop.settings["cockpit"] | {"editing": True})
+    shop.sell(90)
+    shop.wait_for("the customers", lambda: len(shop.totals()) == 30)
+    send(shop, "name=spring&to=crm&holdout=0")
+    shop.wait_for("some messages", lambda: len(reached("spring")) >= 3)
+    publish(shop, changes=[{"kind": "pause", "name": "spring", "definition": {}}])
+    await_rules(shop)
+    shop.kill()
+    shop.start(destinations=[shop.destination("crm", shop.crm, events=["warnings"])])
+    send(shop, "name=corrected&to=crm&holdout=0")
+    shop.wait_for("everybody", lambda: len(reached("spring")) + len(reached("corrected")) >= 30)
+    shop.wait_for("the skips", lambda: outcomes(shop)["skipped_cap"] >= len(reached("spring")))
+    assert reached("corrected")
+    expect(sorted(reached("spring") + reached("corrected")), sorted(shop.totals()))
