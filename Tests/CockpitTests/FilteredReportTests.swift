@@ -12,12 +12,12 @@ import Testing
     private static let paths = ["/v1/overview", "/v1/tiers", "/v1/revenue", "/v1/cohorts"]
     private static let filter = ["where": "customer.region == \"华东\" || customer.region == \"it's\""]
 
-    /// Returns every number in a response, keyed by its JSON path. No filter applies to visitors.
+    /// Returns every number in a response, keyed by its JSON path. No filter applies to visitors or guests.
     private func numbers(_ value: Any, at path: String = "") -> [String: Double] {
         if let number = value as? NSNumber { return [path: number.doubleValue] }
         let members =
             (value as? [Any])?.enumerated().map { ("\($0)", $1) } ?? (value as? TestShop.JSON)?.map { ($0, $1) } ?? []
-        return members.filter { $0.0 != "filter" && $0.0 != "visitors" }
+        return members.filter { !["filter", "visitors", "guests"].contains($0.0) }
             .reduce(into: [:]) { $0.merge(numbers($1.1, at: "\(path)/\($1.0)")) { $1 } }
     }
 
