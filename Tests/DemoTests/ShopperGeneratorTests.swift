@@ -88,6 +88,19 @@ import Testing
         }
     }
 
+    /// The default demo has 200 days, of which the last is unfinished. Each argument starts it on another weekday.
+    @Test(arguments: [Int64(0), 3, 58]) func theOverviewNamesTheStoresSlump(daysLater: Int64) throws {
+        let start = ShopperGeneratorTests.start + (daysLater - 365) * 86_400_000
+        var generator = ShopperGenerator(seed: UInt64(1 + daysLater), shoppers: 400, start: start, slumpDay: 169)
+        let orders = (0..<199).flatMap { _ in generator.nextDay() }.filter { $0.kind == .purchase }
+        let folder = try TemporaryFolder()
+        try Data(orders.flatMap { $0.value + [0x0A] }).write(to: folder.url("events.ndjson"))
+        let shop = try RunningExplorer("$RFMD explore events.ndjson --currency USD --zone UTC", in: folder.url)
+        let change = try shop.json("/v1/overview")["change"] as? [String: Any]
+        let cause = (change?["causes"] as? [[String: Any]])?.first { $0["value"] as? String == "store" }
+        #expect(cause?["leading"] as? Bool == true, "\(change ?? [:])")
+    }
+
     @Test func newcomersArriveAndRevenueGrowsGently() throws {
         var customers: Set<[UInt8]> = []
         var newcomers = [Int](repeating: 0, count: 5)

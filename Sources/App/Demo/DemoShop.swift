@@ -37,8 +37,10 @@ package final class DemoShop {
         watcher = DemoWatcher(eventTopics.flatMap(counts.partitions))
         days = max(1, duration / DemoShop.dayMilliseconds)
         let lastDay = CivilTime.floorDivide(DemoShop.now + duration, CivilTime.millisecondsPerDay)
+        // The overview compares the last 30 whole days with the 30 before, if the run is long enough to have both.
         generator = ShopperGenerator(
-            seed: seed, shoppers: DemoShop.shoppers, start: (lastDay - days + 1) * CivilTime.millisecondsPerDay)
+            seed: seed, shoppers: DemoShop.shoppers, start: (lastDay - days + 1) * CivilTime.millisecondsPerDay,
+            slumpDay: days > 60 ? days - 31 : .max)
     }
 
     /// Sends one simulated day every `dayMilliseconds` and watches the output in between, until the simulation reaches

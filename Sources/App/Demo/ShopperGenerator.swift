@@ -19,7 +19,7 @@ package struct DemoRecord: Equatable, Sendable {
 ///
 /// The shop already has regular customers on its first day. From then on, newcomers arrive every day, a little faster
 /// than others leave. Some shoppers stop abruptly, some buy less and less, and some come back. Every day therefore
-/// looks like the one before, however long the demo runs.
+/// looks like the one before, however long the demo runs, until the store's slump begins.
 package struct ShopperGenerator: Sendable {
     private struct Shopper: Sendable {
         var name: String
@@ -49,6 +49,7 @@ package struct ShopperGenerator: Sendable {
     private var shoppers: [Shopper] = []
     private let size: Int64
     private let start: Int64
+    private let slumpDay: Int64
     private var day: Int64 = 0
     private var lastShopperID = 0
     private var lastEventID = 0
@@ -65,7 +66,9 @@ package struct ShopperGenerator: Sendable {
     private static let products = ["tea-pot", "lamp", "scarf", "headphones", "backpack", "mug", "novel", "sneakers"]
 
     /// Creates a shop with about `count` active shoppers. `start` is the first simulated midnight, in UTC milliseconds.
-    package init(seed: UInt64, shoppers count: Int, start: Int64) {
+    /// From `slumpDay` on, most purchases in the store do not take place, which gives the cockpit a change to name.
+    package init(seed: UInt64, shoppers count: Int, start: Int64, slumpDay: Int64 = .max) {
+        self.slumpDay = slumpDay
         (random, size, self.start) = (ShopperRandom(seed: seed), Int64(count), start)
         for profile in ShopperProfile.all where profile.maxOrders == .max {
             for _ in 0..<size * profile.sharePercent / 100 { add(profile, isEstablished: true) }
@@ -86,7 +89,11 @@ package struct ShopperGenerator: Sendable {
             if shoppers[index].remainingOrders > 0, day >= shoppers[index].nextPurchaseDay,
                 day < shoppers[index].stopDay
             {
-                buy(index, &records)
+                if day >= slumpDay && shoppers[index].tastes.channel == "store" && random.chance(percent: 80) {
+                    shoppers[index].nextPurchaseDay = day + shoppers[index].usualGap
+                } else {
+                    buy(index, &records)
+                }
             }
         }
         if let record = invalidRecord() { records.append(record) }

@@ -5,7 +5,7 @@ struct ShopperTastes: Sendable {
     private var random: ShopperRandom
     private let favourite: Int
     private let couponPercent: Int64
-    private let channel: String
+    let channel: String
     /// The hour around which the shopper usually buys.
     private let hour: Int64
     /// The `attributes` member, which the shopper's first record carries.
