@@ -3,7 +3,7 @@ import { names } from './api.js';
 import { h, t, ladderName, rungName, tagName, warningName } from './ui.js';
 import { move, orderedIn } from './customers.js';
 import { inWords } from './meaning.js';
-import { daysName } from './periods.js';
+import { daysName, splitName } from './periods.js';
 
 /** @type {(trigger: {warning?: string, tag?: string, ladder?: string, from?: string[], to?: string[]}) => string} */
 export function triggered({ warning, tag, ladder, from, to }) {
@@ -20,7 +20,7 @@ const line = words => h('p', { class: 'audience' }, h('b', {}, t('audience'), t(
 /** @type {(campaign: {kind: string, selection: ?Object}) => HTMLElement} */
 export function audience({ kind, selection }) {
   if (!selection) return line(t(kind === 'external' ? 'audience.external' : 'audience.unknown'));
-  const { trigger, list, reason, due, where, moved, ordered, first_ordered: first } = selection;
+  const { trigger, list, reason, due, where, moved, ordered, first_ordered: first, split } = selection;
   const parts = [
     trigger && !trigger.once && triggered(trigger),
     list && t(reason || due ? 'audience.list.part' : 'audience.list'),
@@ -29,6 +29,7 @@ export function audience({ kind, selection }) {
     moved && move(selection),
     ordered && t('step.ordered') + t('colon') + orderedIn(selection),
     first && t('cohorts.first') + t('colon') + daysName(first),
+    split && splitName(split),
     'q' in selection && t('audience.search'),
   ].filter(Boolean);
   return line(parts.length ? parts.map((part, i) => [i ? ' · ' : '', part]) : t('segment.none'));

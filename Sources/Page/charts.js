@@ -1,6 +1,6 @@
 // Charts as plain SVG. What can be opened in them is a link for the mouse; the table beside each chart has the same for the keyboard.
 import { behind } from './api.js';
-import { h, s, t, icon, num, dated, monthName, rungName, ordered, colour, mark, tip, DAY } from './ui.js';
+import { h, s, t, icon, num, money, roundMoney, dated, monthName, rungName, ordered, colour, mark, tip, DAY } from './ui.js';
 import { originOf, originTag } from './reconstruction.js';
 
 export const sum = (rows, key) => rows.reduce((all, row) => all + (row[key] ?? 0), 0);
@@ -78,6 +78,42 @@ export function spark(values) {
   );
 }
 
+/**
+ * Draws the revenue of each day of a period, over that of the period it is compared with.
+ * @type {(label: string, periods: {key: string, from: string, values: number[]}[]) => HTMLElement}
+ */
+export function revenueByDay(label, periods) {
+  const most = round(Math.max(...periods.flatMap(({ values }) => values))),
+    length = Math.max(...periods.map(({ values }) => values.length)),
+    [height, top, bottom] = [124, 6, 104],
+    date = ({ from }, i, hasYear) => dated(new Date(Date.parse(from) + i * DAY).toISOString().slice(0, 10), hasYear);
+  return plot(height, label, width => {
+    const left = Math.max(...[most, most / 2].map(value => wide(roundMoney(value)))) + 10,
+      step = (width - left) / (length - 1),
+      x = i => left + i * step,
+      y = value => bottom - (value / most) * (bottom - top),
+      [now] = periods,
+      last = now.values.length - 1,
+      line = ({ values }) => path(values.map((value, i) => [x(i), y(value)]));
+    const row = i => one =>
+      i < one.values.length ? h('div', { class: 'tip-row' }, date(one, i), h('b', {}, money(one.values[i]))) : null;
+    return [
+      [0, most / 2, most].map(value => [
+        s('line', { class: 'grid', x1: left, x2: width, y1: y(value), y2: y(value) }),
+        text(left - 8, y(value) + 4, roundMoney(value), { class: 'end' }),
+      ]),
+      s('path', { class: 'area', d: `${line(now)}V${bottom}H${left}Z` }),
+      periods.toReversed().map(one => s('path', { class: `line ${one.key}`, d: line(one) })),
+      text(left, bottom + 17, date(now, 0, false)),
+      text(x(last), bottom + 17, date(now, last, false), { class: 'end' }),
+      Array.from({ length }, (_, i) => {
+        const [from, to] = [x(Math.max(0, i - 0.5)), x(Math.min(length - 1, i + 0.5))];
+        return s('rect', { class: 'hit', x: from, width: to - from, y: top, height: bottom - top, ...explain(periods.map(row(i)).filter(Boolean)) });
+      }),
+    ];
+  });
+}
+
 // How many stand on each rung, week by week. Names stand at the lines' ends.
 export function trend({ ladder, points, versions }) {
   const rungs = ordered(ladder).filter(name => name in points.at(-1).customers),
@@ -86,14 +122,15 @@ export function trend({ ladder, points, versions }) {
     begin = Date.parse(points[0].day),
     span = Date.parse(last.day) - begin,
     most = round(Math.max(...known.flatMap(p => rungs.map(name => p.customers[name])))),
+    first = known.find(p => !p.filling) ?? last,
     label = t('trend.label', {
       tier: rungName(ladder, rungs[0]),
-      a: known[0].customers[rungs[0]],
+      a: first.customers[rungs[0]],
       b: last.customers[rungs[0]],
-      day: dated(known[0].day),
+      day: dated(first.day),
       last: dated(last.day),
     }),
-    height = Math.max(280, rungs.length * 17 + 76);
+    height = Math.max(220, rungs.length * 17 + 76);
   const chart = plot(height, label, width => {
     const left = Math.max(...[most, most / 2].map(x => wide(num(x)))) + 8,
       right = Math.min(
@@ -164,7 +201,11 @@ export function trend({ ladder, points, versions }) {
         ]),
       rungs.map(name => {
         const of = points.map(p => (p.customers[name] === null ? null : [x(p.day), y(p.customers[name])]));
-        return s('path', { class: `line ${colour(ladder, name)}`, d: lines(of) });
+        const filled = points.findLastIndex(p => p.filling) + 1;
+        return [
+          filled ? s('path', { class: `line filling ${colour(ladder, name)}`, d: lines(of.slice(0, filled + 1)) }) : null,
+          s('path', { class: `line ${colour(ladder, name)}`, d: lines(of.slice(filled)) }),
+        ];
       }),
       cursor,
       ends.map(end =>

@@ -36,17 +36,18 @@ import { exportControl } from './export.js';
 import { campaignButton } from './one-off.js';
 import { fault, inWords } from './meaning.js';
 import { noModel } from './fit.js';
-import { daysName, during } from './periods.js';
+import { daysName, during, splitName } from './periods.js';
 import { tagsOf } from './portrait.js';
 import { field, removable } from './selection.js';
 import { riskText } from './risk.js';
 
 // Who moved, as the daemon is asked for it; and the same in words.
 const NOT_MOVED = { moved: null, on: null, from: null, to: null };
-export const moved = ({ moved, on, from, to, ordered, min_orders, first_ordered }) => ({
+export const moved = ({ moved, on, from, to, ordered, min_orders, first_ordered, split }) => ({
   ...(moved && { moved, on, from, to }),
   ...(ordered && { ordered, min_orders }),
   first_ordered,
+  split,
 });
 export function move(q) {
   const ladder = names.ladders.find(l => l.name === q.on) ?? names.ladders[0],
@@ -132,6 +133,7 @@ export function selectionChips(view, q, lacksField = () => true) {
     ...one('q', searchLabel(), String),
     ...one('moved', t('filter.moved'), () => move(q), NOT_MOVED),
     ...one('first_ordered', t('cohorts.first'), daysName),
+    ...one('split', t('orders.kept'), splitName),
     ...one('ordered', t('step.ordered'), () => orderedIn(q), { ordered: null, min_orders: null }),
     ...one('rule', t('rule.label'), inWords),
   ];

@@ -24,9 +24,9 @@ import { amount, spark, sum, trend } from './charts.js';
 import { begun, changes } from './changes.js';
 import { atStake, chance, isOpen, reason } from './follow-up.js';
 import { stopWords } from './operations.js';
-import { during, period, periodBar, periodName } from './periods.js';
+import { dayCount, during, period, periodBar, periodName } from './periods.js';
 import { beginsWithData, originDetails, originOf, originTag, runningNotice } from './reconstruction.js';
-import { shiftCard, shiftNotes, shiftSentence } from './shift.js';
+import { guestsSentence, revenueCard, shiftNotes, shiftSentence } from './shift.js';
 import { hasNonBuyers, nonBuyersNote } from './prospects.js';
 import { doubtNotice, knownOrdersNotice, uploadLink } from './source.js';
 import { ring } from './ring.js';
@@ -61,6 +61,10 @@ const hasComparison = k => k.value !== null && k.previous !== null;
 function figures(x, q) {
   const best = bestName(),
     was = q.compare === 'year' ? 'was.year' : 'was';
+  const comparison = k => [
+    x.filter?.selects_on_behaviour ? null : change({ ...k, ...k.like_for_like }),
+    h('span', {}, t(was, { x: worth(k.previous, k.unit) })),
+  ];
   const figure = k => {
     // A list shows customers as they are now, so a count of an earlier day has no link.
     const isListed = k.value !== null && (x.period.current || !k.at),
@@ -78,15 +82,19 @@ function figures(x, q) {
         'span',
         { class: 'figure-note' },
         hasComparison(k)
-          ? [change(k), h('span', {}, t(was, { x: worth(k.previous, k.unit) }))]
+          ? comparison(k)
           : !isComparable
             ? null
             : x.filter && (k.id === 'revenue_at_risk' || (isOfOrders(k) && x.filter.omitted.includes('old_orders')))
               ? t('scope.no.history')
               : k.value === null || (!k.at && since > x.period.from)
                 ? begun(since)
-                : t(k.withheld ? 'was.withheld' : 'was.unknown'),
+                : k.low_until
+                  ? t('was.low', { day: dated(k.low_until) })
+                  : t(k.withheld ? 'was.withheld' : 'was.unknown'),
       ),
+      k.like_for_like &&
+        h('span', { class: 'figure-note' }, t('was.lengths', { a: dayCount(x.period), b: dayCount(x.comparison) })),
       k.at && h('span', { class: 'figure-note' }, t(when, { day: dated(k.at), n: x.risk_horizon_days })),
     );
   };
@@ -100,7 +108,9 @@ function headline(x) {
     shift = shiftSentence(x.change);
   if (value === null) return [t('overview.unknown', { days: periodName(x.period) })];
   const revenue = t('overview.revenue', { x: shortMoney(value), period: t('during', { days: periodName(x.period) }) });
-  return shift ? [shift, revenue] : [revenue, x.change && t('shift.none')];
+  const verdict = x.filter?.selects_on_behaviour ? t('shift.withheld') : x.change && t('shift.none'),
+    lead = [shift ? revenue : verdict, guestsSentence(x.guests)].filter(Boolean);
+  return [shift ?? revenue, lead.length > 0 && lead.join(' ')];
 }
 
 // The size of each rung at the end of the period, or else the latest one. `day` says which.
@@ -220,13 +230,14 @@ function trendParts({ ladder, points, versions, reconstruction }) {
   const title = t('trend', { day: dated(known[0].day, true) }),
     origins = known.map(originOf),
     former = known.findLast(p => p.former_basis),
+    filling = known.findLast(p => p.filling),
     columns = [
       { head: t('day'), cell: p => [dated(p.day), originTag(originOf(p))] },
       ...rungs.map(name => ({ head: rungName(ladder, name), num: true, cell: p => amount(p, name) })),
     ];
   return {
     chart: card(
-      { title, note: t('trend.note'), kind: 'trend' },
+      { title, note: filling ? t('trend.filling', { day: dated(filling.day) }) : t('trend.note'), kind: 'trend' },
       trend({ ladder, points: points.slice(points.indexOf(known[0])), versions }),
     ),
     notes: [
@@ -323,7 +334,7 @@ export default {
       periodBar('overview', q, isCompared ? x : { period: x.period }, choices(t('compare'), compare)),
       runningNotice(x.reconstruction),
       figures(x, q),
-      shiftCard(x.change),
+      revenueCard(x),
       x.alerts.length ? alerts(x, q) : null,
       cards('half', [x.queue.all ? queue(x) : null, main && tierShares(main, x)]),
       cards('even', [chart, x.changes && changes(x.changes, x.as_of, { title: t('changes'), most: 3 })]),

@@ -1,6 +1,6 @@
 // The period of a view: its name, its dates, and the controls that choose it.
 import { href } from './api.js';
-import { h, t, icon, choices, dated, monthName, pct, zh } from './ui.js';
+import { h, t, translation, icon, choices, dated, monthName, pct, zh, DAY } from './ui.js';
 
 /**
  * @typedef {{from: string, to: string}} Days
@@ -22,6 +22,9 @@ function ends({ from, to }) {
 /** @type {(days: Days) => string} */
 export const dateRange = days => (days.from === days.to ? dated(days.to) : t('range', ends(days)));
 
+/** @type {(days: Days) => number} */
+export const dayCount = ({ from, to }) => (Date.parse(to) - Date.parse(from)) / DAY + 1;
+
 /** @type {(parameter: string) => string} Like `daysName`, but with the preposition that a sentence needs. */
 export function during(parameter) {
   const [from, to] = parameter.split('..');
@@ -34,6 +37,12 @@ export function daysName(parameter) {
   if (/^\d+d$/.test(parameter)) return t('period.last', { n: parseInt(parameter) });
   const [from, to] = parameter.split('..');
   return Date.parse(from) <= Date.parse(to) ? dateRange({ from, to }) : parameter;
+}
+
+/** @type {(parameter: string) => string} Words for the request parameter `split`. */
+export function splitName(parameter) {
+  const [part, before = '', now = ''] = parameter.split(',');
+  return translation(`split.${part}`, { before: during(before), now: during(now) }) ?? parameter;
 }
 
 /** @type {(period: Period) => string} */

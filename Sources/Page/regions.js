@@ -2,12 +2,12 @@
 import { literal } from './api.js';
 import { h, t, small, card, choices, table, fieldName, num, pct, money, roundMoney, zh } from './ui.js';
 import { arrowKeys, explain, folded, scrolling } from './charts.js';
-import { changeFrom } from './periods.js';
+import { changeFrom, dateRange } from './periods.js';
 import { riskText } from './risk.js';
 import { mapFor } from './tiles.js';
 
 /**
- * @typedef {{value: ?string, customers: number, where: string, revenue: number, repeat_rate: ?number, risk: ?number,
+ * @typedef {{value: ?string, customers: number, where: string, repeat_rate: ?number, risk: ?number,
  *   buyers: {customers: number}, repeat_buyers: {customers: number},
  *   sales: {revenue: number, revenue_before: ?number}}} Row
  * @typedef {{tile: Object | undefined, spellings: string[], rows: Row[], customers: number}} Group
@@ -48,7 +48,7 @@ function measures(rows) {
     rated = rows.filter(row => row.risk !== null);
   return {
     customers: sum(rows, row => row.customers),
-    revenue: sum(rows, row => row.revenue),
+    revenue: sum(rows, row => row.sales.revenue),
     repeat_rate: buyers ? sum(rows, row => row.repeat_buyers.customers) / buyers : null,
     risk: rated.length ? sum(rated, row => row.risk * row.customers) / sum(rated, row => row.customers) : null,
   };
@@ -127,18 +127,18 @@ function ranking(regions, attribute, measure, available) {
     })),
   ];
   if (regions[0].soldBefore !== null)
-    columns.splice(2, 0, { head: t('change'), num: true, cell: one => changeFrom(one.soldBefore, one.sold, money) });
+    columns.splice(2, 0, { head: t('change'), num: true, cell: one => changeFrom(one.soldBefore, one.revenue, money) });
   const options = { caption: fieldName(attribute), kind: `plain ranking ${measure}` };
   return folded(regions, 10, some => table(columns, some, options));
 }
 
 /**
- * @param {{regions: ?Object, attributes: Object[], days: number, comparison: ?Object}} response
+ * @param {{regions: ?Object, attributes: Object[], days: number, sales_period: Object, comparison: ?Object}} response
  * @param {import('./portraits.js').Links} links
  * @param {string | undefined} wanted The measure that the URL asks for.
  * @returns {?HTMLElement}
  */
-export function regionsCard({ regions: report, attributes, days, comparison }, links, wanted) {
+export function regionsCard({ regions: report, attributes, days, sales_period: period, comparison }, links, wanted) {
   if (!report) return null;
   const { attribute, rows, unknown, all, distinct } = report,
     { map, groups } = grouped(attribute, rows),
@@ -147,7 +147,6 @@ export function regionsCard({ regions: report, attributes, days, comparison }, l
   const regions = groups
     .map(({ tile, spellings, rows: parts }) => ({
       ...measures(parts),
-      sold: sum(parts, row => row.sales.revenue),
       soldBefore: comparison && sum(parts, row => row.sales.revenue_before),
       tile,
       spellings,
@@ -161,9 +160,11 @@ export function regionsCard({ regions: report, attributes, days, comparison }, l
   const texts = attributes.filter(({ type }) => type === 'text'),
     byAttribute = texts.map(({ name }) => [fieldName(name), links.view({ region: name }), name === attribute]),
     byMeasure = available.map(key => [MEASURES[key].name(), links.view({ measure: key }), key === measure]),
-    overall = available.map(key => `${MEASURES[key].name()} ${shown(all, key)}`).join(t('comma'));
+    total = { ...all, revenue: all.sales.revenue },
+    overall = available.map(key => `${MEASURES[key].name()} ${shown(total, key)}`).join(t('comma')),
+    note = t('regions.note', { days: dateRange(period), n: days });
   return card(
-    { title: t('regions', { what: fieldName(attribute) }), note: t('regions.note', { n: days }), kind: 'regions' },
+    { title: t('regions', { what: fieldName(attribute) }), note, kind: 'regions' },
     h(
       'div',
       { class: 'period-controls' },

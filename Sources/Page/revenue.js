@@ -3,12 +3,12 @@ import { address, ask, behind, scope, url } from './api.js';
 import { h, s, t, about, icon, card, table, num, pct, money, shortMoney, roundMoney, monthName, zh } from './ui.js';
 import { asTable, explain, plot, round, scrolling, text, wide } from './charts.js';
 import { download, openDialog, selectField } from './dialog.js';
-import { dateRange, during } from './periods.js';
+import { dateRange, dayCount, during } from './periods.js';
 import { scopeName } from './selection.js';
 
 /**
  * @typedef {{month: string, from: string, to: string, complete: boolean, revenue: number, orders: ?number,
- *   buyers: ?number, new_revenue: ?number, year_before: ?number, moved: ?Object}} Month
+ *   buyers: ?number, new_revenue: ?number, year_before: ?number, growth: ?number, moved: ?Object}} Month
  * @typedef {{month: string, customers: ?number, share: ?number, complete: boolean, moved: ?Object}} Retained
  * @typedef {{month: string, customers: number, includes_earlier: boolean, moved: Object, retained: Retained[]}} Cohort
  */
@@ -16,7 +16,6 @@ import { scopeName } from './selection.js';
 const longName = month => monthName(month, { month: 'long', year: 'numeric' });
 const shortName = month => monthName(month, { month: 'short', year: 'numeric' });
 const linked = (link, words) => (link ? h('a', { class: 'text', href: link }, words) : words);
-const dayCount = wholeMonth => new Date(wholeMonth.to).getUTCDate();
 const count = value => (value === null ? '–' : num(value));
 
 /** @type {(month: Month) => [string, number][]} The parts of a month's bar, from the bottom up. */
@@ -28,25 +27,21 @@ const parts = ({ revenue, new_revenue: fresh }) =>
         ['new', fresh],
       ];
 
-/** @type {(months: Month[], isNoise: boolean) => HTMLElement} Describes the latest whole month, or else the latest. */
-function headline(months, isNoise) {
+/**
+ * Describes the latest whole month, or else the latest.
+ * @type {(response: {months: Month[], within_noise: boolean, filter?: Object}) => HTMLElement}
+ */
+function headline({ months, within_noise: isNoise, filter }) {
   const month = months.findLast(m => m.complete) ?? months.at(-1),
-    { revenue, year_before: before, new_revenue: fresh } = month,
+    { revenue, growth, year_before: before, new_revenue: fresh } = month,
     period = month.complete ? t('during', { days: longName(month.month) }) : during(`${month.from}..${month.to}`),
-    previous = months[months.indexOf(month) - 1],
-    growth = month.complete && previous?.complete && previous.revenue > 0 ? revenue / previous.revenue : null,
-    isChanged = growth !== null && growth !== 1 && !isNoise,
-    daily = isChanged && (growth * dayCount(previous)) / dayCount(month),
-    size = factor => pct(Math.abs(factor - 1), 1),
-    words = { x: shortMoney(revenue), period };
-  const title = isChanged
-    ? t(growth > 1 ? 'revenue.rose' : 'revenue.fell', { ...words, change: size(growth) })
-    : t('overview.revenue', words);
+    isWithheld = filter?.selects_on_behaviour,
+    isChanged = Math.abs(growth) >= 0.0005 && !isNoise && !isWithheld,
+    isPerDay = isChanged && dayCount(months[months.indexOf(month) - 1]) !== dayCount(month),
+    words = { x: shortMoney(revenue), period, change: pct(Math.abs(growth), 1) };
+  const title = t(isChanged ? `revenue.${isPerDay ? 'daily.' : ''}${growth > 0 ? 'rose' : 'fell'}` : 'overview.revenue', words);
   const lead = [
-    isNoise && t('revenue.noise'),
-    isChanged &&
-      dayCount(previous) !== dayCount(month) &&
-      t(daily >= 1 ? 'revenue.daily.more' : 'revenue.daily.less', { x: size(daily) }),
+    isWithheld ? t('shift.withheld') : isNoise && t('revenue.noise'),
     before > 0 && t('revenue.year.before', { x: shortMoney(before) }),
     revenue > 0 && fresh !== null && t('revenue.share', { x: pct(fresh / revenue) }),
   ].filter(Boolean);
@@ -243,7 +238,7 @@ export default {
     const { months, cohorts } = response;
     if (!hasRevenue(response))
       return h('header', {}, h('h1', {}, t('revenue.none')), h('p', { class: 'lead' }, t('revenue.none.note')));
-    const top = h('div', { class: 'with-action' }, headline(months, response.within_noise), reportButton(months));
+    const top = h('div', { class: 'with-action' }, headline(response), reportButton(months));
     return h('div', { class: 'stack' }, top, monthsCard(months), cohortsCard(cohorts), disclosure(cohorts));
   },
 };

@@ -1,73 +1,166 @@
 // The change in revenue against the earlier period: the overview's first sentence, and the card that explains it.
+// The server decides what the sentence says, so that the monthly report says the same.
 import { behind } from './api.js';
 import { h, t, rich, card, fieldName, num, pct, money, shortMoney } from './ui.js';
+import { revenueByDay } from './charts.js';
+import { dateRange } from './periods.js';
+
+/**
+ * @typedef {{field: string, value: string, measure: string, now: number, before: number, growth: ?number,
+ *   switched: boolean}} Cause
+ * @typedef {{revenue: number, orders: number}} Totals
+ * @typedef {{significant: boolean, growth: number, per_day: boolean, subject: string, now: Totals, before: Totals,
+ *   headline: {phrase: string, causes: Cause[], from: Cause[]}[], causes: Cause[], counterparts: Cause[],
+ *   split: {part: string, customers: number, change: number}[], from_orders: number, from_order_size: number}} Change
+ */
 
 const signed = (x, format) => `${x > 0 ? '+' : x < 0 ? '−' : ''}${format(Math.abs(x))}`;
-const isNews = change => Boolean(change?.significant || change?.causes.length);
+const tone = x => (x < 0 ? 'worse' : x > 0 ? 'better' : null);
+const isNews = change => Boolean(change?.headline.length);
 
-function causeName(cause) {
-  const x = cause.before > 0 ? signed(cause.now / cause.before - 1, pct) : t('shift.from.nothing');
-  return [
-    h('a', { class: 'cause', href: behind(cause) }, h('bdi', {}, cause.value)),
-    t(`shift.cause.${cause.measure}`, { field: fieldName(cause.field).toLowerCase(), x }),
-  ];
+/** @type {(growth: number, isPerDay: boolean) => string} */
+const growthText = (growth, isPerDay) =>
+  isPerDay ? t('shift.per.day', { x: signed(growth, pct) }) : signed(growth, pct);
+const causeLink = cause => h('a', { class: 'cause', href: behind(cause) }, h('bdi', {}, cause.value));
+
+/** @type {(cause: Cause, change: Change) => Array} */
+function causeName(cause, change) {
+  const x = cause.growth === null ? t('shift.from.nothing') : growthText(cause.growth, change.per_day);
+  return [causeLink(cause), t(`shift.cause.${cause.measure}`, { field: fieldName(cause.field).toLowerCase(), x })];
 }
 
-/** Returns the parts of the sentence, or null if nothing changed beyond the usual noise. */
+/** @type {(change: ?Change) => ?Array} Returns the parts of the sentence, or null if there is nothing to say. */
 export function shiftSentence(change) {
   if (!isNews(change)) return null;
-  const size = change.now.revenue / change.before.revenue - 1,
-    way = size < 0 ? 'fell' : 'rose',
-    total = change.significant ? t(`shift.${way}`, { x: pct(Math.abs(size)) }) : null,
-    leading = change.causes.filter(cause => cause.leading),
-    stop = t('full.stop').trim();
-  if (!leading.length) return [total, stop];
-  const theirs = leading[0].now < leading[0].before ? 'fell' : 'rose',
-    withTotal = theirs === way ? 'shift.especially' : `shift.but.${theirs}`,
-    names = leading.map((cause, index) => [index ? t('shift.and') : null, causeName(cause)]);
-  return [total, rich(total ? withTotal : `shift.only.${theirs}`, { causes: h('span', {}, names) }), stop];
+  const clause = ({ phrase, causes, from }) => {
+    const name = from.length ? causeLink : cause => causeName(cause, change),
+      list = some => h('span', {}, some.map((cause, index) => [index ? t('shift.and') : null, name(cause)]));
+    return rich(`shift.${phrase}`, {
+      what: t(`shift.subject.${change.subject}`),
+      x: pct(Math.abs(change.growth)),
+      causes: list(causes),
+      from: list(from),
+      field: fieldName(from[0]?.field)?.toLowerCase(),
+    });
+  };
+  return [change.headline.map(clause), t('full.stop').trim()];
 }
 
-const row = (name, detail, difference, format = shortMoney) =>
+/**
+ * Returns the sentence on the orders that have no customer, or null if there are none.
+ * @type {(guests: ?{revenue: number, total: ?number, growth: ?number, per_day: boolean, statement: ?string}) => ?string}
+ */
+export function guestsSentence(guests) {
+  if (!guests?.statement) return null;
+  const change = guests.growth === null ? null : growthText(guests.growth, guests.per_day);
+  return t(`guests.${guests.statement}`, { x: shortMoney(guests.revenue), total: shortMoney(guests.total), change });
+}
+
+const row = (name, detail, difference, format = money) =>
   h(
     'li',
     {},
     h('span', {}, name, ' ', h('small', {}, detail)),
-    h('b', { class: difference < 0 ? 'worse' : difference > 0 ? 'better' : null }, signed(difference, format)),
+    h('b', { class: tone(difference) }, signed(difference, format)),
   );
-const column = (title, rows) => (rows.length ? h('div', {}, h('h3', {}, title), h('ul', {}, rows)) : null);
 
-function causeRow(cause) {
-  const format = cause.measure === 'revenue' ? shortMoney : n => t('n.orders', { n });
-  return row(causeName(cause), null, cause.now - cause.before, format);
+/** @type {(change: Change, periods: {period: Object, comparison: Object}) => HTMLElement} From one total to the other. */
+function waterfall({ split, now, before }, { period, comparison }) {
+  let level = before.revenue;
+  const steps = split.map(part => ({ part, from: level, to: (level += part.change) })),
+    levels = [0, before.revenue, ...steps.map(step => step.to)],
+    least = Math.min(...levels),
+    share = x => `${(x / (Math.max(...levels) - least)) * 100}%`;
+  const bar = (from, to, kind) =>
+    h(
+      'span',
+      { class: 'track', 'aria-hidden': 'true' },
+      h('i', { class: kind, style: { left: share(Math.min(from, to) - least), width: share(Math.abs(to - from)) } }),
+    );
+  const total = (days, { revenue }) =>
+    h('li', {}, h('span', {}, dateRange(days)), bar(0, revenue), h('b', {}, money(revenue)));
+  const step = ({ part, from, to }) =>
+    h(
+      'li',
+      {},
+      h(
+        'span',
+        {},
+        part.customers ? h('a', { class: 'cover', href: behind(part) }, t(`shift.${part.part}`)) : t(`shift.${part.part}`),
+        ' ',
+        h('small', {}, t('n.customers', { n: part.customers })),
+      ),
+      bar(from, to, tone(part.change)),
+      h('b', { class: tone(part.change) }, signed(part.change, money)),
+    );
+  return h(
+    'ul',
+    { class: 'waterfall', 'aria-label': t('shift.who') },
+    total(comparison, before),
+    steps.map(step),
+    total(period, now),
+  );
 }
 
-function splits({ customers, now, before, from_orders, from_order_size }) {
-  const average = ({ revenue, orders }) => (orders ? money(revenue / orders) : '–');
-  return [
-    column(
-      t('shift.who'),
-      customers.map(part => row(t(`shift.${part.kind}`), t('n.customers', { n: part.customers }), part.change)),
-    ),
-    column(t('shift.how'), [
-      row(t('shift.orders'), `${num(before.orders)} → ${num(now.orders)}`, from_orders),
-      row(t('shift.size'), `${average(before)} → ${average(now)}`, from_order_size),
-    ]),
-  ];
+/** @type {(overview: Object) => ?HTMLElement} The revenue of each day in both periods. */
+function chart({ period, comparison, revenue_by_day: now, revenue_by_day_before: before }) {
+  if (!(now?.length > 1)) return null;
+  const periods = [
+    { key: 'now', ...period, values: now },
+    { key: 'before', ...comparison, values: before },
+  ].filter(({ values }) => values);
+  const key = days => h('li', {}, h('i', { class: days.key }), dateRange(days));
+  return h(
+    'div',
+    { class: 'by-day' },
+    h('ul', { class: 'legend' }, periods.map(key)),
+    revenueByDay(t('overview.chart', { days: dateRange(period) }), periods),
+  );
 }
 
-export function shiftCard(change) {
-  if (!isNews(change)) return null;
+/** @type {(overview: Object) => ?HTMLElement} The chart, and beside it the parts of a change that is worth naming. */
+export function revenueCard(overview) {
+  const { change } = overview,
+    days = chart(overview);
+  if (!isNews(change)) return days && card({ title: t('overview.by.day') }, days);
+  const { now, before } = change,
+    listed = [...change.causes, ...change.counterparts],
+    average = ({ revenue, orders }) => (orders ? money(revenue / orders) : '–');
+  const causeRow = cause =>
+    row(
+      causeName(cause, change),
+      cause.switched ? t('shift.same.customers') : null,
+      cause.now - cause.before,
+      cause.measure === 'revenue' ? money : n => t('n.orders', { n }),
+    );
   return card(
-    { title: t('shift'), kind: 'shift' },
-    column(t('shift.where'), change.causes.map(causeRow)),
-    splits(change),
+    { title: t('shift'), note: change.per_day ? t('shift.lengths') : null, kind: 'shift' },
+    h(
+      'div',
+      {},
+      days,
+      h(
+        'ul',
+        { class: 'sizes', 'aria-label': t('shift.how') },
+        row(t('shift.orders'), `${num(before.orders)} → ${num(now.orders)}`, change.from_orders),
+        row(t('shift.size'), `${average(before)} → ${average(now)}`, change.from_order_size),
+      ),
+    ),
+    h(
+      'div',
+      {},
+      waterfall(change, overview),
+      listed.length ? [h('h3', {}, t('shift.where')), h('ul', {}, listed.map(causeRow))] : null,
+    ),
   );
 }
 
-/** Returns the sentences for the view's disclosure. */
+/** @type {(change: ?Change) => Array} Returns the sentences for the view's disclosure. */
 export const shiftNotes = change => [
   change && t('shift.method'),
-  isNews(change) && t('shift.kinds'),
-  change?.causes.some(cause => cause.measure === 'orders') && t('shift.no.amounts'),
+  isNews(change) && [
+    t('shift.kinds'),
+    change.causes.some(cause => cause.switched) && t('shift.same.customers.note'),
+    change.causes.some(cause => cause.measure === 'orders') && t('shift.no.amounts'),
+  ],
 ];

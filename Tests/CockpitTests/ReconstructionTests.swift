@@ -258,6 +258,18 @@ import Testing
         #expect(try shop.json("/v1/tiers", [:])["filling"] as? Bool == isWithheld)
     }
 
+    /// An import leaves nobody waiting for a downgrade, so nobody becomes lost in the 30 days after it.
+    @Test(arguments: [Int64(0), 30]) func theGracePeriodAfterAnImportIsNoFallInChurn(grace: Int64) throws {
+        let (shop, imported) = (try Shop(grace: grace * Self.day), Self.now - 20 * Self.day)
+        shop.receive(orders(days: 300), atOnce: true, until: imported)
+        shop.reconstruct()
+        shop.receive([], atOnce: true)
+        let churn = try #require(
+            try shop.json("/v1/overview").objects("kpis").first { $0.string("id") == "churn_rate" })
+        #expect(churn.string("low_until") == (grace > 0 ? "2026-03-07" : nil))
+        #expect((churn.number("previous") == nil) == (grace > 0))
+    }
+
     @Test func aRefundEventMarksThePastAsEstimated() throws {
         let (events, shop) = (orders(days: 200), try Shop())
         shop.receive(events + [(.refund, events[0].customer, Self.now - Self.day, events[0].order)], atOnce: true)

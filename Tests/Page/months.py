@@ -29,8 +29,11 @@ def revenue(shop: Shop, end: datetime.date) -> Answer:
 
     def row(month: Period) -> Answer:
         moved, before = {"ordered": month.range}, month.comparison(is_year=True)
+        previous = month.step(-1)
+        earlier = is_whole(month) and previous.first >= months[0].first and spend(previous, {}) / previous.days
         return {
             "month": month.name,
+            "growth": spend(month, moved) / month.days / earlier - 1 if earlier else None,
             **month.dates,
             "complete": is_whole(month),
             "revenue": spend(month, moved),

@@ -118,6 +118,11 @@ class Past:
         queue = sum(float(r["value_at_risk"] or 0) for r in self.shop.queue if not r["done"])
         return round(queue * warned(ago) / (warned(0) or 1), 2)
 
+    def by_day(self, period: Period) -> list[float] | None:
+        """The revenue of each day, if all are known."""
+        days = [self.revenue(1, period.ago + later) for later in reversed(range(period.days))]
+        return None if None in days else days
+
     # The answers
 
     def overview(self, query: Query) -> Answer:
@@ -139,6 +144,9 @@ class Past:
             **members,
             "comparison": before.dates,
             "change": None,
+            "guests": {"statement": "unknown", "revenue": None, "total": None, "growth": None, "per_day": False},
+            "revenue_by_day": self.by_day(period),
+            "revenue_by_day_before": self.by_day(before),
             "risk_horizon_days": 90,
             "since": {of: self.since(of) for of in self.begins},
             "kpis": [

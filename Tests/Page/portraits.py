@@ -85,7 +85,7 @@ def region(query: Query, value: str | None, place: int) -> Answer:
     """Returns a row of the comparison. The first has 240 customers, and each later one has fewer."""
     customers = 240 // (place + 1)
     repeat = customers * (2 + place % 5) // 10
-    measures = {"revenue": customers * 900, "repeat_rate": repeat / customers, "risk": 0.2 + place % 7 / 20}
+    measures = {"revenue": customers * 901, "repeat_rate": repeat / customers, "risk": 0.2 + place % 7 / 20}
     counts = {"buyers": {"customers": customers}, "repeat_buyers": {"customers": repeat}}
     counts["sales"] = sales(query, customers, 400 // (2 * place + 1), 900)
     return cell(query, customers, f"customer.region == {quoted(value or '')}", value=value, **measures, **counts)

@@ -49,29 +49,58 @@ def fits_two_screens(visit: Visit) -> None:
 
 
 def own_overview_opens_with_the_change(place: Place) -> None:
-    """The first sentence has the total and its causes only where they are real."""
-    cause = {"field": "category", "value": "Tea {x}", "measure": "orders", "now": 40, "before": 100}
-    cause |= {"leading": True, "moved": {"where": "orders_total > 1"}}
-    named = "Tea {x} (category, orders −60%)."
+    """The first sentence has the clauses that the server chose, and each part of the waterfall leads to its customers."""
+    tea = {"field": "category", "value": "Tea {x}", "measure": "orders", "now": 40, "before": 100, "growth": -0.6}
+    tea |= {"switched": False, "moved": {"where": "orders_total > 1"}}
+    mate, named = tea | {"value": "Mate", "now": 60, "before": 0, "growth": None}, "Tea {x} (category, orders −60%)"
+    overall = ", with no clear change overall."
     cases = [
-        (True, 750, [cause], f"Revenue fell 25%, especially in {named}"),
-        (True, 1250, [cause], f"Revenue rose 25%, but sales fell in {named}"),
-        (False, 990, [cause], f"Sales fell in {named}"),
-        (True, 750, [], "Revenue fell 25%."),
-        (False, 750, [], "Revenue was "),
+        (750, [("fell", [], []), ("especially", [tea], [])], f"Revenue fell 25%, especially in {named}."),
+        (1250, [("rose", [], []), ("but.fell", [tea], [])], f"Revenue rose 25%, but sales fell in {named}."),
+        (990, [("only.fell", [tea], []), ("overall", [], [])], f"Sales fell in {named}{overall}"),
+        (990, [("switched", [mate], [tea]), ("overall", [], [])], "Customers switched from Tea {x} to Mate (category),"),
+        (750, [], "Revenue was "),
+        (750, [("fell", [], [])], "Revenue fell 25%."),
     ]
-    kinds = [{"kind": kind, "customers": 5, "change": -60} for kind in ("new", "returning", "won_back", "lapsed")]
-    change = {"before": {"revenue": 1000, "orders": 200}, "customers": kinds, "from_orders": -300, "from_order_size": 50}
+    days = "2025-01-01..2025-01-31,2025-02-01..2025-02-28"
+    parts = zip(("new", "only_now", "both", "only_before"), (200_000, 50, -300, -200_000))
+    split = [{"part": part, "customers": 5, "change": x, "moved": {"split": f"{part},{days}"}} for part, x in parts]
+    change = {"before": {"revenue": 1000, "orders": 200}, "split": split, "from_orders": -300, "from_order_size": 50}
+    change |= {"subject": "revenue", "per_day": False, "counterparts": []}
     prospects = {"customers": 12, "where": "orders_total == 0"}
     with Visit(place, state="imported") as visit:
         alter(visit, "overview", lambda x: x.update(change=change, alerts=x["alerts"] * 3, prospects=prospects))
-        for index, (significant, revenue, causes, headline) in enumerate(cases):
-            change.update(significant=significant, now={"revenue": revenue, "orders": 140}, causes=causes)
+        for index, (revenue, clauses, headline) in enumerate(cases):
+            change.update(now={"revenue": revenue, "orders": 140}, growth=revenue / 1000 - 1)
+            change.update(headline=[dict(zip(("phrase", "causes", "from"), clause)) for clause in clauses])
+            change.update(causes=[cause for _, causes, _ in clauses for cause in causes])
             visit.open(f"overview?case={index}").answered(f"case={index}")
             visit.picture(f"overview-change-{index}")
             expect(visit.text("h1").startswith(headline), f"it is headed {visit.text('h1')!r}")
-            expect(visit.page.locator(".shift").count() == bool(significant or causes), "the split is misplaced")
+            expect("guest orders, are not included" in visit.text(".lead"), "guests are not mentioned")
+            expect(visit.page.locator(".shift").count() == bool(clauses), "the split is misplaced")
             fits_two_screens(visit)
+        amounts = [re.sub(r"[^\d+−]", "", x) for x in visit.page.locator(".waterfall b").all_inner_texts()]
+        expect(amounts == ["1000", "+200000", "+50", "−300", "−200000", "750"], f"the waterfall has {amounts}")
+        visit.page.locator(".waterfall a").last.click()
+        visit.answered("split=only_before")
+        expect(re.search(r"Ordered .*Jan.* but not .*Feb", visit.text()), "the list does not name its selection")
+        visit.quiet()
+        visit.page.unroute_all(behavior="ignoreErrors")
+
+
+def own_tiles_allow_for_lengths_and_selections(place: Place) -> None:
+    """A longer period is no growth, and a selection on behaviour gets no verdict."""
+    flat = {"value": 3000, "previous": 2800, "like_for_like": {"value": 3000, "previous": 3000}}
+    selection = {"selects_on_behaviour": False, "omitted": [], "customers": 5}
+    with Visit(place) as visit:
+        alter(visit, "overview", lambda x: (x["kpis"][0].update(flat), x.update(filter=selection)))
+        words = visit.open("overview", ".by-day .plot").text(".figure:first-child")
+        expect("unchanged" in words and "Adjusted for" in words, f"the tile says {words!r}")
+        selection["selects_on_behaviour"] = True
+        visit.open("overview?case=1").answered("case=1")
+        expect("selected by what they did" in visit.text(".lead"), "the lead does not explain the missing verdict")
+        expect(not visit.page.locator(".figure :is(.better, .worse, .same)").count(), "a tile has a verdict")
         visit.quiet()
         visit.page.unroute_all(behavior="ignoreErrors")
 

@@ -127,12 +127,13 @@ def own_revenue_leads_with_the_previous_month(place: Place) -> None:
             october, november = answer["months"] = answer["months"][1:3]
             october.update(month="2025-10", to="2025-10-31", revenue=40_000, complete=complete)
             november.update(month="2025-11", to="2025-11-30", revenue=30_000, year_before=10_000)
+            october["from"], november["from"] = "2025-10-01", "2025-11-01"
+            november["growth"] = -0.225 if complete else None
 
         with Visit(place) as visit:
             alter(visit, "revenue", plant)
             visit.open("revenue")
-            expect(("fell 25%" in visit.text("h1")) == is_whole, f"the headline is {visit.text('h1')}")
-            expect(("22.5% lower" in visit.text(".lead")) == is_whole, f"the lead is {visit.text('.lead')}")
+            expect(("Per day, it fell 22.5%" in visit.text("h1")) == is_whole, f"the headline is {visit.text('h1')}")
             expect_text(visit, "main", "¥10,000", "without a customer are left out")
             visit.quiet()
 

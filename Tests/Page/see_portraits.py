@@ -58,6 +58,8 @@ def own_portraits_compare_sales(place: Place) -> None:
         expect_text(visit, ".lead", "Oct 3", "Jul 5")
         # The first region's two spellings had 400 and 36 orders, and now have 240 and 40.
         expect_text(visit, ".ranking tbody tr", "¥252,000", "−36%")
+        # Like the rows, the total is that of the compared days, which lack today's orders.
+        expect_text(visit, ".regions .footnote", "¥216,000")
         expect_text(visit, ".dimension:last-child tbody tr", "app", "¥70,000", "−30%")
         expect_text(visit, ".dimension", "ordered most often", "not a ranking by revenue", "1,400", "−30%", "+40%")
         go(visit, visit.page.get_by_role("link", name="365 days"))

@@ -1,6 +1,7 @@
 """Uploads files to `rfmd serve`: who may, what is refused, what is remembered, and what a crash leaves behind."""
 
 import gzip
+import json
 import os
 import pathlib
 import re
@@ -208,6 +209,23 @@ def test_answers_are_remembered_for_the_same_columns_and_backed_up(shop: Shop) -
     expect((upload["state"], upload["answers"]), ("asking", []))
     with closing(sqlite3.connect(shop.data / "cockpit/uploads.db")) as database:
         expect(database.execute("SELECT files, sent FROM uploads").fetchall(), [(b"first.csv\0", 1)])
+
+
+def test_the_overview_counts_the_guests_of_overlapping_files_once(shop: Shop) -> None:
+    start_with_uploads(shop)
+    mei = Uploader(shop)
+    rows = [f"{day},ann,2026-03-{day:02} 12:00,10.00\n" for day in range(1, 17)]
+    rows += [f"{100 + day},,2026-03-{day:02} 11:00,{day}.00\n" for day in (4, 10, 14)]
+    mei.upload({"first.csv": HEADER + "".join(rows[:12] + rows[16:18])})
+    mei.upload({"second.csv": HEADER + "".join(rows[8:16] + rows[17:])})
+    await_totals(shop, {"ann": (16, 16_000)})
+
+    def guests() -> tuple:
+        found = json.loads(request(shop.ports["cockpit"], "/v1/overview?period=7d", headers=mei.headers)[1])["guests"]
+        return found["statement"], found["revenue"], found["total"], round(found["growth"] or 0, 3)
+
+    # The earlier week had 70 from Ann and 4 from a guest.
+    shop.wait_for("the guests' revenue", lambda: guests() == ("compared", 24, 94, round(94 / 74 - 1, 3)))
 
 
 def test_a_damaged_record_of_uploads_stops_no_upload(shop: Shop) -> None:

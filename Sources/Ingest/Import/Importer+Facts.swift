@@ -1,5 +1,6 @@
 // Summary information about a finished import: its time zone, export time, currencies and event counts. Callers need
 // this information to display the imported data.
+import Codec
 import Model
 
 /// The main figures of the report.
@@ -28,6 +29,23 @@ extension Importer {
             orders: orders.count, days: orders.last.map { (day(orders[0]), day($0)) },
             revenue: revenue.filter { used.contains($0.currency.code) }, rows: reconciliation.read.rows,
             rowsLeftOut: reconciliation.exclusions.values.flatMap(\.values).reduce(0) { $0 + $1.tally.rows })
+    }
+
+    /// Returns the number and the net amount of the sales and refunds that have no customer, by the start of their
+    /// quarter of an hour. The first order's quarter is always present. Amounts without an exchange rate are missing.
+    package func guestSales(in money: MoneyRules) -> [Int64: (count: Int, amount: Int64)] {
+        func converted(_ currency: Int16, _ minorUnits: Int64) -> Int64 {
+            guard currency >= 0 else { return 0 }
+            let (code, exponent) = ledger.currencies[Int(currency)]
+            if code == money.currency { return minorUnits }
+            guard let rate = money.rates[code]?.rate else { return 0 }
+            let amount = Decimal(coefficient: Int64(clamping: minorUnits.magnitude), scale: exponent)
+            return minorUnits.signum() * ((try? amount.converted(rate: rate, exponent: money.exponent)) ?? 0)
+        }
+        guard let start = firstOrderTime.map(Order.quarterHour(of:)) else { return [:] }
+        return ledger.reconciliation.guests.merging([start: Tally()]) { guests, _ in guests }.mapValues { tally in
+            (tally.rows, tally.sums.reduce(0) { $0 &+ converted($1.key, $1.value) })
+        }
     }
 
     package var firstOrderTime: Int64? { finalOrders.orders.first?.time }

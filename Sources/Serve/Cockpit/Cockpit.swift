@@ -44,6 +44,8 @@ package final class Cockpit: Sendable {
         package var playbookLabels: [String: String] = [:]
         /// Nil unless `cockpit.uploads` is on.
         package var uploads: (any UploadService)?
+        /// Returns the sales that imports left out for having no customer.
+        package var guestSales: @Sendable () -> GuestSales = { [:] }
         package var version: String
         /// When the cockpit started, in milliseconds.
         package var startedAt: Int64

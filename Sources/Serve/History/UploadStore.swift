@@ -1,5 +1,5 @@
-// Stores the confirmed uploads, and the answers that each leaves for the next file with the same columns. The file is
-// created when the first one is confirmed.
+// Stores the confirmed uploads, the answers that each leaves for the next file with the same columns, and the sales that
+// imports left out for having no customer. The file is created when it is first written.
 import Glibc
 
 package struct UploadRecord: Sendable, Equatable {
@@ -22,10 +22,14 @@ package struct UploadRecord: Sendable, Equatable {
     }
 }
 
+/// The number and the net amount of sales and refunds without a customer, by the start of their quarter of an hour.
+package typealias GuestSales = [Int64: (count: Int, amount: Int64)]
+
 package struct UploadStore: Sendable {
     package static let capacity = 1_000
     private static let schema = """
-        CREATE TABLE uploads (
+        CREATE TABLE IF NOT EXISTS guests (at INTEGER PRIMARY KEY, count INTEGER, amount INTEGER);
+        CREATE TABLE IF NOT EXISTS uploads (
             id TEXT UNIQUE, at INTEGER, author TEXT, files BLOB, sent INTEGER, new INTEGER, changed INTEGER,
             known INTEGER, doubts_amount INTEGER, layout TEXT, answers BLOB)
         """
@@ -63,11 +67,32 @@ package struct UploadStore: Sendable {
         }
     }
 
+    package func guestSales() throws(DatabaseFailure) -> GuestSales {
+        if access(path, F_OK) != 0, errno == ENOENT { return [:] }
+        var sales: GuestSales = [:]
+        try open().run("SELECT * FROM guests") { sales[$0.number(0)] = (Int($0.number(1)), $0.number(2)) }
+        return sales
+    }
+
+    /// Files may overlap, so a quarter of an hour replaces the stored one, unless a file's edge has cut it short.
+    package func save(_ sales: GuestSales) throws(DatabaseFailure) {
+        let database = try open()
+        try database.transaction { () throws(DatabaseFailure) in
+            for (time, sale) in sales {
+                try database.run(
+                    """
+                    INSERT INTO guests VALUES (?, ?, ?) ON CONFLICT (at)
+                    DO UPDATE SET count = excluded.count, amount = excluded.amount WHERE excluded.count >= count
+                    """, .number(time), .number(Int64(sale.count)), .number(sale.amount))
+            }
+        }
+    }
+
     /// The file is opened each time, so that a damaged one can be moved away without a restart.
     private func open() throws(DatabaseFailure) -> Database {
         let database = try Database(store: path)
         try database.execute("PRAGMA synchronous = EXTRA")
-        try database.prepareSchema(Self.schema, version: 1, purpose: "uploads")
+        try database.prepareSchema(Self.schema, version: 2, purpose: "uploads")
         return database
     }
 

@@ -31,6 +31,7 @@ enum ExploreCommand {
         options.shopName = files.shopName
         options.source = .files(
             names: files.names, until: shop.time, report: files.report + shop.report, reading: files.reading)
+        options.guestSales = { [sales = files.guestSales] in sales }
         let zoneHint = files.locale.isZoneChosen ? "" : "If the shop is in another time zone, add --zone\n"
         let cockpit = try shop.cockpit(options, files.configuration.campaigns)
         return serve(cockpit, on: server, shop.report + zoneHint, next: nextStep(invocation, files))

@@ -4,6 +4,7 @@ import Codec
 import Config
 import Daemon
 import Engine
+import History
 import Import
 import Intake
 import Model
@@ -21,6 +22,7 @@ struct ExploredFiles {
     /// Describes what was read and what was left out.
     private(set) var report = ""
     private(set) var reading: ExploredReading?
+    private(set) var guestSales: GuestSales = [:]
     /// The time at which the files end, in ms. This is the end of the last day, unless the files cover only part of
     /// that day.
     private(set) var end: Int64 = 0
@@ -58,6 +60,7 @@ struct ExploredFiles {
         if let imported {
             report += imported.importer.summary
             reading = ExploredReading(imported.importer)
+            guestSales = imported.importer.guestSales(in: configuration.version.money)
             let paths = invocation.operands.filter { path in
                 !eventFiles.contains { $0.name == (path == "-" ? "standard input" : path) }
             }

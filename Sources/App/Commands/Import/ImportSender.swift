@@ -5,6 +5,7 @@
 import Codec
 import Config
 import Glibc
+import History
 import Import
 import Intake
 import Model
@@ -151,6 +152,7 @@ struct ImportSender {
                 + (profiles > 0 ? ", \(profiles.counted("person's profile", "people's profiles"))" : "")
                 + (links > 0 ? ", \(links.counted("link"))" : "")
             report("\(count.counted("event was", "events were")) sent to '\(topic)': \(kinds)\n\(hint)")
+            report(saveGuestSales(of: importer))
             // This user need not be allowed to read the dead letters.
             if isRegistered, let advice = try? replayAdvice(importer, destination.live) { report(advice) }
             return count
@@ -160,6 +162,20 @@ struct ImportSender {
                     "\(client.failure(error).text)\nRun the same command again: events that were already sent are not counted twice."
             )
         }
+    }
+
+    /// Leaves the sales without a customer for the cockpit, and returns a warning if that fails. The cockpit's folder
+    /// must belong to this user, because the cockpit could not write to a file that another user has created.
+    private func saveGuestSales(of importer: Importer) -> String {
+        let (cockpit, sales) = (configuration.settings.cockpit, importer.guestSales(in: configuration.version.money))
+        var folder = stat()
+        guard cockpit.uploads || sales.values.contains(where: { $0.count > 0 }),
+            stat(cockpit.folder.value, &folder) == 0, folder.st_uid == geteuid()
+        else { return "" }
+        do { try UploadStore(in: cockpit.folder.value).save(sales) } catch {
+            return "Warning: the cockpit will not show the revenue of orders without a customer: \(error.text)\n"
+        }
+        return ""
     }
 
     /// Waits for the intake to make the links of an earlier import, which a payment provider's customers must join.

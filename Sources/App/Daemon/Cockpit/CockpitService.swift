@@ -71,6 +71,7 @@ package final class CockpitService {
         uploads =
             acceptsUploads ? configPath.map { UploadCoordinator(configuration.settings, configPath: $0, logger) } : nil
         options.uploads = uploads
+        options.guestSales = { [store = UploadStore(in: settings.folder.value)] in (try? store.guestSales()) ?? [:] }
         fitWatcher = configuration.rules.needsFit || editor != nil ? .started(fits, client, configuration.outputs) : nil
         options.heldBackRefit = { fits.current?.fits.heldBack?.movedRatio }
         options.onAbortedExport = { [logger] in logger.warning(.exportAborted, "export aborted", [("reason", $0)]) }

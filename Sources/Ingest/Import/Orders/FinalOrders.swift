@@ -66,9 +66,13 @@ struct FinalOrders {
             if order.isReplaced { reconciliation.leaveOut(order, as: .duplicate) }
             if order.isReplaced || order.isReturn || order.isEarlier { continue }
             switch finalState(order, index, tables[Int(order.table)]) {
-            case .success(let payment) where order.customer < 0:
+            case .success(let sale) where order.customer < 0:
                 reconciliation.leaveOut(order, as: .noCustomer)
-                if order.currency >= 0 { anonymousPayments[payment.ledgerIndex] = payment }
+                if !tables[Int(order.table)].columns.listsPayments {
+                    reconciliation.addGuest(sale.remaining, in: order.currency, at: sale.time)
+                } else if order.currency >= 0 {
+                    anonymousPayments[sale.ledgerIndex] = sale
+                }
             case .success(let order): orders.append(order)
             case .failure(let reason):
                 reconciliation.leaveOut(order, as: reason == .gone && order.isPayment ? .payment : reason)
@@ -228,10 +232,11 @@ struct FinalOrders {
         if order.status == .gone || order.isCancelled, returned + order.deducted == 0 {
             return .failure(.gone)
         }
-        guard order.customer >= 0 || columns.listsPayments else { return .failure(.noCustomer) }
-        guard let time = order.time, time > Limits.earliestTime else { return .failure(.noTime) }
-        guard time <= now + CivilTime.millisecondsPerDay else { return .failure(.future) }
-        guard order.amount.rows > 0 else { return .failure(.noAmount) }
+        // The missing customer is the reason to report, whatever else such an order lacks.
+        let guest: ExclusionReason? = order.customer >= 0 || columns.listsPayments ? nil : .noCustomer
+        guard let time = order.time, time > Limits.earliestTime else { return .failure(guest ?? .noTime) }
+        guard time <= now + CivilTime.millisecondsPerDay else { return .failure(guest ?? .future) }
+        guard order.amount.rows > 0 else { return .failure(guest ?? .noAmount) }
         let amountOfRows = parsed.addsUpRows(of: order) ? order.amount.sum : order.amount.first
         let shipping = order.shipping.isUniform ? order.shipping.first : order.shipping.sum
         let isRefund = order.deductionIsRefund || order.deducted >= amountOfRows + shipping
@@ -240,7 +245,7 @@ struct FinalOrders {
         returned = max(returned, refundedInRows)
         if order.status == .returned && returned == 0 { returned = amount }
         if let left = remaining(order, parsed), left < amount { returned = max(returned, amount - left) }
-        guard amount >= 0, amount <= Limits.amountMinorUnits else { return .failure(.noAmount) }
+        guard amount >= 0, amount <= Limits.amountMinorUnits else { return .failure(guest ?? .noAmount) }
         let state = FinalOrder(
             ledgerIndex: Int32(index), time: time, amount: amount, returned: min(returned, amount),
             updatedAt: max(parsed.exportTime, time))
@@ -387,6 +392,7 @@ struct FinalOrders {
                 reconciliation.leaveOut(
                     Tally(rows: 1, -rest, in: creditNote.currency), as: reason, table: creditNote.table,
                     row: Int(refund.row))
+                if reason == .noCustomer { reconciliation.addGuest(-rest, in: creditNote.currency, at: refund.time) }
             } else {
                 reconciliation.refunds.rows += 1
             }

@@ -66,6 +66,9 @@ struct Order {
 
     static let quarterHour: Int64 = 900_000
 
+    /// Returns the start of the quarter of an hour that holds `time`. In every zone, it lies on the same day.
+    static func quarterHour(of time: Int64) -> Int64 { CivilTime.floorDivide(time, quarterHour) * quarterHour }
+
     /// Returns what is appended to a reused order number.
     static func dateSuffix(_ time: Int64) -> String { SaleReport.dateSuffix(time) }
 

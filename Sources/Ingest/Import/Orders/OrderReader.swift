@@ -138,6 +138,9 @@ final class OrderReader {
                 Tally(rows: 1, amount, in: values.currency), as: reason, table: tableIndex, row: row.number)
         }
         if reason == .total || reason == .spending || values.status == .gone || values.status == .open { return }
+        if reason == .noCustomer && !columns.listsPayments && columns.refundTable == nil {
+            reconciliation.addGuest(amount, in: values.currency, at: values.time?.timestamp)
+        }
         let column = unreadableColumn(row, values)
         if column != nil || values.amount != nil { unreadable.checkedRows += 1 }
         guard let column else { return }

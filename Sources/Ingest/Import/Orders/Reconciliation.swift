@@ -85,6 +85,9 @@ final class Reconciliation {
     /// What was left out, by table index and reason.
     private(set) var exclusions: [Int32: [ExclusionReason: Exclusion]] = [:]
 
+    /// The sales and refunds that were left out for having no customer, by the start of their quarter of an hour.
+    private(set) var guests: [Int64: Tally] = [:]
+
     /// All rows and amounts that must be accounted for.
     var total: Tally { adjustments.values.reduce(into: read) { $0.add($1) } }
 
@@ -119,6 +122,12 @@ final class Reconciliation {
     /// Leaves out a ledger entry with all its rows.
     func leaveOut(_ order: Order, as reason: ExclusionReason) {
         leaveOut(rows: order.rows + order.returnRows, order.sumOfRows, of: order, as: reason)
+    }
+
+    /// Notes a sale or a refund without a customer, so that the cockpit can say how much its figures leave out.
+    func addGuest(_ minorUnits: Int64, in currency: Int16, at time: Int64?) {
+        guard let time else { return }
+        guests[Order.quarterHour(of: time), default: Tally()].add(rows: 1, minorUnits, in: currency)
     }
 
     func exclusion(_ reason: ExclusionReason, table: Int) -> Exclusion {

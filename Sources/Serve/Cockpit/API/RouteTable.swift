@@ -264,7 +264,7 @@ extension Route {
 /// The parameter lists that several routes share, or that are too long for the table.
 enum Parameters {
     static let filter: [String] = [
-        "where", "q", "contactable", "moved", "on", "from", "to", "ordered", "min_orders", "first_ordered",
+        "where", "q", "contactable", "moved", "on", "from", "to", "ordered", "min_orders", "first_ordered", "split",
     ]
     static let portraits: [String] = filter + ["days", "ladder", "dimension", "region"]
     static let count: [String] = filter + ["sum"]

@@ -12,7 +12,9 @@ struct CampaignRequest {
     /// The parameters that select a one-off campaign's customers. A search is kept without its text, because that may
     /// name a person who is erased later.
     var selection: [String: String] {
-        let names = ["list", "reason", "due", "moved", "on", "from", "to", "ordered", "min_orders", "first_ordered"]
+        let names = [
+            "list", "reason", "due", "moved", "on", "from", "to", "ordered", "min_orders", "first_ordered", "split",
+        ]
         var selection = request.parameters.filter { names.contains($0.key) }
         selection["where"] = request.parameters["where"] ?? ""
         if request.parameters["q"]?.isEmpty == false { selection["q"] = "" }

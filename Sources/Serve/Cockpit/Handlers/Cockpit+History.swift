@@ -43,6 +43,11 @@ extension Cockpit {
             try daily.history?.store.rungCounts(
                 on: aggregates.rules.archive(of: index), days.filter { countsByDay[$0] == nil }) ?? [:]
         }
+        let filling = try readHistory { () throws(DatabaseFailure) in
+            var filling: Set<Int64> = []
+            for day in days where try daily.isTooEarlyToCompare(day, on: index) { filling.insert(day) }
+            return filling
+        }
         let past = try reconstructedPast()
         return json { json in
             aggregates.metadata.write(to: json)
@@ -52,6 +57,7 @@ extension Cockpit {
             json.objects("points", days) { day in
                 json.string("day", dayText(day))
                 past.writeMarks(day: day, to: json)
+                json.bool("filling", filling.contains(day))
                 json.bool("former_basis", archived[day] != nil)
                 json.object("customers") {
                     for rung in ladder.rungs {

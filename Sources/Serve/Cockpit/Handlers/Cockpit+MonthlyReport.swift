@@ -24,15 +24,18 @@ extension Cockpit {
         let report = try readHistory { () throws(DatabaseFailure) in try MonthlyReport(daily, period, past) }
         let accuracy = aggregates.rules.warnings.isEmpty || !isWhole ? nil : try warningAccuracy(for: period.days)
         let words = ReportWording(language, rules: aggregates.rules, currency: aggregates.currency)
+        let shown = try readHistory { () throws(DatabaseFailure) in try daily.showing(period) }
+        let periods = PeriodPair(period.days, earlier: report.previous)
+        let guests = GuestRevenue(options.guestSales(), periods, shown)
         var page = MonthlyReportPage(
             report: report, accuracy: accuracy,
             campaigns: CampaignsSection(isWhole ? try campaigns() : [], in: period.days, aggregates.rules.zone, words),
             findings: isWhole ? try ruleFindings(daily, in: period.days, accuracy) : [], words: words,
-            change: try revenueChange(aggregates, period.days, earlier: report.previous))
+            change: try revenueChange(aggregates, periods, guests))
+        page.guests = guests
         page.shop = options.shopName
         page.cockpitURL = options.publicURL
         page.filterName = CustomerQuery.trimmed(request.parameters["filter_name"])
-        let shown = try readHistory { () throws(DatabaseFailure) in try daily.showing(period) }
         for (index, ladder) in report.ladders.enumerated() {
             page.revenueByRung[ladder.source.name] = try revenueByRung(on: index, in: period.days, shown)
         }

@@ -62,11 +62,14 @@ extension Cockpit {
         let comparison = try Period.Comparison(parameter: request.parameters["compare"])
         let daily = try dailyAggregates(request)
         let period = try period(request, daily)
-        let overview = Overview(
-            daily: try readHistory { () throws(DatabaseFailure) in try daily.showing(period) }, period: period,
-            comparison: comparison,
-            heldBackRefit: options.heldBackRefit(), sourceAlerts: options.sources()?.alerts(now: options.now()) ?? [],
-            change: try revenueChange(daily.aggregates, period.days, earlier: period.days(comparedBy: comparison)))
+        let shown = try readHistory { () throws(DatabaseFailure) in try daily.showing(period) }
+        let periods = PeriodPair(period.days, earlier: period.days(comparedBy: comparison))
+        let guests = GuestRevenue(options.guestSales(), periods, shown)
+        var overview = Overview(
+            daily: shown, period: period, comparison: comparison, heldBackRefit: options.heldBackRefit(),
+            sourceAlerts: options.sources()?.alerts(now: options.now()) ?? [],
+            change: try revenueChange(daily.aggregates, periods, guests))
+        overview.guests = guests
         let past = try reconstructedPast()
         return try readHistory { () throws(DatabaseFailure) in
             try json { json throws(DatabaseFailure) in
@@ -115,7 +118,8 @@ extension Cockpit {
     func revenue(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
         let daily = try dailyAggregates(request, needsMoves: false)
         let month = try Period(month: nil, firstDay: daily.firstDay, lastWholeDay: daily.aggregates.lastWholeDay)
-        let change = try revenueChange(daily.aggregates, month.days, earlier: month.days(comparedBy: .previous))
+        let change = try revenueChange(
+            daily.aggregates, PeriodPair(month.days, earlier: month.days(comparedBy: .previous)))
         return json { json in
             daily.aggregates.metadata.write(to: json)
             daily.aggregates.writeFilter(omitting: daily.omittedOrders, to: json)

@@ -53,6 +53,7 @@ package struct OrderBreakdown: Mergeable {
         }
     }
 
+    /// An older division of the customers, which only the API's `customers` keeps. `SplitPart` has replaced it.
     enum CustomerKind: String, CaseIterable {
         /// Their first order came after the earlier period.
         case new
@@ -80,6 +81,9 @@ package struct OrderBreakdown: Mergeable {
     private let regionField: Int?
     private(set) var all = OrderChange()
     private(set) var kinds: [CustomerKind: OrderChange] = [:]
+    private(set) var parts: [SplitPart: OrderChange] = [:]
+    /// If set, only the customers who ordered this value in either period are counted, and only in its dimension.
+    var focus: (dimension: Int, text: [UInt8])?
     private(set) var regions = Split()
     /// One split for each dimension of the schema.
     private(set) var dimensions: [Split]
@@ -89,13 +93,18 @@ package struct OrderBreakdown: Mergeable {
     private var occurrences: [(code: UInt32, net: Int64, isRecent: Bool)] = []
 
     /// `earlier` must end before `days` begins. `region` is the field index of a text attribute.
-    package init(_ days: DayRange, earlier: DayRange, region: Int?, _ schema: PortraitSchema) {
+    init(_ days: DayRange, earlier: DayRange, region: Int?, _ schema: PortraitSchema) {
         (self.days, self.earlier, regionField) = (days, earlier, region)
         dimensions = schema.dimensions.map { _ in Split() }
     }
 
     /// Counts one customer. All calls must be for the same shard, and must precede `add`.
     package mutating func count(_ ordinal: Int, _ reader: CustomerReader) {
+        if let (dimension, text) = focus {
+            let portrait = reader.portrait(of: ordinal)
+            if hasOrdered(text, in: dimension, portrait) { count(dimension, of: portrait) }
+            return
+        }
         let (days, earlier, rolledUp) = (days, earlier, reader.rolledUpDays(of: ordinal))
         var (purchases, firstDay) = (Purchases(), rolledUp?.lowerBound ?? .max)
         func add(_ day: Int64, _ net: Int64) {
@@ -107,13 +116,17 @@ package struct OrderBreakdown: Mergeable {
             hasAllDimensions = false
             reader.forEachArchivedOrder(of: ordinal, add)
         }
-        let kind: CustomerKind
-        switch (purchases.before.orders > 0, purchases.now.orders > 0) {
-        case (false, false): return
-        case (true, true): kind = .returning
-        case (true, false): kind = .lapsed
-        case (false, true): kind = firstDay > earlier.upperBound ? .new : .wonBack
-        }
+        let part = SplitPart(
+            orderedNow: purchases.now.orders > 0, orderedBefore: purchases.before.orders > 0, firstDay: firstDay,
+            PeriodPair(days, earlier: earlier))
+        guard let part else { return }
+        let kind: CustomerKind =
+            switch part {
+            case .both: .returning
+            case .onlyBefore: .lapsed
+            case .new, .onlyNow: firstDay > earlier.upperBound ? .new : .wonBack
+            }
+        parts[part, default: OrderChange()].add(customer: purchases)
         all.add(customer: purchases)
         kinds[kind, default: OrderChange()].add(customer: purchases)
         guard regionField != nil || !dimensions.isEmpty else { return }
@@ -123,6 +136,15 @@ package struct OrderBreakdown: Mergeable {
             regions.values.update(code: UInt32(code), portrait) { $0.add(customer: purchases) }
         }
         for dimension in dimensions.indices { count(dimension, of: portrait) }
+    }
+
+    private func hasOrdered(_ text: [UInt8], in dimension: Int, _ portrait: Portrait) -> Bool {
+        portrait.orders.contains { order in
+            (days.contains(order.day) || earlier.contains(order.day))
+                && portrait.values(of: order, dimension: dimension).contains {
+                    portrait.text(withCode: $0.code).elementsEqual(text)
+                }
+        }
     }
 
     private mutating func count(_ dimension: Int, of portrait: Portrait) {
@@ -149,6 +171,7 @@ package struct OrderBreakdown: Mergeable {
     package mutating func add(_ other: OrderBreakdown) {
         all.add(other.all)
         for (kind, change) in other.kinds { kinds[kind, default: OrderChange()].add(change) }
+        for (part, change) in other.parts { parts[part, default: OrderChange()].add(change) }
         regions.add(other.regions)
         dimensions.add(other.dimensions)
         hasAllDimensions = hasAllDimensions && other.hasAllDimensions

@@ -9,7 +9,7 @@ package struct RevenueChange: Sendable {
     /// A region, or a value of a dimension, that moved both against its own past and against the others.
     struct Cause: Sendable {
         let field: String
-        let value: String
+        let text: [UInt8]
         let measure: Measure
         /// The measure in the later and in the earlier period. Revenue is in minor units.
         let now: Int128
@@ -17,8 +17,17 @@ package struct RevenueChange: Sendable {
         /// The change in revenue that it accounts for, in minor units. It is an estimate if the measure is orders.
         let impact: Double
         let link: Link
+        /// The relative change per day, or nil if there was nothing before.
+        let growth: Double?
+        /// Whether its customers only switched to or from other values, and spent about as much as before.
+        var isSwitch = false
+        /// Those other values, with their change among all customers.
+        var counterparts: [Cause] = []
 
+        var value: String { String(decoding: text, as: UTF8.self) }
         var fell: Bool { now < before }
+
+        func isSame(as other: Cause) -> Bool { field == other.field && text == other.text }
     }
 
     /// The probability of naming any cause, and that of reporting the total, when nothing has changed.
@@ -29,16 +38,26 @@ package struct RevenueChange: Sendable {
     private static let minImpact = 0.01
     private static let maxCauses = 4
 
+    /// The number of causes that are checked for a switch, and among which the first sentence chooses.
+    private static let maxCandidates = 8
+
+    let periods: PeriodPair
     let total: OrderChange
-    /// The parts of the change by kind of customer. They add up to the change.
-    let kinds: [(kind: OrderBreakdown.CustomerKind, change: OrderChange)]
+    private let kinds: [(kind: OrderBreakdown.CustomerKind, change: OrderChange)]
+    /// The parts of the change by when the customers ordered. They add up to the change.
+    let split: [(part: SplitPart, change: OrderChange, link: Link)]
     /// Whether the total changed by more than the usual noise.
     package let isReal: Bool
+    /// Whether the report's filter alone may explain any change.
+    let isWithheld: Bool
+    /// Whether orders without a customer are known to be missing from the totals.
+    package var omitsGuests = false
     /// The causes, the largest impact first. Those that run against a real change do not explain it, and come last.
-    private(set) var causes: [Cause] = []
+    private(set) var candidates: [Cause] = []
 
-    /// The causes that the opening sentence names. They all point the same way.
-    var leadingCauses: [Cause] { Array(causes.prefix(2).filter { $0.fell == causes[0].fell }) }
+    var causes: [Cause] { Array(candidates.prefix(Self.maxCauses)) }
+    /// The relative change of the total per day.
+    var growth: Double { periods.growth(total.now.revenue, from: total.before.revenue) ?? 0 }
 
     /// The part of the change that the number of orders explains, at the earlier average order.
     var fromOrders: Int128 {
@@ -46,19 +65,65 @@ package struct RevenueChange: Sendable {
     }
     var fromOrderSize: Int128 { total.difference - fromOrders }
 
-    /// Returns nil if the earlier period has no revenue to compare with.
-    package init?(_ breakdown: OrderBreakdown, _ aggregates: CustomerAggregates) {
-        guard breakdown.all.before.revenue > 0 else { return nil }
+    /// Returns nil if the earlier period has no revenue to compare with, or if `scan` fails. It counts the customers
+    /// into empty breakdowns.
+    package init?(
+        _ aggregates: CustomerAggregates, _ periods: PeriodPair, scan: ([OrderBreakdown]) -> [OrderBreakdown]?
+    ) {
+        let schema = aggregates.rules.schema
+        let empty = OrderBreakdown(periods.days, earlier: periods.earlier, region: schema.regionField, schema)
+        guard let breakdown = scan([empty])?.first, breakdown.all.before.revenue > 0 else { return nil }
         let total = breakdown.all
         let steady = aggregates.days.steadyShares(breakdown.days, earlier: breakdown.earlier)
-        self.total = total
+        (self.total, self.periods, isWithheld) = (total, periods, aggregates.selectsOnBehaviour)
         kinds = OrderBreakdown.CustomerKind.allCases.map { ($0, breakdown.kinds[$0] ?? OrderChange()) }
+        split = SplitPart.allCases.map { part in
+            let filter = OrderFilter(split: SplitPart.Filter(part: part, periods: periods))
+            return (part, breakdown.parts[part] ?? OrderChange(), aggregates.narrowed(filter.link))
+        }
         isReal =
             total.revenue.differs(from: steady, by: Self.minChange)
             && [total.revenue, total.orders].contains {
                 GroupTest.chance(of: $0.score(against: steady) * Double(total.difference.signum())) < Self.level / 4
             }
-        causes = Array(findCauses(breakdown, aggregates, steady).prefix(Self.maxCauses))
+        candidates = Array(findCauses(breakdown, aggregates, steady).prefix(Self.maxCandidates))
+        // A second scan counts what else the customers of each value ordered. A customer has only one region.
+        let foci = candidates.enumerated().compactMap { index, cause -> (index: Int, customers: OrderBreakdown)? in
+            guard let dimension = schema.dimensions.firstIndex(of: cause.field) else { return nil }
+            var customers = empty
+            customers.focus = (dimension, cause.text)
+            return (index, customers)
+        }
+        guard let counted = foci.isEmpty ? [] : scan(foci.map(\.customers)) else { return nil }
+        for (index, customers) in zip(foci.map(\.index), counted) {
+            guard let (dimension, text) = customers.focus else { continue }
+            let split = breakdown.dimensions[dimension]
+            let others = split.counterparts(of: text, among: customers.dimensions[dimension], periods, steady)
+            let counterparts = others.map { other in
+                var counterpart = cause(other, split.values[other], of: schema.dimensions[dimension], split, aggregates)
+                counterpart.isSwitch = true
+                return counterpart
+            }
+            (candidates[index].isSwitch, candidates[index].counterparts) = (!others.isEmpty, counterparts)
+        }
+    }
+
+    private func cause(
+        _ text: [UInt8], _ group: OrderChange, of field: String, _ split: OrderBreakdown.Split,
+        _ aggregates: CustomerAggregates, orderValue: Double = 0
+    ) -> Cause {
+        let (now, before) = (split.size(group.now), split.size(group.before))
+        // A fall leads to those who used to buy, and a rise to those who buy now.
+        let days = now < before ? periods.earlier : periods.days
+        let window = min(aggregates.today - days.lowerBound + 1, Int64(aggregates.rules.retentionDays))
+        let condition =
+            aggregates.rules.schema.dimensions.contains(field)
+            ? "orders(\(window)d, \(field) == \(RuleExpression.literal(text))) > 0" : RuleExpression.has(field, text)
+        return Cause(
+            field: field, text: text, measure: split.hasAmounts ? .revenue : .orders, now: now, before: before,
+            impact: Double(now - before) * (split.hasAmounts ? 1 : orderValue),
+            link: OrderFilter(ordered: days).link + [("where", aggregates.narrowed(condition))],
+            growth: periods.growth(now, from: before))
     }
 
     private func findCauses(
@@ -67,33 +132,19 @@ package struct RevenueChange: Sendable {
         -> [Cause]
     {
         let schema = aggregates.rules.schema
-        var fields: [(name: String, split: OrderBreakdown.Split, isRegion: Bool)] = []
-        if let field = schema.regionField { fields.append((schema.attributes[field].name, breakdown.regions, true)) }
-        if breakdown.hasAllDimensions { fields += zip(schema.dimensions, breakdown.dimensions).map { ($0, $1, false) } }
+        var fields: [(name: String, split: OrderBreakdown.Split)] = []
+        if let field = schema.regionField { fields.append((schema.attributes[field].name, breakdown.regions)) }
+        if breakdown.hasAllDimensions { fields += zip(schema.dimensions, breakdown.dimensions).map { ($0, $1) } }
         fields.removeAll { $0.split.values.entries.count < 2 }
         var causes: [Cause] = []
-        for (name, split, isRegion) in fields {
+        for (name, split) in fields {
             // Each field gets an equal part of the level, so that thousands of products do not hide a region.
             let level = Self.level / Double(fields.count * split.values.entries.count)
             let valuesPerOrder = split.values.entries.reduce(0) { $0 + $1.row.orders.all } / split.known.orders.all
+            let orderValue = total.revenue.all / total.orders.all / valuesPerOrder
             for (text, group) in split.values.entries where split.isUnusual(group, steady, level: level) {
-                let now = split.hasAmounts ? group.now.revenue : Int128(group.now.orders)
-                let before = split.hasAmounts ? group.before.revenue : Int128(group.before.orders)
-                let unitValue = split.hasAmounts ? 1 : total.revenue.all / total.orders.all / valuesPerOrder
-                let impact = Double(now - before) * unitValue
-                guard abs(impact) >= Self.minImpact * total.revenue.earlier else { continue }
-                // A fall leads to those who used to buy, and a rise to those who buy now.
-                let days = now < before ? breakdown.earlier : breakdown.days
-                let window = min(aggregates.today - days.lowerBound + 1, Int64(aggregates.rules.retentionDays))
-                let condition =
-                    isRegion
-                    ? RuleExpression.has(name, text)
-                    : "orders(\(window)d, \(name) == \(RuleExpression.literal(text))) > 0"
-                causes.append(
-                    Cause(
-                        field: name, value: String(decoding: text, as: UTF8.self),
-                        measure: split.hasAmounts ? .revenue : .orders, now: now, before: before, impact: impact,
-                        link: OrderFilter(ordered: days).link + [("where", aggregates.narrowed(condition))]))
+                let cause = cause(text, group, of: name, split, aggregates, orderValue: orderValue)
+                if abs(cause.impact) >= Self.minImpact * total.revenue.earlier { causes.append(cause) }
             }
         }
         causes.sort { (abs($0.impact), $1.value) > (abs($1.impact), $0.value) }
@@ -102,7 +153,29 @@ package struct RevenueChange: Sendable {
     }
 
     func write(digits: Int, to json: JSONWriter) {
+        let leading = leadingCauses
+        func write(_ key: String, _ causes: [Cause]) {
+            json.objects(key, causes) { cause in
+                json.string("field", cause.field)
+                json.string("value", cause.value)
+                json.string("measure", cause.measure.rawValue)
+                json.decimal("now", cause.now, digits: cause.measure == .revenue ? digits : 0)
+                json.decimal("before", cause.before, digits: cause.measure == .revenue ? digits : 0)
+                json.ratio("growth", cause.growth)
+                json.bool("switched", cause.isSwitch)
+                json.bool("leading", leading.contains(where: cause.isSame))
+                json.link(cause.link)
+            }
+        }
         json.bool("significant", isReal)
+        json.ratio("growth", growth)
+        json.bool("per_day", periods.differsInLength)
+        json.string("subject", subject)
+        json.objects("headline", headline) { clause in
+            json.string("phrase", clause.phrase)
+            write("causes", clause.causes)
+            write("from", clause.from)
+        }
         for (key, totals) in [("now", total.now), ("before", total.before)] {
             json.object(key) {
                 json.decimal("revenue", totals.revenue, digits: digits)
@@ -114,21 +187,51 @@ package struct RevenueChange: Sendable {
             json.number("customers", Int64(change.customers))
             json.decimal("change", change.difference, digits: digits)
         }
+        json.objects("split", split) { part, change, link in
+            json.string("part", part.rawValue)
+            json.number("customers", Int64(change.customers))
+            json.decimal("change", change.difference, digits: digits)
+            json.link(link)
+        }
         json.decimal("from_orders", fromOrders, digits: digits)
         json.decimal("from_order_size", fromOrderSize, digits: digits)
-        json.objects("causes", causes.enumerated()) { index, cause in
-            json.string("field", cause.field)
-            json.string("value", cause.value)
-            json.string("measure", cause.measure.rawValue)
-            json.decimal("now", cause.now, digits: cause.measure == .revenue ? digits : 0)
-            json.decimal("before", cause.before, digits: cause.measure == .revenue ? digits : 0)
-            json.bool("leading", index < leadingCauses.count)
-            json.link(cause.link)
-        }
+        write("causes", causes)
+        write("counterparts", counterparts)
     }
 }
 
 extension OrderBreakdown.Split {
+    /// The probability that chance alone makes a value look like the other side of a switch.
+    private static let switchLevel = 0.01
+
+    /// Returns the revenue, or the number of orders if the values have no amounts.
+    func size(_ totals: OrderDays.Totals) -> Int128 { hasAmounts ? totals.revenue : Int128(totals.orders) }
+
+    /// Returns the values that the customers of `text` switched to or from, the largest first. There are none unless
+    /// these values make up for half of its change, and its customers' total lacks half of it. `theirs` counts only
+    /// those customers.
+    fileprivate func counterparts(
+        of text: [UInt8], among theirs: Self, _ periods: PeriodPair, _ steady: ClosedRange<Double>
+    ) -> [[UInt8]] {
+        func change(_ group: OrderChange) -> Double {
+            Double(size(group.now)) - periods.scaled(Double(size(group.before)))
+        }
+        let own = change(values[text])
+        let against: Double = own < 0 ? 1 : -1
+        let found = theirs.values.entries.filter { other, group in
+            let score = (hasAmounts ? group.revenue : group.orders).score(against: steady)
+            return GroupTest.chance(of: against * score) < Self.switchLevel && against * change(values[other]) > 0
+        }
+        guard found.reduce(0, { $0 + against * change($1.row) }) >= abs(own) / 2 else { return [] }
+        // Their total may also have followed that of the other customers.
+        let trend = periods.growth(
+            size(known.now) - size(theirs.known.now), from: size(known.before) - size(theirs.known.before))
+        let expected = [0, (trend ?? 0) * periods.scaled(Double(size(theirs.known.before)))].sorted()
+        let total = change(theirs.known)
+        guard max(expected[0] - total, total - expected[1]) < abs(own) / 2 else { return [] }
+        return found.sorted { abs(change($0.row)) > abs(change($1.row)) }.prefix(2).map(\.text)
+    }
+
     /// Returns whether a group's change is large, and significant in its orders or its revenue. Only orders with a value
     /// are compared, so a field that the shop began to send recently explains nothing.
     fileprivate func isUnusual(_ group: OrderChange, _ steady: ClosedRange<Double>, level: Double) -> Bool {
@@ -155,7 +258,8 @@ extension OrderDays {
             weekdays[weekday(day)] += Double(totals(day...day)?.orders ?? 0)
         }
         func weight(_ days: DayRange) -> Double { days.reduce(0) { $0 + weekdays[weekday($1)] } }
-        let share = weight(days) / (weight(days) + weight(earlier))
-        return min(0.5, share)...max(0.5, share)
+        let byWeekdays = weight(days) / (weight(days) + weight(earlier))
+        let byLength = Double(days.length) / Double(days.length + earlier.length)
+        return min(0.5, byWeekdays, byLength)...max(0.5, byWeekdays, byLength)
     }
 }

@@ -9,12 +9,14 @@ struct OrderFilter: Hashable, Sendable {
     var minOrders = 1
     /// The date range in which the customer's first order must fall.
     var firstOrdered: DayRange?
+    var split: SplitPart.Filter?
 
     var link: Link {
         var link: Link = []
         if let ordered { link.append(("ordered", ordered.text)) }
         if minOrders > 1 { link.append(("min_orders", "\(minOrders)")) }
         if let firstOrdered { link.append(("first_ordered", firstOrdered.text)) }
+        if let split { link.append(("split", split.text)) }
         return link
     }
 
@@ -22,21 +24,31 @@ struct OrderFilter: Hashable, Sendable {
     func matches(_ ordinal: Int, _ reader: CustomerReader) -> Bool? {
         let rolledUp = reader.rolledUpDays(of: ordinal)
         var (firstDay, count) = (rolledUp?.lowerBound ?? .max, 0)
+        var (orderedNow, orderedBefore) = (false, false)
         func add(_ day: Int64) {
             firstDay = min(firstDay, day)
             if ordered?.contains(day) == true { count += 1 }
+            if split?.periods.days.contains(day) == true { orderedNow = true }
+            if split?.periods.earlier.contains(day) == true { orderedBefore = true }
         }
+        func isUnknown(_ days: DayRange) -> Bool { !reader.hasOrderArchive && rolledUp?.overlaps(days) == true }
         reader.forEachOrder(of: ordinal) { day, _, isCounted in if isCounted { add(day) } }
         if firstOrdered?.contains(firstDay) == false { return false }
-        guard let ordered else { return true }
+        if ordered == nil && split == nil { return true }
         reader.forEachArchivedOrder(of: ordinal) { day, _ in add(day) }
-        if count >= minOrders { return true }
-        return !reader.hasOrderArchive && rolledUp?.overlaps(ordered) == true ? nil : false
+        if let split {
+            let periods = split.periods
+            if !orderedNow && isUnknown(periods.days) || !orderedBefore && isUnknown(periods.earlier) { return nil }
+            let part = SplitPart(orderedNow: orderedNow, orderedBefore: orderedBefore, firstDay: firstDay, periods)
+            if part != split.part { return false }
+        }
+        guard let ordered, count < minOrders else { return true }
+        return isUnknown(ordered) ? nil : false
     }
 }
 
 extension OrderFilter {
-    /// Parses the parameters `ordered`, `min_orders` and `first_ordered`. Returns nil if the request has none of them.
+    /// Parses the parameters `ordered`, `min_orders`, `first_ordered` and `split`. Returns nil if there is none.
     init?(_ parameters: [String: String]) throws(Problem) {
         func range(_ name: String) throws(Problem) -> DayRange? {
             guard let text = parameters[name], !text.isEmpty else { return nil }
@@ -57,7 +69,8 @@ extension OrderFilter {
             }
             minOrders = count
         }
-        if ordered == nil && firstOrdered == nil { return nil }
+        if let text = parameters["split"], !text.isEmpty { split = try SplitPart.Filter(text: text) }
+        if ordered == nil && firstOrdered == nil && split == nil { return nil }
     }
 }
 

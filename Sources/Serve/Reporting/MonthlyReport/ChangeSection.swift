@@ -5,64 +5,75 @@ struct ChangeSection {
     private let change: RevenueChange
     private let words: ReportWording
 
-    /// Returns nil if nothing changed beyond the usual noise.
+    /// Returns nil if nothing changed beyond the usual noise, or if the selection may explain the change.
     init?(_ change: RevenueChange?, _ words: ReportWording) {
-        guard let change, change.isReal || !change.causes.isEmpty else { return nil }
+        guard let change, !change.headline.isEmpty else { return nil }
         (self.change, self.words) = (change, words)
     }
 
     var headline: String {
-        let (fell, stop) = (change.total.difference < 0, words.pick(".", "。"))
-        let size = words.percent(abs(Double(change.total.difference)) / Double(change.total.before.revenue))
-        let total = change.isReal ? words.pageText(fell ? "shift.fell" : "shift.rose", ["x": size]) : ""
-        guard let first = change.causes.first else { return total + stop }
-        let way = first.fell ? "fell" : "rose"
-        let key = !change.isReal ? "shift.only.\(way)" : first.fell == fell ? "shift.especially" : "shift.but.\(way)"
-        let causes = change.leadingCauses.map(name).joined(separator: words.pageText("shift.and"))
-        return total + words.pageText(key, ["causes": causes]) + stop
+        let clauses = change.headline.map { clause in
+            func list(_ causes: [RevenueChange.Cause]) -> String {
+                causes.map { clause.from.isEmpty ? name($0) : $0.value }.joined(separator: words.pageText("shift.and"))
+            }
+            let values = [
+                "what": words.pageText("shift.subject.\(change.subject)"), "x": words.percent(abs(change.growth)),
+                "causes": list(clause.causes), "from": list(clause.from),
+                "field": clause.from.first.map { words.field($0.field).lowercased() } ?? "",
+            ]
+            return words.pageText("shift.\(clause.phrase)", values)
+        }
+        return clauses.joined() + words.pick(".", "。")
     }
 
-    /// Returns the section. If the cockpit's URL is known, each cause links to its customers.
+    /// Returns the section. If the cockpit's URL is known, each cause and each part of the split links to its customers.
     func content(cockpitURL: String?) -> [Markup] {
-        func table(_ key: String, _ parts: [(name: String, change: Int128)]) -> Markup {
-            let rows = parts.map { name, change -> [Markup?] in
-                [.text(words.pageText("shift.\(name)")), .text(words.amount(Double(change), isSigned: true))]
-            }
-            return .table([words.pageText(key), words.pageText("change")], rows)
+        func linked(_ text: String, _ link: Link) -> Markup {
+            cockpitURL.map { "<a href=\"\(address(of: link, at: $0))\">\(text)</a>" } ?? .text(text)
         }
-        let causes = change.causes.map { cause -> [Markup?] in
+        func signed(_ change: Int128) -> Markup { .text(words.amount(Double(change), isSigned: true)) }
+        let listed = change.causes + change.counterparts
+        let causes = listed.map { cause -> [Markup?] in
             let values = [cause.before, cause.now].map {
                 cause.measure == .revenue ? words.amount(Double($0)) : words.count($0)
             }
-            let link: Markup? = cockpitURL.map { "<a href=\"\(address(of: cause, at: $0))\">\(name(cause))</a>" }
-            return [link ?? .text(name(cause))] + values.map(Markup.text)
+            let note: Markup = cause.isSwitch ? " <small>\(words.pageText("shift.same.customers"))</small>" : ""
+            return ["\(linked(name(cause), cause.link))\(note)"] + values.map(Markup.text)
+        }
+        let split = change.split.map { part, change, link -> [Markup?] in
+            [
+                linked(words.pageText("shift.\(part.rawValue)"), link), .text(words.count(change.customers)),
+                signed(change.difference),
+            ]
+        }
+        let sizes = [("shift.orders", change.fromOrders), ("shift.size", change.fromOrderSize)].map {
+            key, change -> [Markup?] in
+            [.text(words.pageText(key)), signed(change)]
         }
         let headings = [
             words.pageText("shift.where"), words.pick("Previous month", "上月"), words.pick("This month", "本月"),
         ]
-        var content = causes.isEmpty ? [] : [Markup.table(headings, causes)]
-        if change.causes.contains(where: { $0.measure == .orders }) {
-            content.append(.note(words.pageText("shift.no.amounts")))
-        }
-        return content + [
-            table("shift.who", change.kinds.map { ($0.kind.rawValue, $0.change.difference) }),
-            table("shift.how", [("orders", change.fromOrders), ("size", change.fromOrderSize)]),
-            .note(words.pageText("shift.kinds")),
+        let notes = [
+            change.periods.differsInLength ? "shift.lengths" : nil, "shift.kinds",
+            listed.contains(where: \.isSwitch) ? "shift.same.customers.note" : nil,
+            listed.contains { $0.measure == .orders } ? "shift.no.amounts" : nil,
+        ]
+        return (causes.isEmpty ? [] : [Markup.table(headings, causes)]) + [
+            .table(["shift.who", "people", "change"].map { words.pageText($0) }, split),
+            .table(["shift.how", "change"].map { words.pageText($0) }, sizes),
+            .note(words.sentences(notes.map { $0.map { words.pageText($0) } })),
         ]
     }
 
     /// Returns the address of the Customers view, which calls the API's `where` parameter `rule`.
-    private func address(of cause: RevenueChange.Cause, at url: String) -> String {
-        let query = cause.link.map { "\($0.name == "where" ? "rule" : $0.name)=\($0.value.percentEncoded)" }
+    private func address(of link: Link, at url: String) -> String {
+        let query = link.map { "\($0.name == "where" ? "rule" : $0.name)=\($0.value.percentEncoded)" }
         let base = url.prefix { $0 != "#" && $0 != "?" }
         return "\(base)\(base.hasSuffix("/") ? "" : "/")#/customers?\(query.joined(separator: "&"))"
     }
 
     private func name(_ cause: RevenueChange.Cause) -> String {
-        let size =
-            cause.before > 0
-            ? words.percent(Double(cause.now) / Double(cause.before) - 1, isSigned: true)
-            : words.pageText("shift.from.nothing")
+        let size = cause.growth.map { words.growth($0, change.periods) } ?? words.pageText("shift.from.nothing")
         let values = ["field": words.field(cause.field).lowercased(), "x": size]
         return cause.value + words.pageText("shift.cause.\(cause.measure.rawValue)", values)
     }

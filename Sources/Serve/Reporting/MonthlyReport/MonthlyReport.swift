@@ -7,6 +7,8 @@ package struct MonthlyReport {
     enum Metric: CaseIterable {
         case revenue, orders, averageOrder, buyers, newCustomers, repeatRate, secondOrderRate, churnRate
 
+        /// Whether the metric grows in proportion to the days of a month.
+        var isSum: Bool { [.revenue, .orders, .newCustomers, .churnRate].contains(self) }
         var isMoney: Bool { self == .revenue || self == .averageOrder }
         var isRate: Bool { [.repeatRate, .secondOrderRate, .churnRate].contains(self) }
     }
@@ -55,7 +57,8 @@ package struct MonthlyReport {
         (aggregates, self.period, self.past) = (daily.aggregates, period, past)
         newRevenue = daily.aggregates.days.newRevenue(period.days)
         let orders = aggregates.days
-        for days in months {
+        let common = [previous, yearBefore].map { PeriodPair(period.days, earlier: $0).commonDays }
+        for days in Set(months + common.flatMap { [$0.days, $0.earlier] }) {
             let found: [Metric: Double?] = [
                 .revenue: daily.revenue(days).map { Double($0) },
                 .orders: orders.totals(days).map { Double($0.orders) },
@@ -67,13 +70,22 @@ package struct MonthlyReport {
             for (metric, value) in found { values[metric, default: [:]][days] = value }
         }
         values[.churnRate] = try daily.churnRates(months)
-        for days in months.dropLast() where try !daily.hasLostCustomers(before: days) {
+        for days in months.dropLast() where try !daily.hasComparableChurn(days) {
             values[.churnRate]?[days] = nil
         }
+        if try daily.endOfImportGrace(overlapping: period.days) != nil { values[.churnRate] = nil }
         for index in aggregates.ladders.indices { ladders.append(try ladder(index, daily)) }
     }
 
     func value(_ metric: Metric, in days: DayRange) -> Double? { values[metric]?[days] }
+
+    /// Returns the metric in this month and in an earlier one, adjusted for their lengths. Returns nil if the report's
+    /// filter alone may explain the difference.
+    func likeForLike(_ metric: Metric, since earlier: DayRange) -> (now: Double, before: Double)? {
+        guard !aggregates.selectsOnBehaviour, let values = values[metric] else { return nil }
+        if metric == .averageOrder { return values[period.days].flatMap { now in values[earlier].map { (now, $0) } } }
+        return PeriodPair(period.days, earlier: earlier).likeForLike(values, isSum: metric.isSum)
+    }
 
     /// Returns whether the history of these days was recorded as it happened, reconstructed from orders afterwards, or
     /// reconstructed from incomplete data and thus estimated.

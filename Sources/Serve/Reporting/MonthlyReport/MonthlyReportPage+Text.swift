@@ -10,10 +10,12 @@ extension MonthlyReportPage {
             "\(findings.count.counted("issue")) with the rules \(findings.count == 1 ? "needs" : "need") review.",
             "规则有 \(findings.count) 处需要检查。")
         let rates = words.sentences([rateSentence(.repeatRate), rateSentence(.churnRate)])
-        let noise = words.pageText("revenue.noise")
+        let isWithheld = report.aggregates.selectsOnBehaviour
+        let verdict = isWithheld ? "shift.withheld" : change?.isReal == false ? "revenue.noise" : nil
         let sentences = [
             ChangeSection(change, words)?.headline,
-            words.sentences([revenueSentence, change?.isReal == false ? noise : nil]), topRungSentence,
+            words.sentences([revenueSentence, verdict.map { words.pageText($0) }, guestsSentence]),
+            isWithheld ? nil : topRungSentence,
             rates.isEmpty ? nil : rates, campaigns.summary,
             findings.isEmpty ? nil : review,
         ]
@@ -27,19 +29,29 @@ extension MonthlyReportPage {
         // The opening sentence has already stated a real change from the previous month.
         let months = change?.isReal == true ? [report.yearBefore] : [report.previous, report.yearBefore]
         let comparisons = months.compactMap { other -> String? in
-            guard let earlier = report.value(.revenue, in: other), earlier > 0 else { return nil }
-            let (change, month) = (revenue / earlier - 1, words.month(of: other.lowerBound))
-            if abs(change) < 0.0005 { return words.pick("the same as in \(month)", "与 \(month)持平") }
+            guard let (now, earlier) = report.likeForLike(.revenue, since: other), earlier > 0 else { return nil }
+            let (change, month) = (now / earlier - 1, words.month(of: other.lowerBound))
+            let daily = other.length == days.length ? "" : words.pick(" per day", "日均")
+            if abs(change) < 0.0005 { return words.pick("the same\(daily) as in \(month)", "\(daily)与 \(month)持平") }
             let size = words.percent(abs(change))
             return words.pick(
-                "\(size) \(change > 0 ? "more" : "less") than in \(month)",
-                "比 \(month)\(change > 0 ? "增长" : "下降") \(size)")
+                "\(size) \(change > 0 ? "more" : "less")\(daily) than in \(month)",
+                "\(daily)比 \(month)\(change > 0 ? "增长" : "下降") \(size)")
         }
         let (amount, isComplete) = (words.money(revenue), report.period.isComplete)
         let start = words.pick(
             "Revenue \(isComplete ? "was" : "so far is") \(amount)", "本月\(isComplete ? "" : "至今")净收入 \(amount)")
         let rest = comparisons.joined(separator: words.pick(" and ", "，"))
         return start + (rest.isEmpty ? "" : words.pick(", ", "，") + rest) + words.pick(".", "。")
+    }
+
+    private var guestsSentence: String? {
+        guard let guests, let statement = guests.statement else { return nil }
+        let values = [
+            "x": guests.revenue.map { words.money(Double($0)) }, "total": guests.total.map { words.money(Double($0)) },
+            "change": guests.growth.map { words.growth($0, guests.periods) },
+        ]
+        return words.pageText("guests.\(statement.rawValue)", values.compactMapValues(\.self))
     }
 
     private var topRungSentence: String? {

@@ -10,6 +10,7 @@ package struct MonthlyReportPage {
     let findings: [RuleFinding]
     let words: ReportWording
     var change: RevenueChange?
+    package var guests: GuestRevenue?
     package var shop: String?
     package var cockpitURL: String?
     /// What the reader calls the filter, such as a segment's name. Without it, the report shows the filter's rule.
@@ -153,7 +154,6 @@ package struct MonthlyReportPage {
                 "新客户带来 \(amount)，占本月收入的 \(share)。")
             content.append("<p>\(text)</p>\n")
         }
-        content.append(.note(words.pageText("revenue.no.guests")))
         guard months.count > 1 else { return content }
         let bars = months.map { month in
             let (value, date) = (report.value(.revenue, in: month), CivilTime.date(ofDay: month.lowerBound))
@@ -189,7 +189,14 @@ package struct MonthlyReportPage {
             .flatMap { [words.month(of: $0.lowerBound), $1] }
         let headings = [words.pick("Metric", "指标"), words.month(of: days.lowerBound)] + earlier
         let table = Markup.table(headings + [words.pick("13-month trend", "近 13 个月")], rows)
-        return ["<div class=\"block\">\(table)</div>\n"]
+        let lengths = columns.filter { $0.length != days.length && report.likeForLike(.revenue, since: $0) != nil }.map
+        {
+            let (month, common) = (words.month(of: $0.lowerBound), min($0.length, days.length))
+            return words.pick(
+                "The changes from \(month) are adjusted for \(days.length) days against \($0.length). Sums are compared per day, and buyers and their repeat orders over the first \(common) days.",
+                "与 \(month)相比的变化已按天数（\(days.length) 天对 \($0.length) 天）折算：总量按日均比较，下单客户和复购按前 \(common) 天比较。")
+        }
+        return ["<div class=\"block\">\(table)\(lengths.map(Markup.note))</div>\n"]
     }
 
     private func cell(_ metric: MonthlyReport.Metric, in month: DayRange) -> Markup? {
@@ -199,9 +206,9 @@ package struct MonthlyReportPage {
     }
 
     private func change(of metric: MonthlyReport.Metric, since month: DayRange) -> Markup? {
-        guard let value = report.value(metric, in: month), let now = report.value(metric, in: days),
-            metric.isRate || value > 0
-        else { return nil }
+        guard let (now, value) = report.likeForLike(metric, since: month), metric.isRate || value > 0 else {
+            return nil
+        }
         let difference = metric.isRate ? now - value : now / value - 1
         let change = metric.isRate ? words.points(difference) : words.percent(difference, isSigned: true)
         let tone: Markup = abs(difference) < 0.0005 ? "" : (difference > 0) == (metric != .churnRate) ? "good" : "bad"

@@ -46,9 +46,8 @@ package struct ReportWording {
 
     /// Returns the page's string for `key`, with its placeholders filled in from `values`.
     func pageText(_ key: String, _ values: [String: String] = [:]) -> String {
-        values.reduce(catalog[key] ?? key) {
-            $0.split(separator: "{\($1.key)}", omittingEmptySubsequences: false).joined(separator: $1.value)
-        }
+        // One pass, so that a value that looks like a placeholder stays as it is.
+        (catalog[key] ?? key).replacing(/\{(\w+)\}/) { values[String($0.1)] ?? String($0.0) }
     }
 
     func sentences(_ sentences: [String?]) -> String { sentences.compactMap(\.self).joined(separator: pick(" ", "")) }
@@ -140,6 +139,12 @@ package struct ReportWording {
 
     func percent(_ share: Double, isSigned: Bool = false) -> String {
         fixed(share * 1_000, digits: 1, isSigned: isSigned) + "%"
+    }
+
+    /// Formats a result of `periods.growth`.
+    func growth(_ growth: Double, _ periods: PeriodPair) -> String {
+        let size = percent(growth, isSigned: true)
+        return periods.differsInLength ? pageText("shift.per.day", ["x": size]) : size
     }
 
     /// Formats a difference between two shares in percentage points.

@@ -126,8 +126,9 @@ package struct PortraitsReport {
     private func writeSales(of dimension: Int, to json: JSONWriter) {
         let split = counts.sales.dimensions[dimension]
         let isCompared = counts.isCompared && counts.sales.hasAllDimensions && counts.sales.isComparable(split)
-        func size(_ totals: OrderDays.Totals) -> Int128 { split.hasAmounts ? totals.revenue : Int128(totals.orders) }
-        let top = split.values.top(PortraitsReport.maxValues) { max(size($0.now), isCompared ? size($0.before) : 0) }
+        let top = split.values.top(PortraitsReport.maxValues) {
+            max(split.size($0.now), isCompared ? split.size($0.before) : 0)
+        }
         for (text, sales) in top where isCompared || sales.now.orders > 0 {
             json.object {
                 write(value: text, to: json)
@@ -180,7 +181,10 @@ package struct PortraitsReport {
                 write(sales: counts.sales.regions.values[text], isCompared: counts.isCompared, to: json)
             }
             json.object("unknown") { write(counts.unknownRegion, nil, where: "!has(customer.\(name))", to: json) }
-            json.object("all") { write(all, nil, where: "orders_total >= 0", to: json) }
+            json.object("all") {
+                write(all, nil, where: "orders_total >= 0", to: json)
+                write(sales: counts.sales.all, isCompared: counts.isCompared, to: json)
+            }
         }
     }
 

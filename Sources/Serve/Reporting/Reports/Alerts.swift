@@ -172,7 +172,12 @@ package struct Alerts {
     private mutating func addChurn(_ daily: DailyAggregates) throws(DatabaseFailure) {
         let aggregates = daily.aggregates
         let days = DayRange(length: 30, until: aggregates.lastWholeDay)
-        let rates = try daily.churnRates([days] + observed.baselinePeriods(for: days))
+        var periods = [days]
+        for earlier in observed.baselinePeriods(for: days) where try daily.endOfImportGrace(overlapping: earlier) == nil
+        {
+            periods.append(earlier)
+        }
+        let rates = try daily.churnRates(periods)
         var alert = Alert(id: "churn", severity: .high, value: 0, isShare: true)
         guard let lost = LostRungs(aggregates.rules) else { return readings.append(Reading(alert: alert)) }
         guard let value = rates[days], let baseline = Alerts.baseline(for: days, rates) else { return }

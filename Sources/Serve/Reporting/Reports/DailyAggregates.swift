@@ -1,6 +1,7 @@
 // The historical values behind the dashboard's KPIs and charts. They come from the latest customer scan for the days
 // that it covers, and from the SQLite history store for the rest. A value is nil unless it is fully known.
 import History
+import Model
 import Rules
 
 package struct DailyAggregates {
@@ -154,7 +155,7 @@ package struct DailyAggregates {
 
     /// Returns true if a comparison with a day's rung counts would mostly measure how much data there is. Either a window
     /// of the ladder was still filling, or the day was reconstructed from far fewer days of orders than today's counts.
-    func isTooEarlyToCompare(_ day: Int64, on index: Int) throws(DatabaseFailure) -> Bool {
+    package func isTooEarlyToCompare(_ day: Int64, on index: Int) throws(DatabaseFailure) -> Bool {
         let ladder = aggregates.rules.ladders[index]
         let read = ladder.source.rungs.indices.reduce(0) { $0 | (ladder.rule(of: $1)?.windows ?? 0) }
         for (bit, window) in aggregates.rules.windows.enumerated() where read >> bit & 1 == 1 {
@@ -171,6 +172,23 @@ package struct DailyAggregates {
         guard let lost = LostRungs(aggregates.rules) else { return false }
         let counts = try rungCounts(on: lost.index, days.lowerBound - 1) ?? [:]
         return lost.names.contains { counts[$0] ?? 0 > 0 }
+    }
+
+    /// Returns the last day of the grace period that began with an import, if it overlaps `days`. An import leaves nobody
+    /// waiting for a downgrade, so hardly anybody becomes lost until then, and the churn rate is too low.
+    func endOfImportGrace(overlapping days: DayRange) throws(DatabaseFailure) -> Int64? {
+        guard !aggregates.days.hasArchive, let store = changeLog?.store, let lost = LostRungs(aggregates.rules) else {
+            return nil
+        }
+        let length = aggregates.rules.ladders[lost.index].source.grace / CivilTime.millisecondsPerDay
+        let starts = [try store.reconstruction().map { $0.lastDay + 1 }, try store.lastJumpDay()].compactMap(\.self)
+        return length > 0 ? starts.filter { days.overlaps($0...$0 + length) }.max().map { $0 + length } : nil
+    }
+
+    /// Returns whether the churn rate of `days` is a basis for a comparison.
+    func hasComparableChurn(_ days: DayRange) throws(DatabaseFailure) -> Bool {
+        guard try hasLostCustomers(before: days) else { return false }
+        return try endOfImportGrace(overlapping: days) == nil
     }
 
     /// Returns each period's churn rate: the share of customers who became lost during the period, out of those who

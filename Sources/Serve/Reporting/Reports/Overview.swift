@@ -13,6 +13,7 @@ package struct Overview {
     /// These apply under any filter, because the figures of every selection may lack orders.
     var sourceAlerts: [Alerts.Alert] = []
     var change: RevenueChange?
+    package var guests: GuestRevenue?
 
     package init(
         daily: DailyAggregates, period: Period, comparison: Period.Comparison, heldBackRefit: Double? = nil,
@@ -37,6 +38,10 @@ package struct Overview {
         var link: Link?
         /// Whether the comparison is withheld, because there was too little history at that time.
         var isFilling = false
+        /// Whether a value that covers the whole period grows in proportion to its days.
+        var isSum = true
+        /// The day up to which an import's grace period makes the value too low.
+        var lowUntil: Int64?
     }
 
     private var aggregates: CustomerAggregates { daily.aggregates }
@@ -55,6 +60,19 @@ package struct Overview {
             json.object("change") { change.write(digits: aggregates.rules.currencyExponent, to: json) }
         } else {
             json.string("change", nil)
+        }
+        let digits = aggregates.rules.currencyExponent
+        if let guests {
+            json.object("guests") { guests.write(digits: digits, to: json) }
+        } else {
+            json.string("guests", nil)
+        }
+        for (key, days) in [("revenue_by_day", period.days), ("revenue_by_day_before", compared)] {
+            guard daily.revenue(days) != nil else {
+                json.string(key, nil)
+                continue
+            }
+            json.array(key) { for day in days { json.decimal(nil, daily.revenue(day...day) ?? 0, digits: digits) } }
         }
         json.number("risk_horizon_days", aggregates.riskHorizon)
         let kpis = try kpis(series, compared)
@@ -97,6 +115,7 @@ package struct Overview {
     // MARK: The KPIs
 
     private func kpis(_ series: [DayRange], _ compared: DayRange) throws(DatabaseFailure) -> [KPI] {
+        let common = PeriodPair(period.days, earlier: compared).commonDays
         let ranges = series + [compared]
         func values(_ value: (DayRange) throws(DatabaseFailure) -> Double?) throws(DatabaseFailure) -> [DayRange:
             Double]
@@ -121,17 +140,19 @@ package struct Overview {
                     id: "best", unit: .count, better: "up", at: at, values: best, condition: condition,
                     isFilling: try daily.isTooEarlyToCompare(compared.upperBound, on: 0)))
         }
-        let repeatRates = try values { days throws(DatabaseFailure) in try daily.repeatRate(days, period.kind) }
+        var repeatRates = try values { days throws(DatabaseFailure) in try daily.repeatRate(days, period.kind) }
+        for days in [common.days, common.earlier] { repeatRates[days] = try daily.repeatRate(days, period.kind) }
         kpis.append(
             KPI(
                 id: "repeat_rate", unit: .share, better: "up", values: repeatRates,
-                link: daily.link(orderedIn: period.days, minOrders: 2)))
+                link: daily.link(orderedIn: period.days, minOrders: 2), isSum: false))
         if let lost = LostRungs(aggregates.rules) {
+            let lowUntil = try daily.endOfImportGrace(overlapping: period.days)
             kpis.append(
                 KPI(
                     id: "churn_rate", unit: .share, better: "down", values: try daily.churnRates(ranges),
                     link: try daily.link(lost.arrivals(in: period.days)),
-                    isFilling: try !daily.hasLostCustomers(before: compared)))
+                    isFilling: try !daily.hasComparableChurn(compared) || lowUntil != nil, lowUntil: lowUntil))
         }
         let atRisk = try values { days throws(DatabaseFailure) in try daily.atRisk(daily.countingDay(days)) }
         kpis.append(KPI(id: "value_at_risk", unit: .money, better: "down", at: at, values: atRisk))
@@ -153,8 +174,8 @@ package struct Overview {
 
     private func write(_ kpi: KPI, _ compared: DayRange, _ series: [DayRange], to json: JSONWriter) {
         let digits = kpi.unit == .money ? aggregates.rules.currencyExponent : 0
-        func write(_ key: String?, _ days: DayRange?) {
-            let value = days.flatMap { kpi.values[$0] }
+        let periods = PeriodPair(period.days, earlier: compared)
+        func write(_ key: String?, _ value: Double?) {
             if kpi.unit == .share { return json.ratio(key, value) }
             json.decimal(key, value.map { Int128($0.rounded()) }, digits: digits)
         }
@@ -163,10 +184,21 @@ package struct Overview {
             json.string("unit", kpi.unit.rawValue)
             json.string("better", kpi.better)
             json.string("at", kpi.at.map(dayText))
-            write("value", period.days)
-            write("previous", kpi.isFilling ? nil : compared)
+            write("value", kpi.values[period.days])
+            write("previous", kpi.isFilling ? nil : kpi.values[compared])
+            if periods.differsInLength, kpi.at == nil, !kpi.isFilling,
+                let (now, before) = periods.likeForLike(kpi.values, isSum: kpi.isSum)
+            {
+                json.object("like_for_like") {
+                    write("value", now)
+                    write("previous", before)
+                }
+            } else {
+                json.string("like_for_like", nil)
+            }
+            json.string("low_until", kpi.lowUntil.map(dayText))
             json.bool("withheld", kpi.isFilling && kpi.values[compared] != nil)
-            json.array("series") { for days in series { write(nil, days) } }
+            json.array("series") { for days in series { write(nil, kpi.values[days]) } }
             json.string("where", kpi.condition)
             json.link(kpi.link)
         }

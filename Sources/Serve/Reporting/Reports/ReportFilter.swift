@@ -1,5 +1,7 @@
 // Limits a report to the customers who match a rule. Some past values are stored only as totals over all customers, so
 // a filtered report omits them and lists those omissions.
+import Model
+import Rules
 
 package struct ReportFilter: Sendable {
     /// A part of a report that cannot be filtered.
@@ -22,12 +24,38 @@ extension CustomerAggregates {
     /// Returns `link` with the report's filter added, if there is one.
     func narrowed(_ link: Link) -> Link { filter.map { link + [("where", $0.condition)] } ?? link }
 
+    /// Whether the filter selects on what customers did, directly or through a ladder, a warning or a tag. It then
+    /// explains a change by itself: customers who have not ordered for a month have always spent less than before.
+    var selectsOnBehaviour: Bool {
+        guard let filter else { return false }
+        let features = Feature.allCases.filter { $0 != .today }.map(\.descriptor.name)
+        // Any date but that of birth may be that of signing up, before which the customer could not order.
+        let dates = rules.schema.attributes.filter { attribute in
+            attribute.type == .date && !["born", "birth", "dob"].contains { attribute.name.contains($0) }
+        }
+        var names = Set(features + ["top", "clicks", "ordered_since", "warned"] + dates.map { "customer.\($0.name)" })
+        var quotedTags: [String] = []
+        func readsBehaviour(_ rule: String) -> Bool {
+            let used = RuleText(rule).names
+            return !used.isDisjoint(with: names) || used.contains("tagged") && quotedTags.contains { rule.contains($0) }
+        }
+        for ladder in rules.ladders.map(\.source) where ladder.rungs.compactMap(\.rule).contains(where: readsBehaviour)
+        {
+            names.insert(ladder.name)
+        }
+        for tag in rules.tags.map(\.source) where readsBehaviour(tag.rule) {
+            quotedTags += ["\"\(tag.name)\"", "'\(tag.name)'"]
+        }
+        return readsBehaviour(filter.condition)
+    }
+
     /// Writes the `filter` member, unless the aggregates cover all customers.
     package func writeFilter(omitting omissions: [ReportFilter.Omission], to json: JSONWriter) {
         guard let filter else { return }
         json.object("filter") {
             json.string("where", filter.condition)
             json.number("customers", Int64(customers))
+            json.bool("selects_on_behaviour", selectsOnBehaviour)
             json.strings("omitted", omissions.map(\.rawValue))
             filter.caveats.write(to: json)
         }

@@ -34,6 +34,9 @@ package struct RevenueReport {
         json.number("buyers", buyers?.all)
         json.decimal("new_revenue", buyers == nil ? nil : orders.newRevenue(days), digits: digits)
         json.decimal("year_before", daily.revenue(period.days(comparedBy: .year)), digits: digits)
+        let periods = PeriodPair(period.days, earlier: period.days(comparedBy: .previous))
+        let before = period.isComplete ? daily.revenue(periods.earlier) : nil
+        json.ratio("growth", daily.revenue(period.days).flatMap { periods.growth($0, from: before ?? 0) })
         json.link(buyers == nil ? nil : daily.link(orderedIn: days))
     }
 }
