@@ -16,7 +16,8 @@ import { startingEdits, templates } from './templates.js';
  * @property {Edits} edits As they were when the form was opened.
  * @property {string[]} taken The identifiers of all campaigns.
  * @property {?string} id The playbook that is being changed.
- * @property {Object} base Its definition, or an empty one.
+ * @property {?string} corrects The stopped campaign that a new one is filled in from.
+ * @property {Object} base The definition of either, or an empty one.
  * @property {Values} values
  * @property {Values} first The values that the form began with.
  * @property {string[]} otherNames The names that other campaigns go by.
@@ -144,8 +145,8 @@ function withVariants(definition, variants) {
 }
 
 /** @type {(form: Form) => Object} Throws an InvalidField. */
-function definitionFrom({ edits, id, base, values }) {
-  const before = id ? valuesOf(edits, id, base) : {},
+function definitionFrom({ edits, id, corrects, base, values, first }) {
+  const before = id ? first : corrects ? { ...first, name: '', trigger: '' } : {},
     differs = (...keys) => keys.some(key => JSON.stringify(values[key]) !== JSON.stringify(before[key])),
     [name, { when: own, on_order: onOrder }] = [values.name.trim(), templateOf(edits, values.trigger)];
   let definition = differs('variants') ? withVariants(base, values.variants) : base;

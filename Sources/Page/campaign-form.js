@@ -9,7 +9,7 @@ import { attempt, inputField, InvalidField, selectField } from './dialog.js';
 import { apply, confirmation, loadEdits, mayManage } from './edits.js';
 import { inWords } from './meaning.js';
 import { holdoutField, measuringFields } from './one-off.js';
-import { isChangeable, playbooksOf } from './playbooks.js';
+import { isChangeable, latestDefinition, playbooksOf } from './playbooks.js';
 import { templates } from './templates.js';
 import { fold } from './uplift.js';
 
@@ -42,16 +42,21 @@ function firstValues({ destinations }, q) {
 async function open(q) {
   if (!mayManage()) return { problem: 'refusal.role' };
   const [edits, { campaigns, defaults }] = await Promise.all([loadEdits(), ask('campaigns'), loadSegments(q), learn()]),
-    id = q.change ?? null,
+    { change: id = null, correct: corrects = null } = q,
     playbook = playbooksOf(edits).find(({ name }) => name === id),
     known = [...campaigns, ...playbooksOf(edits)].map(each => each.playbook ?? each.name),
-    earlier = edits.history.flatMap(({ changes }) => changes).filter(({ kind }) => kind === 'playbook');
-  if (id && !(playbook && isChangeable(playbook))) return { problem: 'form.gone' };
-  const values = id ? valuesOf(edits, id, playbook.definition) : firstValues(edits, q);
+    earlier = edits.history.flatMap(({ changes }) => changes).filter(({ kind }) => kind === 'playbook'),
+    stopped = latestDefinition(edits, corrects);
+  if (id ? !(playbook && isChangeable(playbook)) : corrects && !stopped?.trigger.once) return { problem: 'form.gone' };
+  // The same salt holds the same customers out, so that neither result is spoiled.
+  const base = id ? playbook.definition : corrects ? { salt: corrects, ...stopped } : {},
+    values = id || corrects ? valuesOf(edits, id ?? corrects, base) : firstValues(edits, q);
+  if (corrects) Object.assign(values, { name: t('form.corrected', { name: values.name }), trigger: 'now', time: '' });
   return {
     edits,
     id,
-    base: playbook?.definition ?? {},
+    corrects,
+    base,
     values,
     first: { ...values },
     defaults,
@@ -81,7 +86,7 @@ function fillIn({ edits, values, isNamed }) {
 }
 
 /** @type {(form: Form) => HTMLElement} A playbook cannot become a one-off campaign, or the reverse. */
-function triggerField({ id, values, first }) {
+function triggerField({ id, corrects, values, first }) {
   const moves = names.ladders.flatMap(({ name: ladder }) =>
     ['to', 'from'].flatMap(side => ordered(ladder).map(rung => ({ ladder, [side]: rung }))),
   );
@@ -92,7 +97,8 @@ function triggerField({ id, values, first }) {
     once = ['now', 'later'].map(key => [key, t(`form.${key}`)]),
     automatic = [...keys].map(key => [key, triggered(JSON.parse(key))]),
     groups = [[t('kind.one_off'), once], [t('form.automatic'), automatic]];
-  return selectField('trigger', t('form.trigger'), id ? (isOnce(values) ? once : automatic) : groups, values.trigger);
+  const options = id || corrects ? (isOnce(values) ? once : automatic) : groups;
+  return selectField('trigger', t('form.trigger'), options, values.trigger);
 }
 
 /** @type {(form: Form) => *} */
@@ -111,13 +117,13 @@ function timingFields({ values }) {
 }
 
 /** @type {(form: Form) => Array} The value is a rule. */
-function audienceField({ id, values, first }) {
+function audienceField({ id, corrects, values, first }) {
   const ladder = names.ladders[0]?.name,
     tiers = ordered(ladder).map(rung => [`${ladder} == ${literal(rung)}`, rungName(ladder, rung)]),
     saved = segments.filter(({ problem }) => !problem).map(({ where, name }) => [where, name]),
     isOwn = first.audience && ![...tiers, ...saved].some(([rule]) => rule === first.audience);
   const options = [
-    isOwn && [first.audience, t(id ? 'form.audience.kept' : 'form.audience.selection')],
+    isOwn && [first.audience, t(id || corrects ? 'form.audience.kept' : 'form.audience.selection')],
     ['', t('segment.none')],
     tiers.length && [ladderName(ladder), tiers],
     saved.length && [t('segment'), saved],
@@ -239,6 +245,7 @@ function agreement(form, draft, preview) {
 /** @type {(form: Form) => HTMLElement} */
 function formView(form) {
   const { values } = form,
+    isBlank = !form.id && !form.corrects,
     [fields, panel] = [h('div', {}), h('section', { class: 'card outcome' })],
     problem = h('p', { class: 'problem', role: 'alert' }),
     tested = h('p', { class: 'small', role: 'status' }),
@@ -253,7 +260,7 @@ function formView(form) {
   const part = (...content) => h('div', { class: 'form-part' }, content.flat().filter(Boolean));
   const draw = () =>
     fields.replaceChildren(
-      part(!form.id && templateField(form), inputField('name', t('oneoff.name'), { value: values.name, maxlength: 80 })),
+      part(isBlank && templateField(form), inputField('name', t('oneoff.name'), { value: values.name, maxlength: 80 })),
       part(audienceField(form), triggerField(form), timingFields(form)),
       part(destinationField(form), variantFields(form, redraw)),
       part(holdoutField(values.holdout), fold(t('form.measuring'), t('form.title'), measuringFields(form.defaults, values))),

@@ -1,6 +1,6 @@
 // The campaign form's preview: whom a draft would reach, whom it would leave out, and what to know before agreeing.
 import { names } from './api.js';
-import { h, t, small, clock, day, num, ownName, playbookName, rich } from './ui.js';
+import { h, t, small, clock, day, num, ownName, playbookName, rich, DAY } from './ui.js';
 import { templateOf, variantsOf } from './campaign-draft.js';
 import { span } from './difference.js';
 import { impact } from './edits.js';
@@ -35,13 +35,15 @@ function capInWords(cap) {
 /** @type {(preview: Object, once: string) => Array} */
 function oneOffReach({ audience: [counts], cap }, once) {
   const { left_out: consent, capped, held_out: held, sharing_inbox: shared, recipients, arms } = counts,
-    losses = [...skips({ consent, cap: capped }, cap), [t('reach.held_out'), held], shared && [t('tally.inbox'), shared]],
+    skipped = skips({ consent, cap: capped + (counts.capped_by_sender ?? 0) }, cap),
+    losses = [...skipped, [t('reach.held_out'), held], shared && [t('tally.inbox'), shared]],
     variants = arms.map(({ name, reached }) => name + t('colon') + num(reached)).join(t('comma'));
   return [
     h('h3', {}, once === 'now' ? t('tally.now') : t('tally.later', { day: day(once), time: clock(once), zone: names.zone })),
     tally([t('tally.selected'), consent + capped + held + recipients], losses.filter(Boolean), counts.reached),
     arms.length > 1 && small(t('tally.variants', { x: variants })),
     small(capInWords(cap), ' ', t(once === 'now' ? 'tally.final' : 'tally.scheduled')),
+    counts.capped_by_sender === null && caution(t('tally.upper')),
     !counts.reached && caution(t('tally.nobody')),
     quietNotice(counts.postponed_until),
   ];
@@ -58,7 +60,7 @@ function playbookReach({ reach: [reach], cap }, isNew) {
 }
 
 /** @type {(form: Form, changes: import('./edits.js').Edit[], preview: Object) => Array} */
-function cautions({ edits, id, base, values }, changes, preview) {
+function cautions({ edits, id, corrects, base, values }, changes, preview) {
   const [{ definition }] = changes,
     { tagRule } = templateOf(edits, values.trigger),
     ownRule = !id && tagRule && definitionOf(edits.objects, 'tag', definition.trigger.tag)?.when,
@@ -66,7 +68,11 @@ function cautions({ edits, id, base, values }, changes, preview) {
   const overlaps = trigger => Object.entries(definition.trigger).every(([key, x]) => [trigger?.[key]].flat().includes(x)),
     twin = playbooksOf(edits).find(each => each.name !== id && !each.paused && overlaps(each.definition?.trigger)),
     dropsArm = id && !base.trigger.once && arms(base).some(name => !arms(definition).includes(name));
+  const { cap } = preview,
+    sentAt = Date.parse(definition.trigger.once) || Date.now(),
+    repeats = corrects && !(cap?.times === 1 && sentAt - Date.parse(base.trigger.once) < cap.days * DAY);
   return [
+    repeats && caution(t('playbook.repeats', { name: playbookName(corrects) })),
     preview.new_phase.length > 0 && caution(t('playbook.phase')),
     dropsArm && caution(t('playbook.dropped')),
     twin && caution(t('playbook.twin', { name: playbookName(twin.name) })),

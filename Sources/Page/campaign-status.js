@@ -2,7 +2,7 @@
 import { href, names } from './api.js';
 import { h, t, clock, day, DAY } from './ui.js';
 import { quietNotice } from './one-off.js';
-import { playbooksOf } from './playbooks.js';
+import { latestDefinition, playbooksOf } from './playbooks.js';
 
 /**
  * @typedef {import('./uplift.js').Campaign} Campaign
@@ -55,11 +55,10 @@ export function cardsOf({ campaigns, quiet_until: quietUntil }, edits) {
       defines = ({ kind, name, after }) => kind === 'playbook' && name === id && after,
       edited = edits?.history.find(({ changes }) => changes.some(once ? defines : adds)),
       startedAt = Math.max(Date.parse(edited?.time) || 0, Date.parse(once) || 0),
-      latest = definition ?? edits?.history.flatMap(({ changes }) => changes).find(defines)?.after,
       usual = paused ? 'paused' : current?.selection ? 'running' : definition ? 'starting' : 'ended',
       isActive = !edits || Boolean(definition),
       status = once && !paused ? oneOffStatus(current, startedAt, isActive, Boolean(quietUntil)) : usual;
-    return { id, phases, selection, definition: latest, startedAt, status };
+    return { id, phases, selection, definition: latestDefinition(edits, id), startedAt, status };
   });
   // Entries and verdicts do not move a card. What began within a day is first, and the playbooks in use follow.
   const rank = ({ startedAt, status }) =>

@@ -166,6 +166,10 @@ function campaignCard(content, { rules_version: version, quiet_until: quietUntil
     { name = id, kind = 'playbook', entered, measured, matching } = current ?? {},
     isInUse = status === 'running' || playbooksOf(edits).some(each => each.name === id),
     isSentOnce = Boolean(selection?.trigger?.once);
+  const tools = current && campaignTools(entered ? current : (earlier[0] ?? current), isInUse),
+    wasStopped = isSentOnce && definition && !isInUse && status !== 'sent',
+    label = [t('playbook.correct'), h('span', { class: 'sr' }, t('aside', { x: name }))],
+    correction = wasStopped && mayManage() && h('a', { class: 'button', href: formLink({ correct: id }) }, label);
   const tags = [
     status && h('span', { class: `tag status ${status}` }, t(`campaign.status.${status}`)),
     entered > 0 && (verdictTag(verdictOf(current)) ?? h('span', { class: 'tag' }, t('difference.tag'))),
@@ -189,7 +193,7 @@ function campaignCard(content, { rules_version: version, quiet_until: quietUntil
     current && results(current, name, true),
     status === 'running' && !measured && reach(id, version),
     earlier.map(phase),
-    playbookControls(edits, id, current && campaignTools(entered ? current : (earlier[0] ?? current), isInUse)),
+    playbookControls(edits, id, correction ? [correction, tools] : tools),
   );
 }
 

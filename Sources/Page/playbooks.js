@@ -47,6 +47,13 @@ export const isChangeable = ({ definition, source }) =>
 /** @type {(edits: ?Edits) => Object[]} The running and the paused playbooks. */
 export const playbooksOf = edits => edits?.objects.filter(({ kind }) => kind === 'playbook') ?? [];
 
+/** @type {(edits: ?Edits, id: ?string) => (Object | undefined)} For one that has ended, the recent history may have it. */
+export const latestDefinition = (edits, id) =>
+  playbooksOf(edits).find(({ name }) => name === id)?.definition ??
+  edits?.history
+    .flatMap(({ changes }) => changes)
+    .find(({ kind, name, after }) => kind === 'playbook' && name === id && after)?.after;
+
 /** @type {(edits: ?Edits, name: string, tools: ?Array) => *} What this user may do with a playbook, followed by `tools`. */
 export function playbookControls(edits, name, tools) {
   const playbook = playbooksOf(edits).find(each => each.name === name);

@@ -285,6 +285,14 @@ def own_campaigns_sent_to_a_segment(place: Place) -> None:
         advance("unconfirmed", 40, 31, postponed_until=hours(-2))
         expect_text(visit, ".campaign", "31 of 40")
         sound(visit, "campaigns-unconfirmed")
+        sent = {"kind": "playbook", "name": "sale", "after": {"trigger": trigger, "to": "crm", "holdout": 0.2}}
+        edits.update(objects=[], history=[{"time": hours(0), "changes": [sent]}])
+        page.reload()
+        page.click("text=Correct and send to the rest")
+        found = drafted(visit)
+        wanted = {"name": "sale_corrected", "salt": "sale", "trigger": {"once": "now"}}
+        expect(found == sent["after"] | wanted | {"with": {"label": "sale, corrected"}}, f"the correction is {found}")
+        expect_text(visit, ".outcome", "can get this one too")
         visit.quiet()
 
 

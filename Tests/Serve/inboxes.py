@@ -90,9 +90,9 @@ def test_the_cap_outlives_a_kill_and_spans_destinations(shop: Shop) -> None:
 
     def everybody() -> list[int]:
         counts = send(shop, "name=all&to=crm&holdout=0&preview=1")
-        return [counts["capped"], counts["recipients"]]
+        return [counts["capped"], counts["capped_by_sender"], counts["reached"]]
 
-    shop.wait_for("a preview that counts the cap", lambda: everybody() == [INBOXES, INBOXES])
+    shop.wait_for("a preview that counts the cap", lambda: everybody() == [INBOXES, INBOXES, 0])
     shop.kill()
     shop.start()
     send(shop, "name=south&to=mailer&holdout=0&where=customer.region==%22south%22")

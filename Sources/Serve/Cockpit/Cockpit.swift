@@ -40,6 +40,8 @@ package final class Cockpit: Sendable {
         package var sendSample: @Sendable (SampleAction) throws(TextFailure) -> Void = { _ throws(TextFailure) in
             throw TextFailure(text: "this cockpit has no sender")
         }
+        /// Returns the digests of the inboxes that the sender would skip at a time, or nil if it does not answer.
+        package var cappedInboxes: @Sendable (_ time: Int64) -> Set<Int64>? = { _ in nil }
         /// The labels of the file's playbooks. With editing, the editor has the current ones.
         package var playbookLabels: [String: String] = [:]
         /// Nil unless `cockpit.uploads` is on.

@@ -161,7 +161,7 @@ package enum LogCode: String, Sendable, CaseIterable {
     case noDestinations = "no_destinations"
     case destinationStarted = "destination_started"
     case destinationRemoved = "destination_removed"
-    case samplesUnavailable = "samples_unavailable"
+    case senderSocketFailed = "sender_socket_failed"
     case destinationUnknown = "destination_unknown"
     case messagesOrphaned = "messages_orphaned"
     case messagesMoved = "messages_moved"

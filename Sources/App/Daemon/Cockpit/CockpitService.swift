@@ -66,7 +66,9 @@ package final class CockpitService {
         let live = LiveConfiguration(configuration)
         editor = settings.allowsEditing ? CockpitEditor(live, fits, client, logger) : nil
         options.editor = editor
-        options.sendSample = SampleSocket(in: configuration.settings.deliver.folder.value).send
+        let sender = SenderSocket(in: configuration.settings.deliver.folder.value)
+        options.sendSample = sender.send
+        options.cappedInboxes = sender.cappedInboxes
         let acceptsUploads = settings.uploads && stores.isWritable
         uploads =
             acceptsUploads ? configPath.map { UploadCoordinator(configuration.settings, configPath: $0, logger) } : nil

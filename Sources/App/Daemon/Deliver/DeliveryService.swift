@@ -48,8 +48,8 @@ package final class DeliveryService: Sendable {
     private let actionsTopic: String
     private let hasBackups: Bool
     private let slots = Mutex<[Slot]>([])
-    /// Takes the cockpit's tests while editing is on.
-    private let sampleServer = Mutex<HTTPServer?>(nil)
+    /// Answers the cockpit while editing is on.
+    private let socketServer = Mutex<HTTPServer?>(nil)
 
     /// `reopeningDelay` is the wait between attempts to open a queue. `stopTimeout` limits how long `stop` waits. Both
     /// are in ms.
@@ -81,17 +81,19 @@ package final class DeliveryService: Sendable {
         actionsTopic = configuration.outputs.actions
         apply(destinations)
         watch?.start(client, topic: configuration.outputs.erased)
-        if configuration.settings.cockpit.allowsEditing { acceptSamples() }
+        if configuration.settings.cockpit.allowsEditing { listenToCockpit() }
     }
 
-    /// Delivery does not depend on tests, so a failure is only logged.
-    private func acceptSamples() {
+    /// Delivery does not depend on the socket, so a failure is only logged.
+    private func listenToCockpit() {
         do throws(HTTPFailure) {
-            let server = try SampleSocket(in: folder).listen { [weak self] name in
+            let server = try SenderSocket(in: folder).listen { [weak self] name in
                 self?.slots.withLock { $0.first { $0.name == name && !$0.isRemoved }?.configured.destination }
+            } capped: { [versions, folder] time in
+                versions.inboxRules.cappedInboxes(at: time, queuePaths: QueueFolder.paths(in: folder))
             }
-            sampleServer.withLock { $0 = server }
-        } catch { logger.warning(.samplesUnavailable, "the cockpit cannot send tests", [("reason", error.text)]) }
+            socketServer.withLock { $0 = server }
+        } catch { logger.warning(.senderSocketFailed, "the cockpit cannot reach the sender", [("reason", error.text)]) }
     }
 
     private static func startupKeys(_ configuration: Configuration) -> [String: [String]] {
@@ -215,7 +217,7 @@ package final class DeliveryService: Sendable {
                     inboxes: { [versions, folder] in
                         InboxGuard(
                             rules: { versions.inboxRules },
-                            queuePaths: { QueueFolder.names(in: folder).map { DeliveryQueue.path(of: $0, in: folder) } }
+                            queuePaths: { QueueFolder.paths(in: folder) }
                         )
                     },
                     maySend: { [versions] in versions.isCurrent(destination) },
@@ -280,7 +282,7 @@ package final class DeliveryService: Sendable {
     /// Stops the destinations and waits until the outcomes of all in-flight requests are stored. It does not wait for
     /// the brokers.
     package func stop() {
-        sampleServer.withLock { $0 = nil }
+        socketServer.withLock { $0 = nil }
         watch?.stop()
         versions.stop()
         orphanWatch.stop()

@@ -30,6 +30,10 @@ package struct QueueFolder {
         }
     }
 
+    static func paths(in folder: String) -> [String] {
+        names(in: folder).map { DeliveryQueue.path(of: $0, in: folder) }
+    }
+
     /// A queue is recognised by its lock file, because the folder may also hold other databases.
     static func names(in folder: String) -> [String] {
         let files = Set(Files.names(inFolder: folder) ?? [])

@@ -93,9 +93,11 @@ extension Cockpit {
         let contacts = zip(playbook.arms, playbook.destinations).reduce(into: [String: String]()) { contacts, arm in
             contacts[arm.0.name] = arm.1.flatMap(state.file.contact)
         }
+        let time = playbook.onceTime ?? options.now()
+        let postponed = version.contact.quiet?.end(after: time, in: version.zone)
         let sending = OneOffDraw.Sending(
-            postponedUntil: playbook.onceTime.flatMap { version.contact.quiet?.end(after: $0, in: version.zone) },
-            contacts: contacts, identity: options.identity)
+            postponedUntil: postponed, contacts: contacts, identity: options.identity,
+            cappedInboxes: version.contact.cap == nil ? [] : options.cappedInboxes(postponed ?? time))
         return OneOffDraw(playbook, criteria, try candidates(nil), try displayFit(), sending: sending)
     }
 

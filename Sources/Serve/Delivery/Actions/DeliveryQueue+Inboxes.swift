@@ -93,6 +93,11 @@ extension Database {
         }
     }
 
+    /// Calls `body` for each action that may have arrived, once for each inbox that it counts for.
+    func forEachArrival(_ body: (_ inbox: Int64, _ decidedAt: Int64) -> Void) throws(DatabaseFailure) {
+        try run("SELECT inbox, decided_at FROM inboxes WHERE requests > 0") { body($0.number(0), $0.number(1)) }
+    }
+
     /// Records that a request with the action is about to start.
     func add(_ use: InboxUse, to inbox: Inbox, keptUntil: Int64) throws(DatabaseFailure) {
         try run(

@@ -52,10 +52,25 @@ package struct InboxRules: Sendable {
                     || source.onceTime.map { $0 <= min(time, use.decidedAt) } == true)
         }
         if isRepeat { return .again }
-        guard let cap else { return nil }
-        let recent = uses.filter { abs(time - $0.decidedAt) < cap.period }
-        return recent.count >= cap.times && recent.contains(where: matters) ? .cap : nil
+        let recent = uses.filter { countsTowardsCap($0.decidedAt, at: time) }
+        return isCap(recent.count) && recent.contains(where: matters) ? .cap : nil
     }
+
+    /// Returns the digests of the inboxes and accounts that would get no action at `time`. It skips a damaged queue.
+    package func cappedInboxes(at time: Int64, queuePaths: [String]) -> [Int64] {
+        var counts: [Int64: Int] = [:]
+        for path in queuePaths {
+            try? Database(store: path).forEachArrival { inbox, decidedAt in
+                if countsTowardsCap(decidedAt, at: time) { counts[inbox, default: 0] += 1 }
+            }
+        }
+        return counts.compactMap { isCap($0.value) ? $0.key : nil }
+    }
+
+    private func countsTowardsCap(_ decidedAt: Int64, at time: Int64) -> Bool {
+        abs(time - decidedAt) < cap?.period ?? 0
+    }
+    private func isCap(_ count: Int) -> Bool { count >= cap?.times ?? .max }
 }
 
 /// Each sender has a guard of its own, which only its thread may use.

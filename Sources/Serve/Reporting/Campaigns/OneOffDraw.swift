@@ -30,13 +30,19 @@ package struct OneOffDraw {
             json.number("held_out", Int64(heldOut))
             json.number("left_out", Int64(leftOut))
             guard let sending else { return }
-            var (seen, reached) = (Set<Int64>(), [String: Int]())
+            var (seen, reached, skipped) = (Set<Int64>(), [String: Int](), 0)
             for (member, inbox) in zip(members, inboxes) where member.arm != Assignment.holdoutName {
-                if inbox.map({ seen.insert($0).inserted }) != false { reached[member.arm, default: 0] += 1 }
+                let own = [Inbox(account: member.customer).digest, inbox].compactMap(\.self)
+                if sending.cappedInboxes?.isDisjoint(with: own) == false {
+                    skipped += 1
+                } else if inbox.map({ seen.insert($0).inserted }) != false {
+                    reached[member.arm, default: 0] += 1
+                }
             }
             let total = reached.values.reduce(0, +)
             json.number("capped", Int64(capped))
-            json.number("sharing_inbox", Int64(recipients - total))
+            json.number("capped_by_sender", sending.cappedInboxes == nil ? nil : Int64(skipped))
+            json.number("sharing_inbox", Int64(recipients - skipped - total))
             json.number("reached", Int64(total))
             json.objects("arms", arms) { arm in
                 json.string("name", arm)
@@ -52,8 +58,13 @@ package struct OneOffDraw {
         /// The contact attribute that each arm's destination gets.
         let contacts: [String: String]
         let identity: IdentityPolicy?
+        /// The inboxes and accounts that the sender would skip for the cap, or nil if it has not said.
+        let cappedInboxes: Set<Int64>?
 
-        package init(postponedUntil: Int64?, contacts: [String: String], identity: IdentityPolicy?) {
+        package init(
+            postponedUntil: Int64?, contacts: [String: String], identity: IdentityPolicy?, cappedInboxes: Set<Int64>?
+        ) {
+            self.cappedInboxes = cappedInboxes
             (self.postponedUntil, self.contacts, self.identity) = (postponedUntil, contacts, identity)
         }
     }
