@@ -87,6 +87,13 @@ import Worker
         #expect(rows.compactMap { $0.number("risk_weighted_spend") }.max() == rows.last?.number("risk_weighted_spend"))
     }
 
+    @Test(arguments: [true, false]) func aWarningOutweighsAVeryLowRisk(isWarned: Bool) throws {
+        let orders: TestShop.Orders = ["large": TestShop.regular(100, gap: 3, silence: 7, amount: 20)]
+        let warning = WarningSource(name: "slipping", severity: .low, rule: "recency >= \(isWarned ? 7 : 8)")
+        let shop = try TestShop(orders, ladders: [Self.ladder], warnings: [warning], fit: TestShop.fit)
+        #expect(try shop.json("/v1/follow-up", ["list": "regular"]).objects("rows").count == (isWarned ? 1 : 0))
+    }
+
     @Test func todaysListEndsAndTomorrowsIsNew() throws {
         let all = Self.firstTen + Self.oneTime
         try record("r10", #"{"done":true,"outcome":"no_answer"}"#)

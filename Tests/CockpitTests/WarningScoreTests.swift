@@ -114,6 +114,7 @@ import Testing
         #expect(result["better_than_guessing"] as? Bool == true && lastYear.number("customers") == 101)
         // Each of 50 customers spent 90 in the year, which is 3.45 in the horizon of 14 days.
         #expect(result.number("actual_loss") == 172.5)
+        #expect(try shop.text("/v1/backtest", ["as": "text"]).contains("172.50 USD with hindsight"))
         #expect(
             try shop.text("/v1/backtest", ["as": "text"]).contains("Among them, the model is no better than guessing"))
         #expect(try shop.text("/v1/report", ["month": "2026-02"]).contains("was no better than guessing"))

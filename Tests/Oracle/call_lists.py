@@ -173,8 +173,9 @@ def online_retail(binary: str) -> None:
     today = day_of(rows[-1]["InvoiceDate"])
     with explored(binary, rows, "--zone", "Europe/London", "--currency", "GBP") as names:
         regular, one_time = names("regular")[:10], names("one-time")[:10]
-    print([(name, len(days[name]), today - max(days[name])) for name in regular + one_time])
     expect(len(regular) == 10 and all(len(days[name]) > 1 for name in regular), "a one-time buyer leads the regulars")
+    expect(sum(today - max(days[name]) > 120 for name in regular) <= 2, "the first calls are stale")
+    expect("16029" in regular, "the largest account that is slipping is not among the first calls")
     expect(len(one_time) == 10 and all(today - max(days[name]) <= 30 for name in one_time), "a first order is stale")
 
 

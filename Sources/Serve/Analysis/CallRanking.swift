@@ -19,6 +19,9 @@ package struct CallRanking {
     private static let firstOrderDays: Int64 = 60
     /// A regular customer is worth a call if their priority is at least this share of the shop's average order.
     private static let minShareOfOrder = 0.25
+    /// The lowest risk with which a customer with an open warning is ranked. The model gives almost none to a frequent
+    /// buyer who has missed many orders, as long as the horizon is much longer than their gaps.
+    private static let minWarnedRisk = 0.1
     /// The horizon that is assumed without a churn model, in days.
     private static let defaultHorizon: Int64 = 90
 
@@ -80,8 +83,8 @@ package struct CallRanking {
             // The newest come first. The fraction puts the larger orders of one day first.
             return Double(CallRanking.firstOrderDays - features.recency) + stake / (stake + 1)
         }
+        let chance = max(risk.map { Double($0) / 1e6 } ?? 1, features.openWarnings == 0 ? 0 : CallRanking.minWarnedRisk)
         // With a power of 1, large customers who are in little danger would fill the list.
-        let chance = risk.map { Double($0) / 1e6 } ?? 1
         let priority = chance * chance.squareRoot() * stake
         return priority > CallRanking.minShareOfOrder * averageOrder ? priority : nil
     }
