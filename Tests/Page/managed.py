@@ -14,7 +14,9 @@ import shutil
 import sys
 import tempfile
 import time
+from collections.abc import Callable
 
+from managed_rules import open_shop, save_group, undo_threshold
 from manager import Manager
 from playwright.sync_api import expect, sync_playwright
 from processes import TIMEOUT, request
@@ -128,16 +130,27 @@ def cancel_campaign(shop: Shop, user: Manager, name: str) -> None:
     assert name not in [each["name"] for each in cockpit(shop, "names")["campaigns"]]
 
 
-def work(shop: Shop, place: Place) -> None:
-    def enter(language: str, width: int) -> Manager:
-        link = re.search(r"http://\S+", shop.rfmd("cockpit link --role manager"))[0]
-        return Manager(place._replace(url=link), language, width)
+def enter(shop: Shop, place: Place, language: str, width: int) -> Manager:
+    link = re.search(r"http://\S+", shop.rfmd("cockpit link --role manager"))[0]
+    return Manager(place._replace(url=link), language, width)
 
+
+def change_rules(shop: Shop, place: Place) -> None:
+    open_shop(shop)
+    for index, (language, width, name) in enumerate([("en", 1280, "Our best"), ("zh-CN", 390, "老客户")]):
+        with enter(shop, place, language, width) as user:
+            save_group(shop, user, name, place=index)
+            undo_threshold(shop, user)
+            user.quiet()
+    shop.stop()
+
+
+def run_campaigns(shop: Shop, place: Place) -> None:
     shop.start(cockpit=shop.settings["cockpit"] | {"editing": True}, **SETTINGS)
     for customer, amount in BUYERS.items():
         order(shop, customer, amount, days_ago=5, agrees=amount % 500 > 0)
     shop.wait_for("the customers", lambda: len(shop.totals()) == len(BUYERS))
-    with enter("en", 1280) as english, enter("zh-CN", 390) as chinese:
+    with enter(shop, place, "en", 1280) as english, enter(shop, place, "zh-CN", 390) as chinese:
         send_campaign(shop, english, "Spring sale", "spring_sale")
         cancel_campaign(shop, chinese, "双11")
         for user, name, playbook in (english, "VIP come back", "vip_come_back"), (chinese, "贵宾挽回", "gbwh"):
@@ -147,19 +160,25 @@ def work(shop: Shop, place: Place) -> None:
     shop.stop()
 
 
-def main() -> None:
-    expect.set_options(timeout=TIMEOUT * 1000)
-    with tempfile.TemporaryDirectory(prefix="rfmd-managed-") as folder, sync_playwright() as playwright:
+def in_new_shop(work: Callable[[Shop, Place], None], place: Place) -> None:
+    with tempfile.TemporaryDirectory(prefix="rfmd-managed-") as folder:
         shop = Shop(pathlib.Path(folder).resolve())
-        browser = playwright.chromium.launch(
-            executable_path=shutil.which("chromium-headless-shell"), args=["--no-sandbox", "--disable-dev-shm-usage"])
         try:
-            work(shop, Place(browser, "", pictures=pathlib.Path(sys.argv[1]) if sys.argv[1:] else None))
+            work(shop, place)
         except Exception:
             print("The end of rfmd's log:", *shop.log.splitlines()[-25:], sep="\n", file=sys.stderr)
             raise
         finally:
             shop.kill()
+
+
+def main() -> None:
+    expect.set_options(timeout=TIMEOUT * 1000)
+    with sync_playwright() as playwright:
+        browser = playwright.chromium.launch(
+            executable_path=shutil.which("chromium-headless-shell"), args=["--no-sandbox", "--disable-dev-shm-usage"])
+        for work in change_rules, run_campaigns:
+            in_new_shop(work, Place(browser, "", pictures=pathlib.Path(sys.argv[1]) if sys.argv[1:] else None))
 
 
 if __name__ == "__main__":
