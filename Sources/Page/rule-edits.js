@@ -147,14 +147,14 @@ function undoOutlook({ undo }) {
  * Returns null if a later change or the file has replaced the entry. A one-off campaign can only be stopped.
  * @type {(entry: Object, history: Object[], kind: string, label?: string) => ?HTMLElement}
  */
-function undoButton({ revision: n, changes }, history, kind, label) {
+function undoButton({ revision: n, changes, undoes }, history, kind, label) {
   const isSend = changes.some(isOneOff),
     isRestored = each => each.kind !== 'pause' && JSON.stringify(latest(history, each).after) === JSON.stringify(each.after),
     stands = each => each.state !== 'overridden' && (each.state !== 'replaced' || isRestored(each));
   if (!changes.every(stands) || (isSend && changes[0].before)) return null;
   const title = t(isSend ? 'edit.stop' : 'edit.undo', { n }),
     stops = changes.every(each => each.kind === 'playbook' && !each.before),
-    body = preview => (stops ? caution(t('edit.stop.text')) : undoOutlook(preview)),
+    body = preview => (stops ? caution(t('edit.stop.text')) : (preview.undo.restores || !undoes) && undoOutlook(preview)),
     options = { title, action: isSend ? title : t('undo'), body };
   return editButton(label ?? title, kind, () => review({ revision: history[0].revision, undo: n }, options));
 }

@@ -18,7 +18,7 @@ private struct Shop {
     var runsSurvey = true
     var window = "spend_total"
 
-    func rules(edit: UInt64? = nil, undoes: UInt64? = nil, without: Shop? = nil) throws -> Ruleset {
+    func rules(edit: Int = 0, without: Shop? = nil) throws -> Ruleset {
         let tier = LadderSource(
             name: "tier", rungs: [.init(name: "gold", rule: "\(window) >= \(gold)"), .init(name: lowest, rule: nil)],
             grace: 30 * day, margin: 1_250)
@@ -27,11 +27,7 @@ private struct Shop {
         var winBack = PlaybookSource(name: "win_back", trigger: .warning("silent"))
         var survey = PlaybookSource(name: "survey", trigger: .tag("quiet"))
         (winBack.wait, survey.wait) = (3 * day, 3 * day)
-        let lastEdit = try without.map {
-            try LastEdit(
-                id: Digest(high: 0, low: edit ?? 0), undoes: undoes.map { Digest(high: 0, low: $0) },
-                rulesWithout: $0.rules())
-        }
+        let lastEdit = try without.map { try LastEdit(revision: edit, rulesWithout: $0.rules()) }
         return try Ruleset(
             ladders: hasSecondLadder ? [age, tier] : [tier],
             warnings: hasWarning ? [.init(name: "silent", severity: .low, rule: "since_order > \(silence)d")] : [],
@@ -79,8 +75,8 @@ extension Engine {
     @Test func undoRestoresRungsWarningsAndWaits() throws {
         let engine = try editedShop()
         try engine.run(to: time(ofDay: 62) - 1)
-        #expect(engine.undoPeriod(of: Digest(high: 0, low: 1)) == time(ofDay: 61)..<time(ofDay: 62))
-        let events = try engine.run(under: right.rules(edit: 2, undoes: 1, without: mistaken))
+        #expect(engine.undoPeriod(of: 1) == time(ofDay: 61)..<time(ofDay: 62))
+        let events = try engine.run(under: right.rules())
         #expect(try [engine.count("tier == 'gold'"), engine.count("warned('silent')")] == [11, 100])
         #expect(
             Dictionary(events.map { ($0.summary, 1) }, uniquingKeysWith: +)
@@ -95,18 +91,24 @@ extension Engine {
         let engine = try editedShop()
         if isLate {
             try engine.run(to: time(ofDay: 62) + hour)
-            #expect(engine.undoPeriod(of: Digest(high: 0, low: 1)) == nil && engine.undo.verdicts.isEmpty)
+            #expect(engine.undoPeriod(of: 1) == nil && engine.undo.verdicts.isEmpty)
         }
-        try engine.run(under: right.rules(edit: 2, undoes: isLate ? 1 : nil, without: mistaken))
+        try engine.run(under: isLate ? right.rules() : right.rules(edit: 2, without: mistaken))
         #expect(try [engine.count("tier == 'gold'"), engine.count("warned('silent')")] == [100, 0])
     }
 
-    @Test func anUndoCanBeUndone() throws {
-        let engine = try editedShop()
-        try engine.run(under: right.rules(edit: 2, undoes: 1, without: mistaken))
-        let events = try engine.run(under: mistaken.rules(edit: 3, undoes: 2, without: right))
-        #expect(try engine.count("tier == 'gold'") == 100)
-        #expect(events.count { $0.summary == "trialSkipped survey ended" } == 100)
+    @Test func anUndoEndsTheWaitsThatTheEditBeganAndNoEarlierEditIsShadowedAgain() throws {
+        let (earlier, eager) = (try right.rules(edit: 1, without: mistaken), Shop(silence: 10))
+        let engine = Engine(rules: earlier, hashKey: 0)
+        Merging.event(.purchase, "c0", "o", 10).apply(to: engine)
+        try engine.run(to: time(ofDay: 10) - hour)
+        try engine.run(under: eager.rules(edit: 2, without: right))
+        try engine.run(to: time(ofDay: 10) + hour)
+        #expect(
+            try Set(engine.run(under: earlier).map(\.summary)) == [
+                "resolved silent low", "left quiet", "trialSkipped win_back ended", "trialSkipped survey ended",
+            ])
+        #expect(engine.undoPeriod(of: 1) == nil && engine.undo.verdicts.isEmpty)
     }
 
     @Test func aWaitThatEndedDuringTheEditEntersAfterTheUndo() throws {
@@ -119,7 +121,7 @@ extension Engine {
         order.occurredAt = time(ofDay: 63) + 5 * hour
         order.apply(to: engine)
         try engine.run()
-        try engine.run(under: right.rules(edit: 2, undoes: 1, without: mistaken))
+        try engine.run(under: right.rules())
         let due = try engine.run(to: time(ofDay: 63) + 6 * hour).filter { $0.summary.hasPrefix("actionDue") }
         #expect(due.map(\.customer) == ["c0", "c0"])
     }
@@ -128,7 +130,7 @@ extension Engine {
         let engine = try editedShop()
         engine.erase("c0")
         #expect(engine.undo.verdicts.count == 99)
-        let events = try engine.run(under: right.rules(edit: 2, undoes: 1, without: mistaken))
+        let events = try engine.run(under: right.rules())
         // `c99` has taken the place of `c0`, but not their rung.
         #expect(events.count { $0.summary == "tier gold -> member" } == 88)
     }
@@ -171,7 +173,7 @@ extension Engine {
         let copy = try engine.restored(rules: engine.rules)
         #expect(copy.stateDigest() == engine.stateDigest())
         try trade(for: 11 * hour, orders: 15)
-        try change(to: right.rules(edit: 2, undoes: 1, without: mistaken))
+        try change(to: right.rules())
         for each in [engine, twin] { try each.run(to: now + hour) }
 
         for ordinal in 0..<twin.customerCount {

@@ -88,7 +88,7 @@ import Testing
             (all.events, "events"), (all.fits, "fits"), (all.downgradeEvents, "events about pending downgrades"),
             (all.tagEvents, "events about tags"), (all.actionEvents, "events about actions"), (all.intakes, "intakes"),
             (all.intakeWaits, "times the intake was blocked"), (all.restores, "restores"), (all.profiles, "profiles"),
-            (all.edits, "edits"), (all.outages, "outages of a source"),
+            (all.edits, "edits"), (all.undos, "undos"), (all.outages, "outages of a source"),
             (all.filesWhileTimeStands, "files while the time stands still"),
             (all.followerQueries, "follower queries"), (all.droppedShards, "shards dropped by followers"),
         ] { #expect(count > 5, "expected more than 5 \(counterName), got \(count)") }

@@ -152,6 +152,7 @@ package final class Engine {
         var oldRules: Ruleset
         var oldNames: RuleNames
         var introducesFirstFit: Bool
+        var isUndo: Bool
         /// Maps the indexes of portrait fields from the old rules to the new ones. It is nil if no index changes.
         var translation: FieldTranslation?
     }

@@ -87,16 +87,13 @@ package final class Warning: Sendable {
     }
 }
 
-/// The latest change that was made in the cockpit, for an undo.
+/// The latest change that was made in the cockpit and has not been undone.
 package struct LastEdit: Sendable {
-    package let id: Digest
-    /// The edit that this one undoes.
-    package let undoes: Digest?
+    /// An undo returns to an earlier revision, and any other edit has a later one.
+    package let revision: Int
     package let rulesWithout: Ruleset
 
-    package init(id: Digest, undoes: Digest?, rulesWithout: Ruleset) {
-        (self.id, self.undoes, self.rulesWithout) = (id, undoes, rulesWithout)
-    }
+    package init(revision: Int, rulesWithout: Ruleset) { (self.revision, self.rulesWithout) = (revision, rulesWithout) }
 }
 
 /// All compiled ladders, warnings, tags and playbooks. It is immutable after `init`, so threads can share it.
@@ -249,10 +246,19 @@ package final class Ruleset: Sendable {
             currencyExponent: scope.currencyExponent, edition: scope.edition)
     }
 
+    /// Returns true if both have the same ladders, warnings, tags and playbooks, in any order.
     package func hasSameDefinitions(as other: Ruleset) -> Bool {
-        ladders.map(\.source) == other.ladders.map(\.source) && warnings.map(\.source) == other.warnings.map(\.source)
-            && tags.map(\.source) == other.tags.map(\.source)
-            && playbooks.map(\.source) == other.playbooks.map(\.source)
+        func areSame<Source: Equatable>(_ sources: (Ruleset) -> [Source]) -> Bool {
+            sources(self).count == sources(other).count && sources(self).allSatisfy(sources(other).contains)
+        }
+        return areSame { $0.ladders.map(\.source) } && areSame { $0.warnings.map(\.source) }
+            && areSame { $0.tags.map(\.source) } && areSame { $0.playbooks.map(\.source) }
+    }
+
+    /// Returns true if these rules come from the undo of the last edit of `old`.
+    package func undoesLastEdit(of old: Ruleset) -> Bool {
+        guard let undone = old.lastEdit else { return false }
+        return lastEdit?.revision ?? 0 < undone.revision && hasSameDefinitions(as: undone.rulesWithout)
     }
 
     /// Returns the names of the required statistics that are missing from `fit`.

@@ -132,8 +132,7 @@ extension Version {
         if usesCorrectedFeature && !isUncorrected { buffer.appendSection(Section.corrections) {} }
         if let lastEdit {
             buffer.appendSection(Section.lastEdit) {
-                buffer.append(lastEdit.id)
-                buffer.append(lastEdit.undoes ?? lastEdit.id)
+                buffer.append(UInt32(clamping: lastEdit.revision))
                 buffer.append(contentsOf: lastEdit.without)
             }
         }
@@ -199,9 +198,8 @@ extension Version {
             case .keptWindow: keptWindow = try reader.read()
             case .corrections: isUncorrected = false
             case .lastEdit:
-                let (id, undoes) = try (reader.readDigest(), reader.readDigest())
-                let without = [UInt8](try reader.readBytes(reader.remaining))
-                lastEdit = LastEdit(id: id, undoes: undoes == id ? nil : undoes, without: without)
+                let revision = Int(try reader.read(UInt32.self))
+                lastEdit = LastEdit(revision: revision, without: [UInt8](try reader.readBytes(reader.remaining)))
             }
         }
     }

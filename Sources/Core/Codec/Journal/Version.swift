@@ -57,14 +57,11 @@ package struct Version: Sendable, Equatable {
 
     /// The stored form of `Rules.LastEdit`.
     package struct LastEdit: Sendable, Equatable {
-        package var id: Digest
-        package var undoes: Digest?
+        var revision: Int
         /// The encoded version without this edit.
         var without: [UInt8]
 
-        package init(id: Digest, undoes: Digest?, without: [UInt8]) {
-            (self.id, self.undoes, self.without) = (id, undoes, without)
-        }
+        package init(revision: Int, without: [UInt8]) { (self.revision, self.without) = (revision, without) }
     }
 
     package init(
@@ -101,7 +98,7 @@ package struct Version: Sendable, Equatable {
             without.lastEdit == nil, (without.schema, without.zone, without.halfLives) == (schema, zone, halfLives),
             let rules = try? without.ruleset()
         else { return nil }
-        return Rules.LastEdit(id: lastEdit.id, undoes: lastEdit.undoes, rulesWithout: rules)
+        return Rules.LastEdit(revision: lastEdit.revision, rulesWithout: rules)
     }
 
     package var retention: EntryRetention { EntryRetention(playbooks, contact) }

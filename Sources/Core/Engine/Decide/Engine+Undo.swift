@@ -42,8 +42,8 @@ extension Engine {
     private static let undoSlack = CivilTime.millisecondsPerDay / 24
 
     /// Returns the time from the edit until the last undo that restores, or nil if an undo no longer does.
-    package func undoPeriod(of edit: Digest) -> Range<Int64>? {
-        guard rules.lastEdit?.id == edit, let clock, clock + Engine.undoSlack < undo.until else { return nil }
+    package func undoPeriod(of revision: Int) -> Range<Int64>? {
+        guard rules.lastEdit?.revision == revision, let clock, clock + Engine.undoSlack < undo.until else { return nil }
         let end = undo.until - Engine.undoSlack
         return end - Engine.undoLimit..<end
     }
@@ -51,9 +51,10 @@ extension Engine {
     /// Call this while `rules` is still the old version.
     func prepareUndo(of new: Ruleset) {
         undo.shadow = nil
-        guard new.lastEdit?.id != rules.lastEdit?.id, let clock else { return }
+        let (next, last) = (new.lastEdit?.revision ?? 0, rules.lastEdit?.revision ?? 0)
+        guard next != last, let clock else { return }
         // If nothing changes now, the edit is older than this release, or than this state.
-        let isNew = new.lastEdit != nil && !new.hasSameDefinitions(as: rules)
+        let isNew = next > last && !new.hasSameDefinitions(as: rules)
         undo.until = isNew ? clock + Engine.undoLimit + Engine.undoSlack : min(undo.until, clock)
     }
 
@@ -108,16 +109,16 @@ extension Engine {
     /// latest edit, returns the verdicts to restore.
     func carryShadowVerdicts(_ ordinal: Int, _ sweep: Sweep) -> Verdicts? {
         guard sweep.clock < undo.until || !undo.verdicts.isEmpty else { return nil }
-        let (stored, oldEdit) = (undo[ordinal], sweep.oldRules.lastEdit?.id)
-        let next = (rules.lastEdit?.id == oldEdit ? stored : nil) ?? verdicts(of: ordinal, under: sweep.oldRules)
+        let (stored, isSameEdit) = (undo[ordinal], rules.lastEdit?.revision == sweep.oldRules.lastEdit?.revision)
+        let next = (isSameEdit ? stored : nil) ?? verdicts(of: ordinal, under: sweep.oldRules)
         undo.verdicts[ordinal] = sweep.clock < undo.until ? next.encoded : nil
-        return oldEdit != nil && rules.lastEdit?.undoes == oldEdit ? stored : nil
+        return sweep.isUndo ? stored : nil
     }
 
     /// Gives the customer these verdicts, and emits the differences. The customer's entries must be open.
     func restore(_ stored: Verdicts, of ordinal: Int, at now: Int64, mute: Mute) {
         let (row, restored) = (table.row(ordinal), stored.restricted(to: rules))
-        // The file may have changed a ladder at the same time. A suspended customer is decided after their merge.
+        // A suspended customer is decided after their merge, and may lack a rung until then.
         guard Set(restored.placements.map(\.ladder)).count == rules.ladders.count,
             table.withID(ordinal, { suspensions[Array($0)] == nil })
         else { return }

@@ -63,7 +63,7 @@ extension Engine {
         guard let clock, table.count > 0 else { return }
         sweep = Sweep(
             cursor: 0, clock: clock, oldRules: old.0, oldNames: old.1,
-            introducesFirstFit: new.hasFirstFit(after: old.0),
+            introducesFirstFit: new.hasFirstFit(after: old.0), isUndo: new.undoesLastEdit(of: old.0),
             translation: FieldTranslation(from: old.0, to: new)
         )
     }

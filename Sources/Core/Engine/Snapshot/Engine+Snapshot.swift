@@ -316,7 +316,7 @@ extension Engine {
                 }
                 sweep = Sweep(
                     cursor: sweepCursor, clock: sweepClock, oldRules: oldRules, oldNames: RuleNames(oldRules),
-                    introducesFirstFit: rules.hasFirstFit(after: oldRules),
+                    introducesFirstFit: rules.hasFirstFit(after: oldRules), isUndo: rules.undoesLastEdit(of: oldRules),
                     translation: FieldTranslation(from: oldRules, to: rules))
             }
         } catch let error as CorruptState { throw error } catch {

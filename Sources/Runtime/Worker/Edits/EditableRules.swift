@@ -1,7 +1,6 @@
 // Derives the rules in force from the configuration file and the published edits. The result depends on no shard and
 // on no earlier result, so all processes agree. A revision that a shard would have to refuse is left out.
 import Codec
-import Model
 import Rules
 import Synchronization
 
@@ -13,8 +12,8 @@ package final class EditableRules: Sendable {
         package var edits: [Edit]
         /// The reason for each revision that is left out, by number.
         package var skipped: [Int: String] = [:]
-        /// The nonces of the latest edit and of the one that it undoes, and the rules without it.
-        var lastEdit: (id: Digest, undoes: Digest?, without: VersionCompatibility.CompiledVersion)?
+        /// The latest edit that has not been undone, and the rules without it.
+        var lastEdit: (revision: Int, without: VersionCompatibility.CompiledVersion)?
     }
 
     private struct Unusable: Error { let reason: String }
@@ -56,8 +55,10 @@ package final class EditableRules: Sendable {
             } catch { skipped[revision.number] = error.reason }
         }
         var outcome = Outcome(compiled: compiled, edits: kept.latestEdits, skipped: skipped)
-        if let last = kept.lastEdit, let without = try? compile(kept.filter { $0.number != last.number }, fits) {
-            outcome.lastEdit = (last.nonce, revisions.first { $0.number == last.undoes }?.nonce, without)
+        let standing = kept.withoutUndoneEdits
+        if let last = standing.lastEdit?.number, let without = try? compile(standing.filter { $0.number != last }, fits)
+        {
+            outcome.lastEdit = (last, without)
         }
         return outcome
     }

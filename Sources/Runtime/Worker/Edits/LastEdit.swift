@@ -15,10 +15,22 @@ extension Edit {
 extension [Revision] {
     /// The latest revision that does more than send or end a one-off campaign.
     package var lastEdit: Revision? {
-        let all = flatMap(\.edits)
-        return last { revision in
+        last { revision in
             revision.edits.contains { edit in
-                all.last { $0.object == edit.object && $0.change != .revert }?.definesOneOff != true
+                let earlier = reversed().lazy.flatMap(\.edits)
+                return earlier.first { $0.object == edit.object && $0.change != .revert }?.definesOneOff != true
+            }
+        }
+    }
+
+    /// The log without each undo of its latest edit, and without that edit. An undo thus returns to the very same rules
+    /// version.
+    var withoutUndoneEdits: [Revision] {
+        reduce(into: []) { standing, revision in
+            if let undone = revision.undoes, standing.lastEdit?.number == undone {
+                standing.removeAll { $0.number == undone }
+            } else {
+                standing.append(revision)
             }
         }
     }
@@ -34,7 +46,7 @@ extension EditableRules.Outcome {
         guard let lastEdit, lastEdit.without.version != compiled.version else { return version }
         let without = lastEdit.without.version.with(fits.inForce(for: lastEdit.without)?.fit).encoded
         if Swift.max(without.count, version.encoded.count) <= Self.maxVersionBytes {
-            version.lastEdit = Version.LastEdit(id: lastEdit.id, undoes: lastEdit.undoes, without: without)
+            version.lastEdit = Version.LastEdit(revision: lastEdit.revision, without: without)
         }
         return version
     }

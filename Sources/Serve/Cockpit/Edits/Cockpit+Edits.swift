@@ -35,8 +35,8 @@ extension Cockpit {
         let plan = try plan(checkedDraft(request, state), by: "", state)
         var (version, fit) = (plan.version, PreviewFit(fit: plan.version.fit, isPreviewOnly: plan.newFit != nil))
         var search = WhatIfSearch(version.ruleset(with: fit.fit), isDisconnected: request.isDisconnected)
-        let undo = state.published.edits.revisions.first { $0.number == plan.revision.undoes }.map {
-            UndoEffect(of: $0.nonce, isLatest: $0 == state.published.edits.revisions.lastEdit, shards)
+        let undo = plan.revision.undoes.map {
+            UndoEffect(of: $0, isLatest: $0 == state.published.edits.revisions.lastEdit?.number, shards)
         }
         search.restores = undo?.restores == true
         let metadata = try search.run(shards)

@@ -12,10 +12,9 @@ package struct UndoEffect: Sendable {
     /// The customers who have entered a playbook since the edit, and so may have got a message.
     private var entered = 0
 
-    /// `edit` is the nonce of the revision to undo.
-    package init(of edit: Digest, isLatest: Bool, _ shards: FollowedShards) {
+    package init(of revision: Int, isLatest: Bool, _ shards: FollowedShards) {
         self.isLatest = isLatest
-        let (parts, metadata) = shards.map { UndoEffect(of: edit, $0) }
+        let (parts, metadata) = shards.map { UndoEffect(of: revision, $0) }
         if !isLatest || metadata.unavailableShards != nil { until = .min }
         for part in parts {
             until = min(until, part.until)
@@ -25,10 +24,10 @@ package struct UndoEffect: Sendable {
         }
     }
 
-    private init(of edit: Digest, _ shard: ShardView) {
+    private init(of revision: Int, _ shard: ShardView) {
         let reader = CustomerReader(shard.engine)
         if reader.customerCount == 0 { return }
-        guard let period = shard.engine.undoPeriod(of: edit) else {
+        guard let period = shard.engine.undoPeriod(of: revision) else {
             until = .min
             return
         }

@@ -1,5 +1,6 @@
 // Runs two writers that race to publish edits, and checks the shards against the winners. Every revision sets the
 // cooldown of the warning `edited` to its serial number, so a rules version shows which revision it came from.
+// The exceptions are a mistake, which changes all thresholds, and its undo.
 import Codec
 import Model
 import Rules
@@ -10,8 +11,10 @@ final class EditPublisher {
     private let random: SeededRandom
     private var writers: [SimulatedProcess] = []
     private var serial: Int64 = 0
-    /// The serial number of each revision's first record, or nil if workers must leave it out.
+    /// The serial number of each revision's first record, or nil if workers must leave it out or it sets none.
     private var winners: [Int64?] = []
+    /// The revision of the mistake that is to be undone.
+    private var mistake: Int?
     /// The number of revisions that must survive. A disaster may take those that came after the backup.
     private var savedCount: Int?
 
@@ -38,6 +41,7 @@ final class EditPublisher {
             edits.reduce(into: file) { version, edit in
                 guard case .set(let text) = edit.change else { return }
                 if edit.object.kind == .pause { return version.playbooks.removeAll { $0.name == edit.object.name } }
+                if edit.object.kind == .ladder { return version.makeMistake() }
                 if !file.playbooks.isEmpty, let serial = Int64(text), serial % 3 != 0 {
                     version.playbooks.append(SimulatedPlaybooks.oneOff)
                 }
@@ -62,15 +66,20 @@ final class EditPublisher {
         }
         let (number, nonce) = (winners.count + 1, Digest(high: 0, low: UInt64(serial)))
         var revision = Revision(number: number, nonce: nonce, author: "", time: world.scheduler.now, edits: edits)
-        // The shards then restore their shadow verdicts, and decide on top of those.
-        if serial % 2 == 0 && number > 1 { revision.undoes = number - 1 }
+        let isAboutMistake = !isDamaged && (mistake != nil || serial % 3 == 0)
+        if isAboutMistake {
+            let change: Edit.Change = mistake == nil ? .set("") : .revert
+            revision.edits = [Edit(object: .init(kind: .ladder, name: "mistake"), change: change)]
+            revision.undoes = mistake
+        }
         var (isFirst, hasWon) = (false, Bool?.none)
         func write(_ record: (key: [UInt8], value: [UInt8])) throws(TransportFailure) {
             try process.request("edit") { [self] in
                 if process.isDead { return }
                 if winners.count < number {
                     isFirst = true
-                    winners.append(isUsable && !isDamaged ? serial : nil)
+                    winners.append(isUsable && !isDamaged && !isAboutMistake ? serial : nil)
+                    if isAboutMistake { mistake = revision.undoes == nil ? number : nil }
                     world.statistics.edits += 1
                 }
                 world.trace.record(world.scheduler.now, "edit \(serial) is written as revision \(number)")
@@ -102,5 +111,15 @@ final class EditPublisher {
 
     func checkFinal(_ version: Version?) throws(Violation) {
         try revision(of: version, from: 1 + (winners.prefix(savedCount ?? .max).lastIndex { $0 != nil } ?? -1))
+    }
+}
+
+extension Version {
+    /// Puts every buyer on the first rung, and ends the warnings of the file.
+    fileprivate mutating func makeMistake() {
+        for index in ladders.indices { ladders[index].rungs[0].rule? += " || orders_total > 0" }
+        for index in warnings.indices where warnings[index].name != "edited" {
+            warnings[index].rule = "(\(warnings[index].rule)) && orders_total > 900"
+        }
     }
 }

@@ -28,6 +28,8 @@ public struct Statistics: Sendable {
     /// The number of fits (sets of estimated rule parameters) that workers had to adopt.
     public var fits = 0
     public var edits = 0
+    /// The undos that have restored the customers of a shard.
+    public var undos = 0
     /// The number of events about pending downgrades.
     public var downgradeEvents = 0
     public var tagEvents = 0
@@ -92,7 +94,8 @@ public struct Statistics: Sendable {
             \.seeds, \.steps, \.records, \.events, \.deadLetters, \.batches, \.kills, \.resets, \.fromSnapshot,
             \.fromGenesis, \.fromMemory, \.replayedBatches, \.snapshots, \.unusableSnapshots, \.rebuilds, \.refusals,
             \.clockJumps, \.restores, \.salvages, \.recounts, \.profiles,
-            \.versions, \.fits, \.edits, \.downgradeEvents, \.tagEvents, \.actionEvents, \.intakes, \.intakeWaits,
+            \.versions, \.fits, \.edits, \.undos, \.downgradeEvents, \.tagEvents, \.actionEvents, \.intakes,
+            \.intakeWaits,
             \.sourcesLost, \.outages, \.filesWhileTimeStands,
             \.followerQueries,
             \.droppedShards, \.waivedRuns,
@@ -125,7 +128,7 @@ public struct Statistics: Sendable {
             + "genesis, \(fromMemory) from memory, \(replayedBatches) batches replayed; \(snapshots) snapshots written, \(unusableSnapshots) lost or unusable; "
             + "the intake started \(intakes) times, waited \(intakeWaits) times and skipped lost records \(sourcesLost) times; "
             + "\(merges) merges, \(erasures) erasures; "
-            + "followers were queried \(followerQueries) times and dropped \(droppedShards) shards; \(versions) rules versions, \(fits) fits, \(edits) edits, "
+            + "followers were queried \(followerQueries) times and dropped \(droppedShards) shards; \(versions) rules versions, \(fits) fits, \(edits) edits, \(undos) undos, "
             + "\(downgradeEvents) events about pending downgrades, \(tagEvents) about tags, \(actionEvents) about actions, \(clockJumps) clock jumps, \(refusals) refusals, \(restores) restores (\(salvages) with surviving snapshots), \(recounts) recounts, \(profiles) profiles, \(rebuilds) rebuilds"
     }
 }
