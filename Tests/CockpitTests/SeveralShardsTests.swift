@@ -78,7 +78,8 @@ import Worker
         let earlier = DayRange(length: 5, until: scan.today - 6)
         for isAvailable in [false, true] {
             second.isAvailable.withLock { $0 = isAvailable }
-            let change = try cockpit.revenueChange(scan, DayRange(length: 5, until: scan.today - 1), earlier: earlier)
+            let change = try cockpit.revenueChange(
+                scan, PeriodPair(DayRange(length: 5, until: scan.today - 1), earlier: earlier))
             #expect(change?.total.before.orders == (isAvailable ? 5 : nil))
         }
     }
