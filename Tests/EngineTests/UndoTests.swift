@@ -16,6 +16,7 @@ private struct Shop {
     var hasWarning = true
     var hasSecondLadder = false
     var runsSurvey = true
+    var oneOffs: [PlaybookSource] = []
     var window = "spend_total"
 
     func rules(edit: Int = 0, without: Shop? = nil) throws -> Ruleset {
@@ -33,7 +34,7 @@ private struct Shop {
             warnings: hasWarning ? [.init(name: "silent", severity: .low, rule: "since_order > \(silence)d")] : [],
             zone: .utc, currencyExponent: 0, halfLives: [7 * day, 28 * day],
             tags: [.init(name: "quiet", rule: "recency >= \(silence)")],
-            playbooks: (hasWarning ? [winBack] : []) + (runsSurvey ? [survey] : []), lastEdit: lastEdit)
+            playbooks: (hasWarning ? [winBack] : []) + (runsSurvey ? [survey] : []) + oneOffs, lastEdit: lastEdit)
     }
 }
 
@@ -124,6 +125,23 @@ extension Engine {
         try engine.run(under: right.rules())
         let due = try engine.run(to: time(ofDay: 63) + 6 * hour).filter { $0.summary.hasPrefix("actionDue") }
         #expect(due.map(\.customer) == ["c0", "c0"])
+    }
+
+    @Test func anUndoAddsNobodyToAOneOffCampaign() throws {
+        var sale = PlaybookSource(name: "sale", trigger: .once(time(ofDay: 61) + hour))
+        sale.condition = "tier == 'member'"
+        let (right, mistaken) = (Shop(oneOffs: [sale]), Shop(gold: 100, silence: 600, oneOffs: [sale]))
+        let engine = try editedShop()
+        var events = try engine.run(to: time(ofDay: 61) + 2 * hour, under: mistaken.rules(edit: 1, without: right))
+        events += try engine.run(to: time(ofDay: 62), under: right.rules())
+        #expect(try engine.count("tier == 'member'") == 89 && !events.contains { $0.summary.contains("sale") })
+    }
+
+    /// A merge and the end of a restore evaluate rules after a decision, and rely on the rungs that it has loaded.
+    @Test func aShadowDecisionLeavesTheRealRungsLoaded() throws {
+        let engine = try editedShop()
+        Merging.event(.purchase, "c0", "more", 1, on: 61).apply(to: engine)
+        #expect(engine.rules.texts[Int(engine.rungStringIDs[0])] == "gold")
     }
 
     @Test func anErasureTakesTheShadowVerdictsAndMovesTheLastCustomers() throws {

@@ -41,7 +41,8 @@ extension Engine {
     /// The shadow decisions go on for this much longer, so that an undo in the last minute still reaches every shard.
     private static let undoSlack = CivilTime.millisecondsPerDay / 24
 
-    /// Returns the time from the edit until the last undo that restores, or nil if an undo no longer does.
+    /// Returns the day that began with the edit, in which an undo restores. Returns nil if that day is over, or if the
+    /// revision is not the latest edit.
     package func undoPeriod(of revision: Int) -> Range<Int64>? {
         guard rules.lastEdit?.revision == revision, let clock, clock + Engine.undoSlack < undo.until else { return nil }
         let end = undo.until - Engine.undoSlack
@@ -53,7 +54,7 @@ extension Engine {
         undo.shadow = nil
         let (next, last) = (new.lastEdit?.revision ?? 0, rules.lastEdit?.revision ?? 0)
         guard next != last, let clock else { return }
-        // If nothing changes now, the edit is older than this release, or than this state.
+        // An upgrade from 0.4.0 adds the latest edit to the version, although it has long been in force.
         let isNew = next > last && !new.hasSameDefinitions(as: rules)
         undo.until = isNew ? clock + Engine.undoLimit + Engine.undoSlack : min(undo.until, clock)
     }
@@ -76,14 +77,22 @@ extension Engine {
             return verdicts(of: ordinal, under: without)
         }
         setVerdicts(real, of: ordinal)
+        loadRungs(of: row)
         if rules.decisions.hasPlaybooks || without.decisions.hasPlaybooks { playbookStates[ordinal] = realPlaybooks }
         let differs = shadow != real.restricted(to: without)
         undo.verdicts[ordinal] = differs ? shadow.encoded : nil
-        // The last shadow timer frees the verdicts.
+        // Stored verdicts need a timer at the end of the day, which deletes them.
         let shadowDue = row.pointee.due < undo.until ? row.pointee.due : differs ? undo.until : .max
         customerCounters.moveDeadline(from: row.pointee.due, to: min(realRow.due, shadowDue))
         row.pointee.due = min(realRow.due, shadowDue)
         if !realRow.ignoresClicks { row.pointee.ignoresClicks = false }
+    }
+
+    /// Lets rules that name a ladder read the customer's rungs, as they can after an ordinary decision.
+    private func loadRungs(of row: UnsafeMutablePointer<CustomerRow>) {
+        for (index, ladder) in rules.decisions.ladders.enumerated() {
+            rungStringIDs[index] = ladder.stringID(ofRung: Int(row.pointee.rung(index)))
+        }
     }
 
     private func asShadow(under without: Ruleset, isFirstFit: Bool, _ body: () -> Verdicts) -> Verdicts {
@@ -123,12 +132,11 @@ extension Engine {
             table.withID(ordinal, { suspensions[Array($0)] == nil })
         else { return }
         let (announced, before) = (announcements(of: ordinal), row.pointee)
-        let waits = playbookStates[ordinal].steps.filter { !$0.isAction }
+        let waits = playbookStates[ordinal].steps.filter(rules.isVerdict)
         setVerdicts(restored, of: ordinal)
-        for (index, ladder) in rules.decisions.ladders.enumerated() {
-            let rung = row.pointee.rung(index)
-            rungStringIDs[index] = ladder.stringID(ofRung: Int(rung))
-            if rung != before.rung(index) { customerCounters.move(on: index, from: before.rung(index), to: rung) }
+        loadRungs(of: row)
+        for ladder in rules.ladders.indices where row.pointee.rung(ladder) != before.rung(ladder) {
+            customerCounters.move(on: ladder, from: before.rung(ladder), to: row.pointee.rung(ladder))
         }
         let features = features(ordinal, row, at: now)
         let decision = Decision(ordinal, features, at: now, cause: .version, mute: mute)
@@ -196,7 +204,7 @@ extension CustomerReader {
     /// Returns how many waits for a playbook an undo of the latest edit would bring back, and how many it would end.
     package func waitsChangedByUndo(of ordinal: Int) -> (restored: Int, ended: Int) {
         guard let restored = engine.undo[ordinal].map({ Set($0.waits.map(\.playbook)) }) else { return (0, 0) }
-        let current = Set(playbooks(of: ordinal).steps.filter { !$0.isAction }.map(\.playbook))
+        let current = Set(playbooks(of: ordinal).steps.filter(engine.rules.isVerdict).map(\.playbook))
         return (restored.subtracting(current).count, current.subtracting(restored).count)
     }
 }

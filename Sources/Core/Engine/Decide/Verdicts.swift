@@ -13,6 +13,7 @@ struct Verdicts: Equatable {
     var tags: [String] = []
     /// The warnings with their cooldowns, and the pending downgrades.
     var entries: [Entry] = []
+    /// The waits for a one-off campaign are missing, because its audience is the one that a manager has previewed.
     var waits: [PlaybookState.Step] = []
 
     /// Returns the verdicts without those that name something which `rules` do not have.
@@ -20,7 +21,9 @@ struct Verdicts: Equatable {
         var result = self
         result.placements.removeAll { rules.position(of: $0) == nil }
         result.tags.removeAll { name in !rules.tags.contains { $0.source.name == name } }
-        result.waits.removeAll { wait in !rules.playbooks.contains { $0.source.name == wait.playbook } }
+        result.waits.removeAll { wait in
+            !rules.playbooks.contains { $0.source.name == wait.playbook } || !rules.isVerdict(wait)
+        }
         result.entries.removeAll { entry in
             entry.kind == .warning
                 ? !rules.warnings.contains { $0.key == entry.key }
@@ -74,6 +77,10 @@ extension Entry: Equatable {
 }
 
 extension Ruleset {
+    func isVerdict(_ step: PlaybookState.Step) -> Bool {
+        !step.isAction && !oneOffs.contains { playbooks[$0.index].source.name == step.playbook }
+    }
+
     func position(of placement: Verdicts.Placement) -> (ladder: Int, rung: Int)? {
         guard let ladder = ladders.firstIndex(where: { $0.source.name == placement.ladder }) else { return nil }
         return ladders[ladder].source.rungs.firstIndex { $0.name == placement.rung }.map { (ladder, $0) }
@@ -93,7 +100,7 @@ extension Engine {
         for (index, tag) in rules.tags.enumerated() where tags >> index & 1 == 1 { result.tags.append(tag.source.name) }
         for entry in store.entries(of: row) where entry.isVerdict { result.entries.append(entry) }
         result.entries.sort { $0.precedes($1) }
-        if playbookStates.hasState(ordinal) { result.waits = playbookStates[ordinal].steps.filter { !$0.isAction } }
+        if playbookStates.hasState(ordinal) { result.waits = playbookStates[ordinal].steps.filter(rules.isVerdict) }
         return result
     }
 
@@ -113,7 +120,8 @@ extension Engine {
         }
         for entry in verdicts.entries { append(entry, row) }
         if playbookStates.hasState(ordinal) || !verdicts.waits.isEmpty {
-            playbookStates[ordinal].steps = playbookStates[ordinal].steps.filter(\.isAction) + verdicts.waits
+            playbookStates[ordinal].steps =
+                playbookStates[ordinal].steps.filter { !rules.isVerdict($0) } + verdicts.waits
         }
     }
 }

@@ -23,8 +23,8 @@ extension [Revision] {
         }
     }
 
-    /// The log without each undo of its latest edit, and without that edit. An undo thus returns to the very same rules
-    /// version.
+    /// Drops each edit that was undone while it was the latest, together with its undo. The rules version after an
+    /// undo is therefore the one from before the edit.
     var withoutUndoneEdits: [Revision] {
         reduce(into: []) { standing, revision in
             if let undone = revision.undoes, standing.lastEdit?.number == undone {
