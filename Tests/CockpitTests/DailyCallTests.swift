@@ -137,6 +137,20 @@ import Worker
         #expect(try ids("done") == ["late"] && ids("today").first == "late")
     }
 
+    @Test func unansweredCallsBeforeAnOrderUseUpNoTries() throws {
+        let lastOrder = (now - TestShop.now) / TestShop.day + 36
+        for daysAgo in [lastOrder + 14, lastOrder + 12, 1] { try called("r21", daysAgo: daysAgo, .noAnswer) }
+        #expect(try ids("put-off") == ["r21"])
+    }
+
+    @Test func aCorrectedCallKeepsItsCallerAndItsOccasion() throws {
+        try called("late", daysAgo: 20, .noAnswer)
+        let at = try shop.json("/v1/calls", ["id": "late"]).objects("calls").first?.string("at")
+        try record("late", #"{"done":true,"outcome":"will_order"}"#, replacing: at)
+        let marks = store.marks[Array("late".utf8)] ?? []
+        #expect(marks.map { [$0.by, $0.reason, $0.outcome?.rawValue] } == [["mei", "routine-call", "will_order"]])
+    }
+
     @Test func everyCallBackIsMadeOnItsDay() throws {
         let promised = Self.firstTen + ["fresh", "lost", "tiny"]
         for id in promised { try called(id, daysAgo: 3, .noAnswer) }

@@ -21,15 +21,19 @@ extension Cockpit {
                 "no list would show this customer: they have no order, may not be contacted, or fail cockpit.follow_up")
         }
         let time = replaced?.mark.at ?? MarkRequest.time(after: history.marks.last?.mark)
+        // A corrected call keeps its caller and its occasion, and so does not settle a warning that came later.
+        let author = replaced == nil ? principal.name : replaced?.mark.by
+        let done = replaced.flatMap { $0.mark.isNoteOnly || $0.mark.putOffUntil != nil ? nil : $0.mark }
         let call = try body.mark(
-            reason: history.reason, episode: history.episode, today: history.today, by: principal.name, at: time)
+            reason: done?.reason ?? history.reason, episode: done?.episode ?? history.episode, today: history.today,
+            by: author, at: time)
         guard call != nil || body.note != nil && body.outcome == nil else {
             throw Problem(
                 400, "this is neither a call nor a note", "send \"done\": true, an \"until\", or only a \"note\"")
         }
         let mark =
             call
-            ?? FollowUpMark(reason: FollowUpMark.noteOnly, episode: time, by: principal.name, at: time, note: body.note)
+            ?? FollowUpMark(reason: FollowUpMark.noteOnly, episode: time, by: author, at: time, note: body.note)
         try changeMarks { () throws(DatabaseFailure) in
             try store.add(mark, of: history.id, keepsEarlier: true)
             if let replaced { try store.remove(replaced.mark, of: replaced.id) }

@@ -71,7 +71,10 @@ package struct CustomerMarks {
         // A rest ends at midnight, so that nobody joins the list during the day.
         let now = zone.end(of: today)
         let isRecent = now - last.mark.at < CustomerMarks.restAfterCall
-        let tries = all.reversed().prefix { $0.mark.outcome == .noAnswer }.count
+        // An order begins a new round of tries.
+        let tries = all.reversed().prefix {
+            $0.mark.outcome == .noAnswer && ($0.mark.at >= lastOrder || last.mark.at < lastOrder)
+        }.count
         let retry = tries % CustomerMarks.maxTries == 0 ? nil : zone.day(of: last.mark.at) + CustomerMarks.retryDays
         if let day = last.mark.putOffUntil ?? retry {
             // An order cancels a call-back. An old unanswered call no longer puts the customer first.
