@@ -70,8 +70,10 @@ def expect(shop: Shop, audit: Audit, kind: str, people: list[Person]) -> None:
 
 def order_and_merge(shop: Shop, audit: Audit, person: Person) -> None:
     """The survivor has another address, under which the CRM would not find the action."""
-    shop.buy(survivor := shop.register(shop.guest()))
+    survivor = shop.register(shop.guest())
     shop.buy(person)
+    # The later order's address wins the merge.
+    shop.buy(survivor)
     shop.merge(person, survivor)
     expect(shop, audit, WITHDRAWN, [person])
 
