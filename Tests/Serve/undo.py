@@ -10,6 +10,7 @@ import random
 import sys
 
 from inboxes import ask, outcomes, send
+from processes import request
 from served_shop import Shop, expect
 from silence import DAY, HOUR, START, instant
 from till import Till
@@ -41,7 +42,8 @@ def publish(shop: Shop, **draft: object) -> None:
 
 
 def await_rules(shop: Shop) -> None:
-    shop.wait_for("the new rules", lambda: edits(shop)["settled"])
+    """A cockpit that has just started answers 503."""
+    shop.wait_for("the new rules", lambda: '"settled":true' in request(shop.data / "cockpit.socket", "/v1/edits")[1])
 
 
 class Story:
@@ -54,6 +56,7 @@ class Story:
         # One shard has one clock, as the oracle does.
         shop.configure(partitions=1)
         self.till.start()
+        await_rules(shop)
 
     def trade(self, seconds: int, orders: int) -> None:
         for _ in range(orders):
@@ -69,6 +72,7 @@ class Story:
     def crash(self) -> None:
         self.shop.kill()
         self.till.start()
+        await_rules(self.shop)
 
     def states(self, *keys: str) -> dict:
         rows = map(json.loads, ask(self.shop, "/v1/customers.ndjson").splitlines())
@@ -93,7 +97,6 @@ class Story:
         expect((preview["undo"]["restores"], preview["moved"]), (True, moved))
         publish(self.shop, undo=1)
         self.crash()
-        await_rules(self.shop)
         expect(self.states("tier", "warnings"), self.wanted("tier", "warnings"))
         # An entry that the edit has held up follows within an hour.
         self.trade(2 * HOUR, 1)
@@ -136,8 +139,11 @@ def test_a_correction_reaches_those_whom_a_paused_campaign_missed(shop: Shop) ->
     shop.wait_for("some messages", lambda: len(reached("spring")) >= 3)
     publish(shop, changes=[{"kind": "pause", "name": "spring", "definition": {}}])
     await_rules(shop)
+    # A request that the kill cut short would count as arrived.
+    shop.wait_for("the withdrawals", lambda: '"waiting":0' in request(shop.ports["sender"], "/status")[1])
     shop.kill()
     shop.start(destinations=[shop.destination("crm", shop.crm, events=["warnings"])])
+    await_rules(shop)
     counts = send(shop, "name=corrected&to=crm&holdout=0")
     shop.wait_for("everybody", lambda: len(reached("spring")) + len(reached("corrected")) >= 30)
     shop.wait_for("the skips", lambda: outcomes(shop)["skipped_cap"] >= len(reached("spring")))
