@@ -32,7 +32,7 @@ import Testing
     @Test func theReportGoesToStandardOutputOrToAFile() throws {
         let run = try report(source)
         #expect(run.status == 0 && run.outputText.hasPrefix("<!doctype html>"), "\(run.errorText)")
-        #expect(run.outputText.contains("Revenue was 150.00 USD, 50.0% more than in October 2025."))
+        #expect(run.outputText.contains("Revenue was 150.00 USD, 55.0% more per day than in October 2025."))
         #expect(run.outputText.contains("<bdi>orders.csv</bdi>"))
         let path = folder.url("report.html").path
         let written = try report(source + ["--month", "2025-10", "--lang", "zh", "-o", path])
