@@ -41,7 +41,7 @@ private struct EditedShop {
         let (nonce, object) = (Digest(high: 0, low: UInt64(revision)), Edit.Object(kind: kind, name: name))
         let edit = Edit(object: object, change: change, base: file.base(of: object))
         let (key, value) = EditLog(group: fixture.topics.group).record(
-            of: Revision(number: revision, nonce: nonce, author: "li", time: 1, edits: [edit]), id: nonce)
+            of: Revision(number: revision, nonce: nonce, author: "li", time: time, edits: [edit]), id: nonce)
         try fixture.topics.producer().send([NewRecord(key: key, value: value)], to: fixture.topics.outputs.versions)
         try daemon.awaitLog("revision=\(revision) author=li")
     }
