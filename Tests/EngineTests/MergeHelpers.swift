@@ -15,7 +15,8 @@ enum Merging {
 
     static func rules(
         lowest: String = "once", schema: PortraitSchema = Merging.schema, playbooks: [PlaybookSource] = [],
-        contact: ContactPolicy = ContactPolicy(), edition: Edition = .current, isUncorrected: Bool = false
+        contact: ContactPolicy = ContactPolicy(), edition: Edition = .current, isUncorrected: Bool = false,
+        lastEdit: LastEdit? = nil
     ) throws -> Ruleset {
         try Ruleset(
             ladders: [
@@ -25,7 +26,7 @@ enum Merging {
             ],
             warnings: [.init(name: "silent", severity: .low, rule: "since_order >= 10d")], zone: .utc,
             currencyExponent: 2, halfLives: [7 * day, 28 * day], schema: schema, playbooks: playbooks, contact: contact,
-            mergesCustomers: true, edition: edition, isUncorrected: isUncorrected)
+            mergesCustomers: true, edition: edition, isUncorrected: isUncorrected, lastEdit: lastEdit)
     }
 
     static func engine(_ events: [Event] = [], rules given: Ruleset? = nil) throws -> Engine {

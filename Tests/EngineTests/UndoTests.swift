@@ -1,4 +1,4 @@
-// Tests that an undo restores verdicts, and that a pause frees the cap. Tests/Serve/undo.py compares with the oracle.
+// Tests that an undo restores verdicts, and withdraws a mistake's actions. Tests/Serve/undo.py compares with the oracle.
 import Model
 import Rules
 import TestSupport
@@ -18,6 +18,8 @@ private struct Shop {
     var runsSurvey = true
     var oneOffs: [PlaybookSource] = []
     var window = "spend_total"
+    var coupon = "BACK10"
+    var audience: String?
 
     func rules(edit: Int = 0, without: Shop? = nil) throws -> Ruleset {
         let tier = LadderSource(
@@ -28,13 +30,15 @@ private struct Shop {
         var winBack = PlaybookSource(name: "win_back", trigger: .warning("silent"))
         var survey = PlaybookSource(name: "survey", trigger: .tag("quiet"))
         (winBack.wait, survey.wait) = (3 * day, 3 * day)
+        (winBack.arms[0].parameters, winBack.condition) = (["coupon": coupon], audience)
         let lastEdit = try without.map { try LastEdit(revision: edit, rulesWithout: $0.rules()) }
         return try Ruleset(
             ladders: hasSecondLadder ? [age, tier] : [tier],
             warnings: hasWarning ? [.init(name: "silent", severity: .low, rule: "since_order > \(silence)d")] : [],
             zone: .utc, currencyExponent: 0, halfLives: [7 * day, 28 * day],
             tags: [.init(name: "quiet", rule: "recency >= \(silence)")],
-            playbooks: (hasWarning ? [winBack] : []) + (runsSurvey ? [survey] : []) + oneOffs, lastEdit: lastEdit)
+            playbooks: (hasWarning ? [winBack] : []) + (runsSurvey ? [survey] : []) + oneOffs, mergesCustomers: true,
+            lastEdit: lastEdit)
     }
 }
 
@@ -127,6 +131,51 @@ extension Engine {
         #expect(due.map(\.customer) == ["c0", "c0"])
     }
 
+    /// `early` enters the win-back before the edit. `small` and `large` enter it while the edit is in force.
+    @Test(arguments: [
+        (Shop(coupon: "BACK90", audience: "tier == 'gold'"), ["large"]), (Shop(), ["small"]),
+        (Shop(gold: 5, audience: "tier == 'gold'"), ["small"]), (Shop(lowest: "rest", audience: "tier == 'gold'"), []),
+    ])
+    fileprivate func anUndoWithdrawsTheActionsThatOnlyTheEditHasMade(mistaken: Shop, withdrawn: [String]) throws {
+        let right = Shop(audience: "tier == 'gold'")
+        let engine = Engine(rules: try right.rules(), hashKey: 0)
+        for (name, amount, day) in [("early", 2_000, 0), ("small", 10, 1), ("large", 2_000, 1)] as [(_, Int64, Int64)] {
+            Merging.event(.purchase, name, "o", amount, on: day).apply(to: engine)
+        }
+        try engine.run(to: time(ofDay: 64) - hour)
+        try engine.run(to: time(ofDay: 64) + 2 * hour, under: mistaken.rules(edit: 1, without: right))
+        let events = try engine.restored(rules: engine.rules).run(under: right.rules())
+        let withdrawals = events.filter { $0.summary.hasPrefix("actionWithdrawn") }
+        #expect(withdrawals.map(\.customer) == withdrawn)
+        #expect(withdrawals.allSatisfy { $0.summary.hasPrefix("actionWithdrawn win_back") })
+    }
+
+    /// The customer enters the win-back after 63 days, and leaves its audience two hours later, with their action queued.
+    @Test(arguments: [true, false]) func anUndoLeavesTheActionsThatItHasNoReasonToWithdraw(isLate: Bool) throws {
+        let right = Shop(audience: "since_order < 1514h")
+        let mistaken =
+            isLate ? Shop(coupon: "BACK90", audience: right.audience) : Shop(gold: 5, audience: right.audience)
+        let engine = Engine(rules: try right.rules(), hashKey: 0)
+        Merging.event(.purchase, "c0", "o", 10).apply(to: engine)
+        try engine.run(to: time(ofDay: 63) - hour)
+        let undoneAt = time(ofDay: 63) + (isLate ? 30 : 20) * hour
+        let entered = try engine.run(to: undoneAt, under: mistaken.rules(edit: 1, without: right))
+        #expect(entered.contains { $0.summary == "actionDue win_back action" })
+        #expect(try !engine.run(under: right.rules()).contains { $0.summary.hasPrefix("actionWithdrawn") })
+        #expect(try engine.restored(rules: engine.rules).stateDigest() == engine.stateDigest())
+    }
+
+    @Test func anUndoRestoresACustomerWhoIsBeingMerged() throws {
+        let engine = try editedShop()
+        engine.suspend("c1")
+        let state = engine.leave("c0", into: "c1")
+        var events = try engine.run(under: right.rules())
+        engine.join("c1", state)
+        events += try engine.run()
+        #expect(try engine.customer("c1", meets: "tier == 'member' && warned('silent')"))
+        #expect(events.count { $0.customer == "c1" && $0.summary == "tier gold -> member" } == 1)
+    }
+
     @Test func anUndoAddsNobodyToAOneOffCampaign() throws {
         var sale = PlaybookSource(name: "sale", trigger: .once(time(ofDay: 61) + hour))
         sale.condition = "tier == 'member'"
@@ -153,7 +202,7 @@ extension Engine {
         #expect(events.count { $0.summary == "tier gold -> member" } == 88)
     }
 
-    /// The twin never sees the edit. Orders arrive while it is in force, and the state goes through snapshots.
+    /// The twin never sees the edit. Orders and merges arrive while it is in force, and the state goes through snapshots.
     @Test(arguments: 0..<40 as Range<UInt64>)
     func afterAnUndoTheShopEqualsATwinWithoutTheEdit(seed: UInt64) throws {
         var random = RandomSource(seed: seed)
@@ -177,6 +226,32 @@ extension Engine {
                 }
             }
         }
+        func merge(pairs: Int) throws {
+            for _ in 0..<pairs {
+                let (id, survivor) = ("c\(random.int(0...29))", "c\(random.int(30...64))")
+                for each in [engine, twin] {
+                    each.suspend(survivor)
+                    #expect(each.join(survivor, each.leave(id, into: survivor)))
+                    try each.run(to: now)
+                }
+            }
+        }
+        /// Two ids join one survivor, or the first joins the second, which then joins the survivor.
+        func merge(triples: Int) throws {
+            for _ in 0..<triples {
+                let ids = [0...19, 20...39, 40...64].map { "c\(random.int($0))" }
+                let firstSurvivor = random.pick([ids[1], ids[2]])
+                for each in [engine, twin] {
+                    for survivor in [firstSurvivor, ids[2]] { each.suspend(survivor) }
+                    #expect(each.join(firstSurvivor, each.leave(ids[0], into: firstSurvivor), isLast: false))
+                }
+                engine = try engine.restored(rules: engine.rules)
+                for each in [engine, twin] {
+                    #expect(each.join(ids[2], each.leave(ids[1], into: ids[2])))
+                    try each.run(to: now)
+                }
+            }
+        }
         func change(to rules: Ruleset) throws {
             let old = engine.rules
             engine.install(rules, limits: StateLimits())
@@ -184,8 +259,11 @@ extension Engine {
             try engine.run()
         }
         try trade(for: 20 * day + random.int64(0...day), orders: 200)
+        let editedAt = now
         try change(to: mistaken.rules(edit: 1, without: right))
         try trade(for: 12 * hour, orders: 15)
+        try merge(pairs: 12)
+        try merge(triples: 8)
         // A refit is another version with the same edit.
         try change(to: mistaken.rules(edit: 1, without: right))
         let copy = try engine.restored(rules: engine.rules)
@@ -198,31 +276,18 @@ extension Engine {
             var (found, wanted) = (engine.verdicts(of: ordinal), twin.verdicts(of: ordinal))
             #expect(found.entries.map(\.flags) == wanted.entries.map(\.flags), "customer \(ordinal)")
             for (one, other) in zip(found.entries, wanted.entries) {
-                #expect((0...1).contains((one.inheritedRaise ?? one.time) - other.time), "customer \(ordinal)")
+                #expect(
+                    (0...1).contains((one.inheritedRaise ?? one.time) - (other.inheritedRaise ?? other.time)),
+                    "customer \(ordinal)")
             }
             (found.entries, wanted.entries) = ([], [])
+            if twin.formerIDs.contains(ordinal) {
+                // If one of the two ids has entered that day, the other's wait can only end in a skip for `again`.
+                let entered = twin.playbookStates[ordinal].entries.filter { $0.time > editedAt }.map(\.playbook)
+                found.waits.removeAll { entered.contains($0.playbook) }
+                wanted.waits.removeAll { entered.contains($0.playbook) }
+            }
             #expect(found == wanted, "customer \(ordinal)")
         }
-    }
-
-    @Test(arguments: [true, false])
-    func aPausedCampaignFreesTheCapOfBothGroupsIfTheSenderCounts(hasDestination: Bool) throws {
-        var contact = ContactPolicy()
-        contact.cap = .init(times: 1, period: 7 * day)
-        func campaign(_ name: String, at time: Int64) throws -> Ruleset {
-            var source = PlaybookSource(name: name, trigger: .once(time))
-            (source.holdout, source.destinations) = (5_000, [hasDestination ? "crm" : nil])
-            return try Merging.rules(playbooks: [source], contact: contact)
-        }
-        func entries(of name: String, onDay day: Int64, _ engine: Engine) throws -> Int {
-            try engine.run(to: time(ofDay: day))
-            let events = try engine.run(to: time(ofDay: day) + hour, under: campaign(name, at: time(ofDay: day)))
-            return events.count { $0.summary.hasPrefix("trialEntered") }
-        }
-        let engine = try Merging.engine((0..<20).map { Merging.event(.purchase, "c\($0)", "o", 10) })
-        #expect(try entries(of: "spring", onDay: 1, engine) == 20)
-        #expect(try entries(of: "corrected", onDay: 2, engine) == (hasDestination ? 20 : 0))
-        // The actions of `corrected` have expired, so its end frees nobody.
-        #expect(try entries(of: "summer", onDay: 6, engine) == 0)
     }
 }

@@ -106,6 +106,7 @@ package final class Engine {
     var orderOutages = OrderOutages()
     var imports = ImportState()
     var undo = UndoState()
+    var released = ReleasedEntries()
     /// True if this slice reads all inputs as of `gapEnd`. It is an input too.
     package var hasReadGap = false
 

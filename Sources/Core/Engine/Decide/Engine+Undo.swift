@@ -7,6 +7,8 @@ import Model
 import Rules
 
 struct UndoState {
+    /// The time at which the shard installed the latest edit, or `.max` if there is none that an undo could restore.
+    var editedAt = Int64.max
     /// The time at which shadow decisions end.
     var until = Int64.min
     /// The encoded verdicts of the shadow decisions, by ordinal. A customer is missing if theirs equal the real ones.
@@ -45,9 +47,11 @@ extension Engine {
     /// revision is not the latest edit.
     package func undoPeriod(of revision: Int) -> Range<Int64>? {
         guard rules.lastEdit?.revision == revision, let clock, clock + Engine.undoSlack < undo.until else { return nil }
-        let end = undo.until - Engine.undoSlack
-        return end - Engine.undoLimit..<end
+        return undo.editedAt..<undo.editedAt + Engine.undoLimit
     }
+
+    /// False if the shard has not seen the latest edit arrive, as after an upgrade or a change of partitions.
+    package var hasSeenEdit: Bool { undo.editedAt != .max }
 
     /// Call this while `rules` is still the old version.
     func prepareUndo(of new: Ruleset) {
@@ -55,47 +59,62 @@ extension Engine {
         let (next, last) = (new.lastEdit?.revision ?? 0, rules.lastEdit?.revision ?? 0)
         guard next != last, let clock else { return }
         // An upgrade from 0.4.0 adds the latest edit to the version, although it has long been in force.
-        let isNew = next > last && !new.hasSameDefinitions(as: rules)
-        undo.until = isNew ? clock + Engine.undoLimit + Engine.undoSlack : min(undo.until, clock)
+        if next > last && !new.hasSameDefinitions(as: rules) {
+            (undo.editedAt, undo.until) = (clock, clock + Engine.undoLimit + Engine.undoSlack)
+        } else {
+            // An undo after the day only brings back the earlier rules.
+            if clock >= undo.until { undo.editedAt = .max }
+            undo.until = min(undo.until, clock)
+        }
     }
 
     /// Makes the real decision, and then the shadow decision. The customer's timer serves both.
     @inline(never)
     func decideTwice(_ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, at now: Int64, _ decide: () -> Void) {
-        guard now < undo.until, let without = rules.lastEdit?.rulesWithout else {
+        guard let before = shadowVerdicts(of: ordinal, at: now) else {
             undo.verdicts[ordinal] = nil
             return decide()
         }
-        let before = (undo[ordinal] ?? verdicts(of: ordinal, under: rules)).restricted(to: without)
         let isFirstFit = isApplyingFirstFit
         decide()
-        let real = verdicts(of: ordinal, under: rules)
-        let (realRow, realPlaybooks) = (row.pointee, playbookStates[ordinal])
-        let shadow = asShadow(under: without, isFirstFit: isFirstFit) {
-            setVerdicts(before, of: ordinal)
+        let realRow = row.pointee
+        inShadow(of: ordinal, startingFrom: before) {
+            isApplyingFirstFit = isFirstFit
             decide()
-            return verdicts(of: ordinal, under: without)
         }
-        setVerdicts(real, of: ordinal)
-        loadRungs(of: row)
-        if rules.decisions.hasPlaybooks || without.decisions.hasPlaybooks { playbookStates[ordinal] = realPlaybooks }
-        let differs = shadow != real.restricted(to: without)
-        undo.verdicts[ordinal] = differs ? shadow.encoded : nil
         // Stored verdicts need a timer at the end of the day, which deletes them.
-        let shadowDue = row.pointee.due < undo.until ? row.pointee.due : differs ? undo.until : .max
-        customerCounters.moveDeadline(from: row.pointee.due, to: min(realRow.due, shadowDue))
-        row.pointee.due = min(realRow.due, shadowDue)
+        let endOfDay = undo.verdicts[ordinal] == nil ? .max : undo.until
+        let due = min(realRow.due, row.pointee.due < undo.until ? row.pointee.due : endOfDay)
+        customerCounters.moveDeadline(from: row.pointee.due, to: due)
+        row.pointee.due = due
         if !realRow.ignoresClicks { row.pointee.ignoresClicks = false }
     }
 
-    /// Lets rules that name a ladder read the customer's rungs, as they can after an ordinary decision.
-    private func loadRungs(of row: UnsafeMutablePointer<CustomerRow>) {
-        for (index, ladder) in rules.decisions.ladders.enumerated() {
-            rungStringIDs[index] = ladder.stringID(ofRung: Int(row.pointee.rung(index)))
-        }
+    /// Returns nil unless an edit is in its day. The customer's entries must be open.
+    func shadowVerdicts(of ordinal: Int, at now: Int64) -> Verdicts? {
+        guard now < undo.until, let without = rules.lastEdit?.rulesWithout else { return nil }
+        return (undo[ordinal] ?? verdicts(of: ordinal, under: rules)).restricted(to: without)
     }
 
-    private func asShadow(under without: Ruleset, isFirstFit: Bool, _ body: () -> Verdicts) -> Verdicts {
+    /// Runs `body` under the rules without the edit, and with these verdicts in place of the customer's real ones. Then
+    /// stores the resulting verdicts if they differ from the real ones. The customer's entries must be open.
+    func inShadow(of ordinal: Int, startingFrom before: Verdicts, _ body: () -> Void) {
+        guard let without = rules.lastEdit?.rulesWithout else { return }
+        var real = verdicts(of: ordinal, under: rules)
+        let realPlaybooks = playbookStates[ordinal]
+        let result = withRulesSwapped(for: without) {
+            setVerdicts(before, of: ordinal)
+            body()
+            return verdicts(of: ordinal, under: without)
+        }
+        undo.verdicts[ordinal] = result == real.restricted(to: without) ? nil : result.encoded
+        // `body` may also have ended actions, so `realPlaybooks` brings back the waits together with them.
+        real.waits = []
+        setVerdicts(real, of: ordinal)
+        if playbookStates[ordinal] != realPlaybooks { playbookStates[ordinal] = realPlaybooks }
+    }
+
+    private func withRulesSwapped(for without: Ruleset, _ body: () -> Verdicts) -> Verdicts {
         let shadow = undo.shadow ?? ShadowRules(without)
         undo.shadow = shadow
         func swapRules() {
@@ -105,7 +124,7 @@ extension Engine {
             swap(&firedTriggers, &shadow.firedTriggers)
             undo.isShadow.toggle()
         }
-        let real = (profileMarks.take(), catchUp.take(), exchange(&isApplyingFirstFit, with: isFirstFit))
+        let real = (profileMarks.take(), catchUp.take(), isApplyingFirstFit)
         swapRules()
         defer {
             swapRules()
@@ -127,14 +146,12 @@ extension Engine {
     /// Gives the customer these verdicts, and emits the differences. The customer's entries must be open.
     func restore(_ stored: Verdicts, of ordinal: Int, at now: Int64, mute: Mute) {
         let (row, restored) = (table.row(ordinal), stored.restricted(to: rules))
-        // A suspended customer is decided after their merge, and may lack a rung until then.
-        guard Set(restored.placements.map(\.ladder)).count == rules.ladders.count,
-            table.withID(ordinal, { suspensions[Array($0)] == nil })
+        // A customer whom a merge has created has no rungs until the merge ends.
+        guard Set(restored.placements.map(\.ladder)).count == rules.ladders.count || stored.placements.isEmpty
         else { return }
         let (announced, before) = (announcements(of: ordinal), row.pointee)
         let waits = playbookStates[ordinal].steps.filter(rules.isVerdict)
         setVerdicts(restored, of: ordinal)
-        loadRungs(of: row)
         for ladder in rules.ladders.indices where row.pointee.rung(ladder) != before.rung(ladder) {
             customerCounters.move(on: ladder, from: before.rung(ladder), to: row.pointee.rung(ladder))
         }
@@ -142,8 +159,7 @@ extension Engine {
         let decision = Decision(ordinal, features, at: now, cause: .version, mute: mute)
         if mute == .none { announceRestored(after: announced, features, decision) }
         for wait in waits where !restored.waits.contains(where: { $0.playbook == wait.playbook }) {
-            let isRemoved = !rules.playbooks.contains { $0.source.name == wait.playbook }
-            emitEnd(of: wait, isRemoved ? .removed : .ended, features, decision)
+            emitEnd(of: wait, rules.hasRemoved(wait) ? .removed : .ended, features, decision)
         }
     }
 

@@ -46,7 +46,9 @@ extension Engine {
         while let clock, visitors?.hasDue(at: clock) == true { expireVisitors(upTo: clock) }
         self.limits = limits
         installForVisitors(new)
+        let isUndo = new.undoesLastEdit(of: rules)
         prepareUndo(of: new)
+        if let clock { released.change(from: rules, to: new, at: clock, undoingEditAt: isUndo ? undo.editedAt : nil) }
         if rules.forgetsOneOffs || new.forgetsOneOffs || !retention.isEmpty {
             retention.add(rules.retention)
             retention.add(new.retention)
@@ -63,7 +65,7 @@ extension Engine {
         guard let clock, table.count > 0 else { return }
         sweep = Sweep(
             cursor: 0, clock: clock, oldRules: old.0, oldNames: old.1,
-            introducesFirstFit: new.hasFirstFit(after: old.0), isUndo: new.undoesLastEdit(of: old.0),
+            introducesFirstFit: new.hasFirstFit(after: old.0), isUndo: isUndo,
             translation: FieldTranslation(from: old.0, to: new)
         )
     }
@@ -130,8 +132,11 @@ extension Engine {
         resolveRemovedWarnings(ordinal, row, sweep, mute)
         for tag in removedTags { emitTag(.tagLeft, name: sweep.oldNames.tags[tag], removal(ordinal, row, sweep, mute)) }
         dropObsoleteDowngrades(row)
-        releaseEntries(ordinal, sweep)
-        if let verdictsToRestore { restore(verdictsToRestore, of: ordinal, at: sweep.clock, mute: mute) }
+        if sweep.isUndo {
+            withdrawMistakenActions(ordinal, sweep, mute: mute) {
+                if let verdictsToRestore { restore(verdictsToRestore, of: ordinal, at: sweep.clock, mute: mute) }
+            }
+        }
         isApplyingFirstFit = sweep.introducesFirstFit
         defer { isApplyingFirstFit = false }
         decide(ordinal, row, at: sweep.clock, cause: .version, mute: mute, event: nil)

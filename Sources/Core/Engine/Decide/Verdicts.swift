@@ -21,9 +21,7 @@ struct Verdicts: Equatable {
         var result = self
         result.placements.removeAll { rules.position(of: $0) == nil }
         result.tags.removeAll { name in !rules.tags.contains { $0.source.name == name } }
-        result.waits.removeAll { wait in
-            !rules.playbooks.contains { $0.source.name == wait.playbook } || !rules.isVerdict(wait)
-        }
+        result.waits.removeAll { rules.hasRemoved($0) || !rules.isVerdict($0) }
         result.entries.removeAll { entry in
             entry.kind == .warning
                 ? !rules.warnings.contains { $0.key == entry.key }
@@ -112,6 +110,7 @@ extension Engine {
         for case (let ladder, let rung)? in verdicts.placements.map(rules.position) {
             row.pointee.setRung(ladder, UInt8(rung))
         }
+        loadRungs(of: row)
         var tags: Int64 = 0
         for (index, tag) in rules.tags.enumerated() where verdicts.tags.contains(tag.source.name) { tags |= 1 << index }
         if tags != self.tags(of: ordinal) { setTags(tags, of: ordinal) }
@@ -122,6 +121,14 @@ extension Engine {
         if playbookStates.hasState(ordinal) || !verdicts.waits.isEmpty {
             playbookStates[ordinal].steps =
                 playbookStates[ordinal].steps.filter { !rules.isVerdict($0) } + verdicts.waits
+        }
+    }
+
+    /// Lets rules that name a ladder read the customer's rungs, as they can after an ordinary decision.
+    func loadRungs(of row: UnsafeMutablePointer<CustomerRow>) {
+        for (index, ladder) in rules.decisions.ladders.enumerated() {
+            let rung = Int(row.pointee.rung(index))
+            rungStringIDs[index] = rung < ladder.rungCount ? ladder.stringID(ofRung: rung) : -1
         }
     }
 }

@@ -57,10 +57,14 @@ extension Engine {
         if let ordinal {
             adoptTrials(ordinal, upTo: now)
             state = MovedCustomer(ordinal, of: self)
-            // In a chain of merges, this id may itself be a survivor. Pass on the warnings that were open for the ids
-            // that were merged into it.
-            state.markOpen(warnings: suspension?.openWarnings ?? [])
             withDecision(ordinal, mute: mute) { features, decision in
+                // In a chain of merges, this id may itself be a survivor. Pass on the warnings that were open for the
+                // ids that were merged into it.
+                if let suspension {
+                    if suspension.openInShadow != nil { state.body?.shadow = shadowVerdicts(of: ordinal, at: now) }
+                    state.body?.entries.markOpen(warnings: suspension.openWarnings)
+                    state.body?.shadow?.entries.markOpen(warnings: suspension.openInShadow ?? suspension.openWarnings)
+                }
                 var decision = decision
                 decision.decidedAt = now
                 if mute == .none {
@@ -119,7 +123,7 @@ extension Engine {
             if state.isVisitor { suspension.note(.event) }
             let firstOrderAt = ordinal == nil ? .max : firstOrderTime(of: survivor)
             body.portrait = portrait(body.portrait, joining: address(of: survivor), firstOrderAt: firstOrderAt)
-            unite(body, with: survivor, isNew: isNew, &suspension)
+            uniteWithShadows(body, with: survivor, isNew: isNew, &suspension)
             // Changes caused by a merge never trigger playbooks, which are automated campaigns. Merging an id without
             // paid orders, such as a cookie, does not change the purchase history. In that case the event that linked
             // the ids remains the cause of the changes, so that a first order can still trigger a playbook.
@@ -134,7 +138,8 @@ extension Engine {
         if let ordinal { profileMarks?.insert(ordinal) }
         suspensions[Array(id)] = isLast ? nil : suspension
         if isLast, let ordinal {
-            resume(ordinal, after: suspension, mute: !suspension.isLive ? .backfill : wasSentBefore ? .rebuild : .none)
+            let mute: Mute = !suspension.isLive ? .backfill : wasSentBefore ? .rebuild : .none
+            resume(ordinal, after: suspension, mute: mute)
             noteLatecomer(ordinal)
         }
         return bytes.isEmpty || state != nil
@@ -184,14 +189,21 @@ extension Engine {
         isApplyingOldOrder = suspension.hasOldOrder
         catchUp?.mergedAt = suspension.since
         defer { catchUp?.mergedAt = nil }
+        let openInShadow = suspension.openInShadow ?? suspension.openWarnings
+        let mayReopen = !suspension.openWarnings.isEmpty || !openInShadow.isEmpty
         // A wait that was taken over must not end before its warning has been reopened.
-        defersPlaybooks = rules.edition >= .second && !suspension.openWarnings.isEmpty
+        defersPlaybooks = rules.edition >= .second && mayReopen
         // A login that only links a visitor is no event of this shard, but the cause needs an id.
         let isUnnamed = suspension.cause == .event && suspension.event.isEmpty && rules.edition >= .second
         (isUnnamed ? Array("unknown".utf8) : suspension.event).withUnsafeBytes { event in
             decide(ordinal, row, at: now, cause: suspension.cause, mute: mute, event: event)
             let hasDeferred = exchange(&defersPlaybooks, with: false)
-            if reopen(suspension.openWarnings, ordinal, row, at: now) || hasDeferred {
+            let shadow = mayReopen ? shadowVerdicts(of: ordinal, at: now) : nil
+            let hasReopened = reopen(suspension.openWarnings, ordinal, row, at: now)
+            if let shadow {
+                inShadow(of: ordinal, startingFrom: shadow) { reopen(openInShadow, ordinal, row, at: now) }
+            }
+            if hasReopened || hasDeferred {
                 decide(ordinal, row, at: now, cause: suspension.cause, mute: mute, event: event)
             }
         }
@@ -204,6 +216,7 @@ extension Engine {
     /// Reopens each warning that was open for a merged id and whose rule still holds for the survivor, but that could
     /// not be raised again, for example because of its cooldown. No event is emitted, because subscribers have already
     /// received the warning. Returns true if any warning was reopened.
+    @discardableResult
     private func reopen(_ keys: [UInt64], _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>, at now: Int64)
         -> Bool
     {

@@ -20,8 +20,9 @@ extension Engine {
         unitePortrait(moved.portrait, ordinal, orders: orders, mergedAt: suspension.since, now: now)
         pruneOrderValues(ordinal, row)
         if rules.edition >= .second { uniteWaits(moved.waits, ordinal) }
-        if moved.playbookEntries.isEmpty { return }
+        guard let latest = moved.playbookEntries.last else { return }
         var state = playbookStates[ordinal]
+        if released.mayRelease(under: rules) { state.inheritedUntil = max(state.inheritedUntil ?? .min, latest.time) }
         let entries = (exchange(&state.entries, with: []) + moved.playbookEntries).sorted {
             ($0.time, $0.playbook) < ($1.time, $1.playbook)
         }
@@ -30,6 +31,32 @@ extension Engine {
             state.entries.add(entry, at: state.entries.endIndex)
         }
         playbookStates[ordinal] = state
+    }
+
+    /// Like `unite`, but also unites the two ids' shadow verdicts, so that an undo restores a merged customer too.
+    func uniteWithShadows(
+        _ moved: MovedCustomer.Body, with ordinal: Int, isNew: Bool, _ suspension: inout Suspension
+    ) {
+        let row = table.row(ordinal)
+        var own: Verdicts?
+        if moved.shadow != nil || undo.verdicts[ordinal] != nil || suspension.openInShadow != nil {
+            let savedBlock = store.open(row)
+            own = shadowVerdicts(of: ordinal, at: clock ?? moved.clock)
+            store.close(row, savedBlock)
+        }
+        var openInShadow = suspension.openInShadow ?? suspension.openWarnings
+        unite(moved, with: ordinal, isNew: isNew, &suspension)
+        guard let own else { return }
+
+        let savedBlock = store.open(row)
+        defer { store.close(row, savedBlock) }
+        inShadow(of: ordinal, startingFrom: own) {
+            for entry in moved.shadow?.entries ?? moved.entries where entry.kind == .warning {
+                carry(warning: entry, row, open: &openInShadow)
+            }
+            uniteWaits(moved.shadow?.waits ?? moved.waits, ordinal)
+        }
+        suspension.openInShadow = openInShadow == suspension.openWarnings ? nil : openInShadow
     }
 
     /// Adds the waits for playbooks in which the survivor is not waiting already.
@@ -142,7 +169,7 @@ extension Engine {
         if !surplus.isEmpty { overfullMerges += 1 }
         // The merged id's pending downgrades are not copied, so the survivor's own grace periods are unaffected.
         for entry in moved.entries {
-            if entry.kind == .warning { carry(warning: entry, row, &suspension) }
+            if entry.kind == .warning { carry(warning: entry, row, open: &suspension.openWarnings) }
             if entry.isPendingOrder { rememberPendingOrder(entry.value, placedAt: entry.time, winsTie: false, ordinal) }
         }
         return sources
@@ -161,11 +188,12 @@ extension Engine {
         return (Array(rest), surplus)
     }
 
-    /// Copies a warning's cooldown from the merged id, unless the survivor has a later one.
-    private func carry(warning moved: Entry, _ row: UnsafeMutablePointer<CustomerRow>, _ suspension: inout Suspension) {
+    /// Copies a warning's cooldown from the merged id, unless the survivor has a later one. If the warning was open, its
+    /// key is added to `open`.
+    private func carry(warning moved: Entry, _ row: UnsafeMutablePointer<CustomerRow>, open: inout [UInt64]) {
         guard let entry = moved.announcedRaise, rules.warnings.contains(where: { $0.key == moved.key }) else { return }
-        if moved.flags.contains(.open) && !suspension.openWarnings.contains(moved.key) {
-            suspension.openWarnings = suspension.openWarnings.suffix(Limits.warnings) + [moved.key]
+        if moved.flags.contains(.open) && !open.contains(moved.key) {
+            open = open.suffix(Limits.warnings) + [moved.key]
         }
         guard let own = find(.warning, entry.key, row) else { return append(entry, row) }
         guard own.pointee.announcedRaise?.time ?? .min < entry.time else { return }

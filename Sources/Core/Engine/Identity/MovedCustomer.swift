@@ -25,6 +25,8 @@ struct MovedCustomer {
         var entries: [Entry] = []
         var playbookEntries: [PlaybookState.Entry] = []
         var waits: [PlaybookState.Step] = []
+        /// The verdicts without the latest edit, if they differ from the real ones.
+        var shadow: Verdicts?
         var portrait: [NamedItem] = []
 
         var hasOrders: Bool { rolledUp != nil || entries.contains { $0.kind == .order } }
@@ -46,6 +48,7 @@ struct MovedCustomer {
 
     private static let format: UInt8 = 1
     private static let formatWithWaits: UInt8 = 2
+    private static let formatWithShadow: UInt8 = 3
 
     init(ids: [[UInt8]]) { self.ids = ids }
 
@@ -64,6 +67,7 @@ struct MovedCustomer {
         }
         body.playbookEntries = engine.playbookStates[ordinal].entries
         if engine.rules.edition >= .second { body.waits = engine.playbookStates[ordinal].steps.filter { !$0.isAction } }
+        body.shadow = engine.undo[ordinal]
         let schema = engine.rules.schema
         for var item in engine.portraits.items(ordinal) where item.kind != .tags && item.kind != .withheld {
             let text = item.textCode(schema).map { Array(engine.portraits.texts[$0]) } ?? []
@@ -74,21 +78,17 @@ struct MovedCustomer {
         self.body = body
     }
 
-    /// Marks the warnings with these keys as open, unless they were raised without an event.
-    mutating func markOpen(warnings keys: [UInt64]) {
-        for (index, entry) in (body?.entries ?? []).enumerated()
-        where entry.kind == .warning && keys.contains(entry.key) && !entry.flags.contains(.muted) {
-            body?.entries[index].flags = .open
-        }
-    }
-
     // MARK: Encoding
 
     /// Encodes the state. Once the result exceeds `Limits.movedCustomerBytes`, further dimension values of orders are
     /// left out and counted in `dropped`.
     func encoded(dropped: inout UInt64) -> [UInt8] {
         let (buffer, list) = (ByteBuffer(), ByteBuffer())
-        buffer.append(body?.waits.isEmpty == false ? MovedCustomer.formatWithWaits : MovedCustomer.format)
+        // The state is written in the oldest format that can hold it.
+        var format = Self.format
+        if body?.waits.isEmpty == false { format = Self.formatWithWaits }
+        if body?.shadow != nil { format = Self.formatWithShadow }
+        buffer.append(format)
         FormerIDs.append(ids, to: list)
         buffer.appendLengthPrefixed(list.bytes)
         guard let body else { return buffer.array }
@@ -103,11 +103,12 @@ struct MovedCustomer {
             buffer.appendLengthPrefixed(entry.playbook)
             buffer.append(entry.time)
         }
-        if !body.waits.isEmpty {
+        if format >= Self.formatWithWaits {
             let waits = ByteBuffer()
-            PlaybookState(steps: body.waits).append(to: waits)
+            if !body.waits.isEmpty { PlaybookState(steps: body.waits).append(to: waits) }
             buffer.appendLengthPrefixed(waits.bytes)
         }
+        if let shadow = body.shadow { buffer.appendRaw(shadow.encoded) }
         for named in body.portrait {
             if named.item.kind == .orderValue && buffer.count > Limits.movedCustomerBytes {
                 dropped += 1
@@ -126,7 +127,7 @@ struct MovedCustomer {
     init(encoded bytes: UnsafeRawBufferPointer) throws(ByteReader.CorruptDataError) {
         var reader = ByteReader(bytes)
         let format = try reader.read(UInt8.self)
-        guard format == MovedCustomer.format || format == MovedCustomer.formatWithWaits else { throw .init(offset: 0) }
+        guard (Self.format...Self.formatWithShadow).contains(format) else { throw .init(offset: 0) }
         ids = try FormerIDs.decode(try reader.readLengthPrefixed())
         if reader.remaining == 0 { return }
         var body = Body(clock: try reader.read(), firstSeen: try reader.read(), lastEvent: try reader.read())
@@ -137,9 +138,11 @@ struct MovedCustomer {
         for _ in 0..<(try reader.read(UInt32.self)) {
             body.playbookEntries.append(.init(playbook: try reader.readString(), time: try reader.read()))
         }
-        if format == MovedCustomer.formatWithWaits {
-            body.waits = try PlaybookState(encoded: try reader.readLengthPrefixed()).steps
+        if format >= Self.formatWithWaits {
+            let waits = try reader.readLengthPrefixed()
+            if !waits.isEmpty { body.waits = try PlaybookState(encoded: waits).steps }
         }
+        if format == Self.formatWithShadow { body.shadow = try Verdicts(encoded: try reader.readLengthPrefixed()) }
         while reader.remaining > 0 {
             guard let kind = PortraitItem.Kind(rawValue: try reader.read()) else { throw .init(offset: reader.offset) }
             let (name, value, time) = (
@@ -166,7 +169,8 @@ extension MovedCustomer.Body {
     /// True if real events could have led to these values. A state that is merely valid can push the survivor beyond
     /// the limits of a snapshot or of the contact ledger, which could then not be read back.
     var isPlausible: Bool {
-        let raises = entries.filter { $0.kind == .warning }.compactMap(\.announcedRaise?.time)
+        let raises = (entries + (shadow?.entries ?? [])).filter { $0.kind == .warning }.compactMap(
+            \.announcedRaise?.time)
         let sum = entries.reduce(0) { $0 + ($1.kind == .order ? abs($1.sum) : 0) }
         return ([clock] + raises + playbookEntries.map(\.time)).allSatisfy(Engine.isValidTime)
             && sum <= Int64(entries.count) * Limits.amountMinorUnits
@@ -182,6 +186,16 @@ extension PortraitSchema {
         case .clicks: actions
         case .orderValue: dimensions
         case .onlyProfiles, .tags, .anonymous: [""]
+        }
+    }
+}
+
+extension [Entry] {
+    /// Marks the warnings with these keys as open, unless they were raised without an event.
+    mutating func markOpen(warnings keys: [UInt64]) {
+        for (index, entry) in enumerated()
+        where entry.kind == .warning && keys.contains(entry.key) && !entry.flags.contains(.muted) {
+            self[index].flags = .open
         }
     }
 }

@@ -18,6 +18,8 @@ struct Suspension: Equatable {
     var hasOldOrder = false
     /// The keys of the warnings that were open for the merged ids.
     var openWarnings: [UInt64] = []
+    /// The keys of those that would have been open without the latest edit, or nil if they are the same.
+    var openInShadow: [UInt64]?
 
     init(since: Int64, isLive: Bool) { (self.since, self.isLive) = (since, isLive) }
 
@@ -38,12 +40,16 @@ extension [[UInt8]: Suspension] {
         for (customer, suspension) in sorted(by: { $0.key.lexicographicallyPrecedes($1.key) }) {
             buffer.appendShortText(customer)
             buffer.append(suspension.since)
-            let flags: UInt8 = (suspension.isLive ? 1 : 0) | (suspension.isFirstFit ? 2 : 0)
-            buffer.append(suspension.hasOldOrder ? flags | 4 : flags)
+            var flags: UInt8 = (suspension.isLive ? 1 : 0) | (suspension.isFirstFit ? 2 : 0)
+            if suspension.hasOldOrder { flags |= 4 }
+            if suspension.openInShadow != nil { flags |= 8 }
+            buffer.append(flags)
             buffer.append(suspension.cause.rawValue)
             suspension.event.withUnsafeBytes(buffer.appendLengthPrefixed)
-            buffer.append(UInt8(suspension.openWarnings.count))
-            for key in suspension.openWarnings { buffer.append(key) }
+            for case let keys? in [suspension.openWarnings, suspension.openInShadow] {
+                buffer.append(UInt8(keys.count))
+                for key in keys { buffer.append(key) }
+            }
         }
     }
 
@@ -62,11 +68,20 @@ extension [[UInt8]: Suspension] {
             suspension.isFirstFit = flags & 2 != 0
             suspension.hasOldOrder = flags & 4 != 0
             suspension.note(cause, event: event)
-            for _ in 0..<(try reader.read(UInt8.self)) { suspension.openWarnings.append(try reader.read()) }
+            suspension.openWarnings = try reader.readWarningKeys()
+            if flags & 8 != 0 { suspension.openInShadow = try reader.readWarningKeys() }
             self[customer] = suspension
         } while reader.remaining > 0
         let encoded = ByteBuffer()
         append(to: encoded)
         guard encoded.bytes.hasSameBytes(as: bytes) else { throw .init(offset: 0) }
+    }
+}
+
+extension ByteReader {
+    fileprivate mutating func readWarningKeys() throws(CorruptDataError) -> [UInt64] {
+        var keys: [UInt64] = []
+        for _ in 0..<(try read(UInt8.self)) { keys.append(try read()) }
+        return keys
     }
 }

@@ -47,17 +47,32 @@ extension Engine {
         while !pass.state.steps.isEmpty { pass.end(0, reason) }
     }
 
-    /// Forgets the customer's entries into removed playbooks whose actions may not have been sent yet, so that these
-    /// count neither towards the cap nor towards `again`. It does so in the holdout too. The sender, which knows who was
-    /// reached, applies both rules to those customers (decision 0092).
-    func releaseEntries(_ ordinal: Int, _ sweep: Sweep) {
-        guard playbookStates.hasState(ordinal), !sweep.oldRules.isUncorrected else { return }
-        for source in sweep.oldRules.playbooks.map(\.source)
-        where source.isCountedBySender && !rules.playbooks.contains(where: { $0.source.name == source.name }) {
-            playbookStates[ordinal].entries.removeAll {
-                $0.playbook == source.name && sweep.clock - $0.time < source.expires
-            }
+    /// Withdraws the actions that exist only because of the edit that the sweep undoes. `restore` gives the customer the
+    /// verdicts that they would have had without it. A one-off campaign keeps the audience that a manager has previewed.
+    func withdrawMistakenActions(_ ordinal: Int, _ sweep: Sweep, mute: Mute, around restore: () -> Void) {
+        func isSinceEdit(_ step: PlaybookState.Step) -> Bool { step.isAction && step.since > undo.editedAt }
+        guard playbookStates[ordinal].steps.contains(where: isSinceEdit) else { return restore() }
+        func makePass() -> PlaybookPass {
+            loadRungs(of: table.row(ordinal))
+            var features = features(ordinal, table.row(ordinal), at: sweep.clock)
+            features.openWarnings = openWarnings(ordinal)
+            let decision = Decision(ordinal, features, at: sweep.clock, cause: .version, mute: mute)
+            return PlaybookPass(engine: self, features: features, decision: decision, state: playbookStates[ordinal])
         }
+        let wasInAudience = rules.playbooks.map(makePass().meetsCondition)
+        restore()
+        var pass = makePass()
+        pass.forgetExpired()
+        for (playbook, wasInAudience) in zip(rules.playbooks, wasInAudience) where playbook.source.onceTime == nil {
+            let source = playbook.source
+            guard let index = pass.state.step(of: source.name, isAction: true), isSinceEdit(pass.state.steps[index]),
+                let mistaken = sweep.oldRules.playbooks.first(where: { $0.source.name == source.name })?.source
+            else { continue }
+            // A customer who has left the audience for another reason than the undo keeps their action.
+            let isOutside = !pass.meetsCondition(playbook) && (wasInAudience || mistaken.condition != source.condition)
+            if isOutside || !source.hasSameOffers(as: mistaken) { pass.end(index, .removed) }
+        }
+        playbookStates[ordinal].steps = pass.state.steps
     }
 
     /// Emits the withdrawal of an action, or the skip that ends a wait.
@@ -133,12 +148,7 @@ private struct PlaybookPass {
     }
 
     mutating func endRemoved() {
-        let playbooks = engine.rules.playbooks
-        func isRemoved(_ step: PlaybookState.Step) -> Bool {
-            guard let playbook = playbooks.first(where: { $0.source.name == step.playbook }) else { return true }
-            return step.isAction && !playbook.source.arms.contains { $0.name == step.arm }
-        }
-        while let index = state.steps.firstIndex(where: isRemoved) { end(index, .removed) }
+        while let index = state.steps.firstIndex(where: engine.rules.hasRemoved) { end(index, .removed) }
     }
 
     mutating func checkAction(of playbook: Playbook) {
@@ -186,8 +196,9 @@ private struct PlaybookPass {
         }
     }
 
+    /// Returns true if the edited rules have already let the customer in while the shadow was still waiting.
     private func hasEntered(during wait: PlaybookState.Step) -> Bool {
-        state.entries.contains { $0.playbook == wait.playbook && $0.time > wait.since }
+        state.entries.contains { $0.playbook == wait.playbook && $0.time > max(wait.since, engine.undo.editedAt) }
     }
 
     /// Returns true if orders may be missing, and one of them could show that the customer was not silent after all.
@@ -252,19 +263,22 @@ private struct PlaybookPass {
 
     private func mayContact(_ playbook: Playbook) -> Bool { playbook.mayContact(engine.consents(of: decision.ordinal)) }
 
-    private func meetsCondition(_ playbook: Playbook) -> Bool {
+    func meetsCondition(_ playbook: Playbook) -> Bool {
         playbook.condition?.code.evaluate(features, engine.rules.constants).holds != false
     }
 
     private func hasHad(oneOff source: PlaybookSource) -> Bool {
-        source.onceTime.map { time in state.entries.contains { $0.playbook == source.name && $0.time >= time } } == true
+        guard let time = source.onceTime else { return false }
+        return engine.released.counting(state, for: source).contains {
+            $0.playbook == source.name && $0.time >= time
+        }
     }
 
     private func reasonToSkip(_ playbook: Playbook) -> PlaybookReason? {
         let (source, rules) = (playbook.source, engine.rules)
         if !meetsCondition(playbook) { return .condition }
         if !mayContact(playbook) { return .consent }
-        var entries = state.entries
+        var entries = engine.released.counting(state, for: source)
         if decision.mute == .rebuild && rules.edition >= .second {
             // A rebuild has recalled entries that lie ahead of it.
             entries.removeAll { $0.time > now || $0.time == now && $0.playbook == source.name }
@@ -291,8 +305,11 @@ private struct PlaybookPass {
         } else {
             state.entries.addUnlessKnown(entry)
         }
-        // While a one-off campaign is configured, its entry is what keeps it from being sent twice.
-        engine.retention.prune(&state.entries) { [engine] in engine.rules.retention.knows(playbook: $0.playbook) }
+        // Pruning keeps only as many entries as the cap counts, and a released one must not take the place of another.
+        if !state.entries.contains(where: engine.released.contain) {
+            // While a one-off campaign is configured, its entry is what keeps it from being sent twice.
+            engine.retention.prune(&state.entries) { [engine] in engine.rules.retention.knows(playbook: $0.playbook) }
+        }
         engine.emitTrial(
             .trialEntered, source.name, arm: arm?.name ?? Assignment.holdoutName, at: now, triggeredAt: wait.since,
             features, decision)
@@ -315,6 +332,21 @@ private struct PlaybookPass {
     }
 }
 
+extension Ruleset {
+    /// Returns true if these rules lack the step's playbook, or the arm of an action.
+    func hasRemoved(_ step: PlaybookState.Step) -> Bool {
+        guard let playbook = playbooks.first(where: { $0.source.name == step.playbook }) else { return true }
+        return step.isAction && !playbook.source.arms.contains { $0.name == step.arm }
+    }
+}
+
+extension PlaybookSource {
+    /// Returns true if both hold out the same customers, and send each of the others the same action by the same route.
+    func hasSameOffers(as other: PlaybookSource) -> Bool {
+        (arms, destinations, holdout, salt) == (other.arms, other.destinations, other.holdout, other.salt)
+    }
+}
+
 extension ContactPolicy {
     fileprivate func isCapped(after entries: [PlaybookState.Entry], at time: Int64) -> Bool {
         cap.map { cap in entries.count { time - $0.time < cap.period } >= cap.times } == true
@@ -322,9 +354,10 @@ extension ContactPolicy {
 }
 
 extension CustomerReader {
-    /// Returns true if the cap would keep the customer out of a playbook at `time`.
-    package func isCapped(_ ordinal: Int, at time: Int64) -> Bool {
-        engine.rules.contact.isCapped(after: playbooks(of: ordinal).entries, at: time)
+    /// Returns true if the cap would keep the customer out of `playbook` at `time`.
+    package func isCapped(_ ordinal: Int, for playbook: PlaybookSource, at time: Int64) -> Bool {
+        let entries = engine.released.counting(playbooks(of: ordinal), for: playbook)
+        return engine.rules.contact.isCapped(after: entries, at: time)
     }
 
     /// Returns a customer's past playbook entries, waits and actions. The result may include actions that have since

@@ -10,6 +10,11 @@ extension PlaybookState {
             buffer.appendLengthPrefixed(entry.playbook)
             buffer.append(entry.time)
         }
+        if let inheritedUntil {
+            // No step has an empty name.
+            buffer.appendLengthPrefixed("")
+            buffer.append(inheritedUntil)
+        }
         for step in steps {
             for name in [step.playbook, step.arm] { buffer.appendLengthPrefixed(name) }
             for time in [step.since, step.until, step.lastOrder] { buffer.append(time) }
@@ -24,9 +29,14 @@ extension PlaybookState {
             entries.append(Entry(playbook: try reader.readString(), time: try reader.read()))
         }
         while reader.remaining > 0 && steps.count < 2 * Limits.playbooks {
+            let playbook = try reader.readString()
+            if playbook.isEmpty {
+                inheritedUntil = try reader.read(Int64.self)
+                continue
+            }
             steps.append(
                 Step(
-                    playbook: try reader.readString(), arm: try reader.readString(), since: try reader.read(),
+                    playbook: playbook, arm: try reader.readString(), since: try reader.read(),
                     until: try reader.read(), lastOrder: try reader.read()))
         }
         let encoded = ByteBuffer()

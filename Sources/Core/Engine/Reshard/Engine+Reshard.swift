@@ -12,6 +12,7 @@ package struct ChunkOrigin {
     var holdsVisitors = false
     var rates: [ExchangeRate] = []
     var retention = EntryRetention()
+    var released = ReleasedEntries()
     var imports = ImportState()
     var suspensions: [[UInt8]: Suspension] = [:]
     /// What subscribers know of the new shard's ids, in a recount.
@@ -42,7 +43,7 @@ extension Engine {
         for hasOldRules in sweep == nil ? [false] : [true, false] {
             let origin = ChunkOrigin(
                 hasOldRules: hasOldRules, clock: hasOldRules ? sweep?.clock : clock, holdsVisitors: holdsVisitors,
-                rates: paidRates, retention: retention, imports: imports)
+                rates: paidRates, retention: retention, released: released, imports: imports)
             let chunks = shards.map { _ in ByteBuffer() }
             let version = UInt8(truncatingIfNeeded: versionNumber &- (hasOldRules ? 1 : 0))
             for ordinal in 0..<table.count where table.row(ordinal).pointee.version == version {
@@ -66,6 +67,7 @@ extension Engine {
     /// Adds a chunk from `divide`, and overwrites it. Its customers must belong to the current rules. No limit applies.
     package func adopt(_ chunk: ByteBuffer, from origin: ChunkOrigin) throws(CorruptState) {
         retention.add(origin.retention)
+        released.add(origin.released)
         // An import that has begun is not adopted, because the mark of its end does not reach the new shards.
         if let other = origin.imports.standstill, other.knownUntil > ordersKnownUntil ?? .min {
             imports = ImportState(standstill: other, silentAt: origin.imports.silentAt)

@@ -61,7 +61,7 @@ extension Engine {
         if let catchUp { buffer.appendSection(HeaderSection.catchUp) { catchUp.appendHeader(to: buffer) } }
         appendRetention(to: buffer)
         appendKnownOrders(to: buffer)
-        appendUndo(to: buffer)
+        appendEditState(to: buffer)
     }
 
     private enum HeaderSection: UInt16 {
@@ -72,10 +72,16 @@ extension Engine {
         case orderOutages
         case imports
         case undo
+        case releasedEntries
     }
 
-    private func appendUndo(to buffer: ByteBuffer) {
-        if undo.until != .min { buffer.appendSection(HeaderSection.undo) { buffer.append(undo.until) } }
+    private func appendEditState(to buffer: ByteBuffer) {
+        if undo.until != .min {
+            buffer.appendSection(HeaderSection.undo) {
+                for time in [undo.until, undo.editedAt] { buffer.append(time) }
+            }
+        }
+        if !released.isEmpty { buffer.appendSection(HeaderSection.releasedEntries) { released.append(to: buffer) } }
     }
 
     private func appendKnownOrders(to buffer: ByteBuffer) {
@@ -241,7 +247,7 @@ extension Engine {
         appendSuspensions(to: buffer)
         appendRetention(to: buffer)
         appendKnownOrders(to: buffer)
-        appendUndo(to: buffer)
+        appendEditState(to: buffer)
         if let visitors { buffer.append(visitors.stateDigest()) }
         catchUp?.appendHeader(to: buffer)
         if var records = catchUp?.sortedRecords { CatchUp.appendChunk(of: &records, to: buffer, limit: .max) }
@@ -285,8 +291,12 @@ extension Engine {
                 case .orderOutages: orderOutages = try OrderOutages(&reader)
                 case .imports: imports = try ImportState(&reader)
                 case .undo:
-                    undo.until = try reader.read()
-                    if !PackedTimestamp.canRepresent(undo.until) { throw .init(offset: reader.offset) }
+                    (undo.until, undo.editedAt) = (try reader.read(), try reader.read())
+                    let times = undo.editedAt == .max ? [undo.until] : [undo.until, undo.editedAt]
+                    guard times.allSatisfy(PackedTimestamp.canRepresent) else {
+                        throw .init(offset: reader.offset)
+                    }
+                case .releasedEntries: released = try ReleasedEntries(&reader)
                 }
             }
             // Unused fields must be 0. A state must have only one encoding, or equal states would have different

@@ -110,7 +110,7 @@ package struct OneOffDraw {
                 drawn.leftOut += 1
                 return
             }
-            if sending != nil && state.isCapped(ordinal, at: sentAt) {
+            if sending != nil && state.isCapped(ordinal, for: playbook, at: sentAt) {
                 drawn.capped += 1
                 return
             }

@@ -38,7 +38,7 @@ final class EditPublisher {
         let file = world.versions[number]
         guard world.options.hasEdits, let rules = try? file.ruleset() else { return nil }
         return EditableRules(file: (file, rules)) { edits in
-            edits.reduce(into: file) { version, edit in
+            var edited = edits.reduce(into: file) { version, edit in
                 guard case .set(let text) = edit.change else { return }
                 if edit.object.kind == .pause { return version.playbooks.removeAll { $0.name == edit.object.name } }
                 if edit.object.kind == .ladder { return version.makeMistake() }
@@ -49,6 +49,11 @@ final class EditPublisher {
                 version.warnings.append(
                     .init(name: edit.object.name, severity: .low, rule: rule, cooldown: Int64(text) ?? 0))
             }
+            // A pause releases the entries of a playbook with destinations. `moved` has none, and still counts them.
+            for (index, playbook) in edited.playbooks.enumerated() where !edits.isEmpty {
+                edited.playbooks[index].destinations = playbook.arms.map { _ in playbook.name == "moved" ? nil : "crm" }
+            }
+            return edited
         }
     }
 
