@@ -237,7 +237,7 @@ private func usageError(_ arguments: String...) -> String {
         #expect(
             try bashCompletions("bench", "") == [
                 "engine", "decode", "workers", "snapshot", "restore", "deadlines", "questions", "exports", "fit",
-                "deliver", "intake", "ledger", "end-to-end", "latency", "asked", "visitors", "backup",
+                "deliver", "intake", "ledger", "end-to-end", "latency", "asked", "visitors", "backup", "edit",
             ])
         #expect(try bashCompletions("dlq", "") == ["list", "show", "replay"])
         #expect(try bashCompletions("run", "") == [])

@@ -8,7 +8,7 @@ package struct Bench {
         case endToEnd = "end-to-end"
         /// `asked` runs the latency benchmark while querying a cockpit (rfmd's web UI and query API).
         case latency, asked
-        case visitors, backup
+        case visitors, backup, edit
 
         /// Whether the benchmark needs a Kafka broker.
         package var needsBroker: Bool { [.endToEnd, .latency, .asked, .visitors, .backup].contains(self) }
@@ -45,6 +45,7 @@ package struct Bench {
     private func run(_ part: Part, _ parts: [Part]) throws(TextFailure) -> [BenchMeasurement] {
         switch part {
         case .engine: return EngineBench.measure(customers: customers, events: events)
+        case .edit: return EngineBench.measureEdit(customers: customers, events: events)
         case .decode: return DecodeBench.measure(records: events)
         case .workers: return try WorkersBench(customers: customers, events: events).measure()
         case .snapshot, .restore:

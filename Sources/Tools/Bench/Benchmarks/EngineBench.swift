@@ -57,6 +57,17 @@ struct EngineBench {
         ]
     }
 
+    /// Measures the day after an edit, in which the engine decides twice so that an undo can restore.
+    static func measureEdit(customers: Int, events: Int) -> [BenchMeasurement] {
+        let usual = run(customers: customers, events: events)
+        let edited = run(customers: customers, events: events, isEdited: true)
+        return [
+            BenchMeasurement(
+                "edit_rate", Double(edited.events) / edited.elapsed.cpu, "events/s",
+                over: Double(usual.events) / usual.elapsed.cpu, "the engine's rate without an edit")
+        ]
+    }
+
     /// Returns an engine that has applied the whole workload and then gone `idleDays` days without input. Customer ids
     /// are numbered from `first`.
     static func makeLoadedEngine(_ workload: Workload, from first: Int, idleDays: Int64) -> Engine {
@@ -70,9 +81,9 @@ struct EngineBench {
         return bench.engine
     }
 
-    private static func run(customers: Int, events: Int) -> Run {
+    private static func run(customers: Int, events: Int, isEdited: Bool = false) -> Run {
         var bench = EngineBench(Workload(customers: customers, mixed: events))
-        return bench.run()
+        return bench.run(isEdited: isEdited)
     }
 
     private init(_ workload: Workload) {
@@ -82,7 +93,17 @@ struct EngineBench {
         } catch { preconditionFailure("the preset rules are invalid: \(error)") }
     }
 
-    private mutating func run() -> Run {
+    /// Installs an edit that changes a warning's cooldown, and so hardly changes the work of a single decision.
+    private mutating func edit() {
+        var version = WorkerRun.version
+        version.lastEdit = .init(revision: 1, without: version.encoded)
+        version.warnings[0].cooldown += CivilTime.millisecondsPerDay
+        guard let rules = try? version.ruleset() else { preconditionFailure("the edited rules are invalid") }
+        engine.install(rules, limits: version.limits)
+        while !engine.isSettled { endSlice() }
+    }
+
+    private mutating func run(isEdited: Bool) -> Run {
         let emptyBytes = Machine.residentBytes()
         let loadSeconds = apply(0..<workload.firstMixedEvent).wall
         while !engine.isSettled { endSlice() }
@@ -94,6 +115,10 @@ struct EngineBench {
         let afterFirstClick =
             mixed.dropLast().first { !workload.event($0).isPurchase }.map { $0 + 1 } ?? mixed.lowerBound
         _ = apply(mixed.lowerBound..<afterFirstClick)
+        if isEdited {
+            while !engine.isSettled { endSlice() }
+            edit()
+        }
         let (firedBefore, effectsBefore) = (engine.firedDeadlines, effects)
         let elapsed = apply(afterFirstClick..<mixed.upperBound)
         return Run(
