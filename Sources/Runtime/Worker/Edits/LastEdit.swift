@@ -17,8 +17,8 @@ extension [Revision] {
     package var lastEdit: Revision? {
         last { revision in
             revision.edits.contains { edit in
-                let earlier = reversed().lazy.flatMap(\.edits)
-                return earlier.first { $0.object == edit.object && $0.change != .revert }?.definesOneOff != true
+                let newestFirst = reversed().lazy.flatMap(\.edits)
+                return newestFirst.first { $0.object == edit.object && $0.change != .revert }?.definesOneOff != true
             }
         }
     }
