@@ -205,7 +205,8 @@ extension CampaignStore {
         EXISTS (SELECT 1 FROM marks WHERE name = ?1 AND customer = m.customer AND mark = \(CampaignMark.withdrawn.rawValue))
         """
 
-    /// Calls `body` for each member of one arm of a one-off campaign, unless they are erased or their action withdrawn.
+    /// Calls `body` for each member of a one-off campaign who is not in the holdout, unless they are erased or their
+    /// action was withdrawn.
     package func forEachRecipient(of name: String, holdout: String, _ body: ([UInt8]) -> Void) throws(DatabaseFailure) {
         try run("SELECT customer, entered_at FROM \(Self.recipients) ORDER BY customer", .text(name), .text(holdout)) {
             if !isErased($0.bytes(0), at: $0.number(1)) { body($0.bytes(0)) }

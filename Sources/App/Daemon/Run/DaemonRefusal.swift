@@ -32,7 +32,8 @@ package struct Repair: Sendable, Equatable {
 /// A text file in the data or snapshot folder that exists from a fatal error until the daemon works again, or a repair
 /// has ended. Its first three lines let the next start reuse the repair, and the rest is for the operator.
 package struct RefusalNote {
-    /// Ends a status line that has no room for the repair.
+    /// Ends a status line that has no room for the repair. systemd and `/readyz` show that line as it is. `rfmd status`
+    /// reads it from `/readyz` and removes this ending, because it prints the repair itself.
     package static let pointer = ". 'rfmd status' names the repair"
 
     private let path: String

@@ -208,8 +208,10 @@ private struct Reconciliation {
         if holds != last.isOpen { emit(holds ? .tagEntered : .tagLeft, last) }
     }
 
-    /// Returns the time that identifies the entry's episode, which must follow the episodes that have ended. An undo
-    /// keeps the cooldown or the grace period of an episode that the edit may have ended, and so moves it by only 1 ms.
+    /// Returns the time that identifies the entry's episode, which must follow the episodes that have ended.
+    ///
+    /// After an undo, the time is the original one plus 1 ms. Subscribers may have heard that the original episode has
+    /// ended, so the time must differ. It must not differ by more, because the cooldown or grace period runs from it.
     private func beginEpisode(_ entry: UnsafeMutablePointer<Entry>, after last: Announcement) -> Int64 {
         let own = entry.pointee
         let time = isUndo ? own.time + 1 : max(own.time, last.time + 1)

@@ -67,7 +67,8 @@ extension CustomerReader {
             id: withID(ordinal) { Array($0) }, features,
             tags: query.rules.tags.isEmpty ? 0 : portrait(of: ordinal).tags,
             isContactable: mayContact(ordinal))
-        // A subscriber may order profiles by this time, so it must not stand still.
+        // A subscriber may order profiles by this time, so it is the shard's clock, which advances even while a shop's
+        // scores stand still between two files.
         profile.asOf = clock
         for ladder in query.rules.ladders.indices { profile.rungs[ladder] = features.rungStringIDs[ladder] }
         if features.scorer != nil { profile.scores = Score.allCases.map(features.score) }

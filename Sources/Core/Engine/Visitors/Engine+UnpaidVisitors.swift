@@ -11,14 +11,16 @@ extension Engine {
     /// the visitors have no room for it.
     @inline(never)
     func applyIfUnpaid(_ input: EngineInput, at now: Int64) -> Outcome? {
-        // A pending order matters here only to a cart that may join the id later.
+        // A pending order is stored only if actions are declared. It then shows that a cart, which may be merged into
+        // this id later, has been ordered.
         let isKept =
             input.kind == .pendingOrder ? !rules.schema.actions.isEmpty : input.orderState?.pointee.isFailure == true
         guard isKept, rules.edition >= .second, !holdsVisitors else { return nil }
         let before = (clock: clock, visitors: visitors, visitorsClock: visitors?.clock)
         let outcome = applyToVisitor(input, keep: Engine.unpaidVisitorLifetime, at: now)
         guard case .refused = outcome else { return outcome }
-        // The customers may refuse the event too, and it must then have changed nothing.
+        // The event now goes to the customers. If they refuse it too, it must have changed nothing, so undo the
+        // changes.
         clock = before.clock
         visitors = before.visitors
         visitors?.clock = before.visitorsClock

@@ -26,7 +26,8 @@ extension Engine {
     /// Applies an event to a visitor, who is added if necessary. The clock advances even if the event is refused.
     func applyToVisitor(_ input: EngineInput, keep: Int64, at now: Int64) -> Outcome {
         clock = now
-        // A refusal must outlive the visitor, and no limit may drop it.
+        // Note the consents in the ledger first. A refusal must outlive the visitor, and count even if there is no
+        // room.
         let said = PortraitUpdate(input.portrait).statements(
             rules.schema, at: input.occurredAt, isLiveProfile: input.isLiveProfile)
         if !said.isEmpty { contactMemory?.note(ContactHistory(statements: said), for: input.customer) }
@@ -55,7 +56,8 @@ extension Engine {
     @inline(never)
     func adoptVisitor(_ id: UnsafeRawBufferPointer, as ordinal: Int, for input: EngineInput? = nil) -> Bool {
         guard var body = takeVisitor(id)?.body else { return false }
-        // The click that makes a customer is never a duplicate.
+        // The visitor may have this very click already, from an anonymous call. Remove it, or the event that makes them
+        // a customer would be dropped as a duplicate.
         if let input { body.entries.removeAll { $0.kind == .click && $0.key == eventKey(input) } }
         fill(ordinal, with: body)
         return true

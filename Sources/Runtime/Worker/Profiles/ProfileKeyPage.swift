@@ -22,6 +22,7 @@ struct ProfileKeyPage: Sendable {
                 body: { record throws(TransportFailure) in
                     if let key = record.key, !key.isEmpty { keys[Array(key)] = record.value != nil }
                     (unread, count) = (record.offset + 1..<end, count + 1)
+                    // Throwing is the only way to end a read early. The `catch` below takes it for success.
                     if count == limit { throw .abort("the page is full") }
                 })
             unread = end..<end

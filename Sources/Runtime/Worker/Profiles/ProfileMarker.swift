@@ -5,7 +5,8 @@ package struct ProfileMarker: Equatable, Sendable {
     /// The steps in order: wait until the inputs have been read, write everybody, and delete the stale keys.
     enum Step: String { case wait, fill, purge, done }
 
-    /// What the partition should hold.
+    /// What the partition should hold: the customers of a genesis, or, with profiles off, nobody if erasure is on and
+    /// otherwise anything.
     enum Goal: Equatable {
         case customers(genesis: String)
         case nobody, anything
@@ -17,7 +18,8 @@ package struct ProfileMarker: Equatable, Sendable {
     var goal = Goal.anything
     var hasCustomers = true
 
-    /// Returns true if the partition has every customer. One that lacks the records it should have was recreated since.
+    /// Returns true if the partition has every customer. If the shard has customers and the partition has no records,
+    /// the topic was recreated after the marker was written.
     package func isFilled(_ topic: String, hasRecords: Bool) -> Bool {
         guard case .customers = goal else { return false }
         return step == .done && topic == self.topic && (hasRecords || !hasCustomers)

@@ -18,7 +18,7 @@ final class ProfileLookup: Sendable {
     }
 
     private let shards: FollowedShards
-    /// What each shard's rules compile to, which costs more than a lookup.
+    /// Caches each shard's compiled rules, because compiling them costs more than a lookup.
     private let compiled = Mutex<[Int32: (query: Query, encoder: ProfileEncoder)]>([:])
 
     init(_ shards: FollowedShards) { self.shards = shards }
@@ -40,7 +40,7 @@ final class ProfileLookup: Sendable {
             throw Problem(
                 404, "there is no customer '\(id)'", isUnsearched ? "only an editor can search by address" : nil)
         }
-        // Until a shard has first caught up, it shows a past of unknown age, with people who were erased since.
+        // Until a shard has caught up once, its state may be of any age, and may hold people who were erased since.
         guard let journalLag = status.first(where: { $0.index == match.shard })?.journalLag(at: now) else {
             throw notCaughtUp
         }

@@ -1,7 +1,7 @@
 // Applies a playbook's `again` and the contact cap to the accounts that share an inbox (decision 0080). The engine
 // applies both to each account, but cannot see an account in another shard.
 //
-// With editing, the sender also applies both to each account, because the engine forgets the recent entries of a paused
+// With editing, the sender also applies both to each account, because the engine releases the recent entries of a paused
 // playbook without knowing who was reached (decision 0092).
 import History
 import Intake
@@ -42,9 +42,10 @@ package struct InboxRules: Sendable {
     func reasonToSkip(_ action: InboxUse, after uses: [InboxUse], in inbox: Inbox) -> PlaybookReason? {
         let (source, time) = (playbook(of: action), action.decidedAt)
         let isAccount = inbox == Inbox(account: action.customer)
-        // Actions can be sent out of order, so a later one counts like an earlier one, unless the engine saw both.
+        // Actions can be sent out of order, so in a shared inbox a later one counts like an earlier one. For a single
+        // account, the engine has already counted this action when it decided on the later one.
         let uses = uses.filter { $0.trial != action.trial && (!isAccount || $0.decidedAt <= time) }
-        // A shared inbox leaves the customer's own actions to the engine and to their account.
+        // A shared inbox skips an action only if another account is involved. The rest is checked by account.
         func matters(_ use: InboxUse) -> Bool { isAccount || use.customer != action.customer }
         let isRepeat = uses.contains { use in
             use.playbook == action.playbook && matters(use)

@@ -132,7 +132,8 @@ package final class ProfileTable {
     /// Prepares the table, unless another sender writes to it.
     func open(ladders: [String], as writer: TableWriter) throws(Pause) {
         try prepare(ladders: ladders)
-        // The lease comes first, so that a waiting sender never takes the lock between two of its holder's transactions.
+        // Check the lease before taking the lock. Otherwise a waiting sender could take the lock between two
+        // transactions of the lease's holder, and make the next one fail.
         try checkLease(for: writer)
         try lock()
         openedIdentity = try identity()
@@ -184,7 +185,9 @@ package final class ProfileTable {
             + "WHERE (\(list("t."))) IS DISTINCT FROM (\(list("excluded.")))"
     }
 
-    /// The array makes the planner use the primary key, and `IS TRUE` a hash, although the staged rows have no statistics.
+    /// Deletes the rows that have a tombstone in their own partition. The staged rows have no statistics, so the
+    /// wording guides the planner: `ANY (ARRAY(…))` makes it use the primary key, and `IS TRUE` makes it hash the
+    /// subquery.
     private var deletion: String {
         """
         DELETE FROM \(table) WHERE customer_id = ANY (ARRAY(SELECT customer_id FROM \(staged) WHERE _tombstone))
@@ -197,7 +200,8 @@ package final class ProfileTable {
             + (hasUnseenRows ? " unfilled" : "")
     }
 
-    /// Returns nil unless the offsets were stored for this source and this very table.
+    /// Returns nil unless the offsets were stored for this source, and the table has not been recreated or altered
+    /// since.
     func progress(in source: String) throws(Pause) -> Progress? {
         let found = try inTransaction { () throws(Pause) in
             try connection.run(

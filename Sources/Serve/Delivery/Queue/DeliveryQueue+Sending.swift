@@ -17,7 +17,7 @@ struct Claim: Sendable {
     var isCustomerErased = false
     /// Whether an earlier request with the action has fixed the message's contact, or that it has none.
     var hasSentContact = false
-    /// The inbox that has been reserved for the action's present request.
+    /// The inbox and the account that have been reserved for the action's present request.
     var inboxes: [Inbox] = []
 
     /// Whether the message is an action, which is an automated campaign's request to contact a customer. An action can
