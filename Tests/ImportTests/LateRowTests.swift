@@ -52,15 +52,15 @@ import Testing
         #expect(try ImportResults.orders(tableWithLateProducts(products, separator: "\t")).count == 1_205)
     }
 
-    @Test func aMalformedCellBetweenCommasIsNotMisread() {
-        let quotes = tableWithLateProducts(["\"Best mug", "Pot", "Pan 12\""], separator: ",")
-        withKnownIssue("Two stray quotes enclose the rows between them.") {
-            #expect(((try? ImportResults.orders(quotes))?.count ?? 1_205) == 1_205)
-        }
-        let comma = tableWithLateProducts([], separator: ",") + "\(Self.order(2_000)),Pot,5,50\n"
-        withKnownIssue("The cents after an unquoted decimal comma are dropped.") {
-            #expect((try? ImportResults.orders(comma))?.contains { $0.hasSuffix(" 5.00") } != true)
-        }
+    @Test(arguments: [["\"Best mug", "Pot", "Pan 12\""], ["\"Best mug", "Pan 12\""]])
+    func twoStrayQuotesSwallowNoRow(products: [String]) {
+        let table = tableWithLateProducts(products, separator: ",")
+        #expect(ImportResults.refusal(table).contains("line 1202: a quote (\") is not closed"))
+    }
+
+    @Test func aLateDecimalCommaWithoutQuotesIsRefused() {
+        let table = tableWithLateProducts([], separator: ",") + "\(Self.order(2_000)),Pot,5,50\n"
+        #expect(ImportResults.refusal(table).contains("line 1204 has more cells than the header"))
     }
 
     @Test func aStrayQuoteBetweenCommasIsRefused() throws {

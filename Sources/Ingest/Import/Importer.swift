@@ -286,7 +286,7 @@ package final class Importer {
         let (table, columns) = (evidence.table, evidence.columns)
         var dateOrder: DateOrder? = .dayFirst
         refusals.attempt(about: .dates) { () throws(Refusal) in dateOrder = try evidence.dateOrder(choices) }
-        let currency = choices.currency ?? currencyInHeader(table, columns) ?? environment.currency
+        let currency = fallbackCurrency(table, columns, choices)
         var decimalSeparators = refusals.attempt(about: .decimal) { () throws(Refusal) in
             try evidence.decimalSeparators(choices, hasCents: hasCents(table, columns, currency))
         }
@@ -319,6 +319,9 @@ package final class Importer {
         if links.identity != nil { reader.links = links }
         reader.isBesideShop = isBesideShop
         if let orders = table.paidOrders { ledger.paidOrders[reader.tableIndex] = ObjectIdentifier(orders) }
+        refusals.attempt { () throws(Refusal) in
+            try table.refuseSplitCells(hasCents: hasCents(table, columns, fallbackCurrency(table, columns, choices)))
+        }
         try reader.read { environment.progress(table.name, $0) }
         let fileZone = zone ?? ZoneTable(name: "", transitions: [], offsets: [reader.utcOffset])
         let exportTime = exportTime(
@@ -349,6 +352,11 @@ package final class Importer {
         let candidates = ([table.file.name] + table.titles).flatMap { ExportTime.times(in: $0, zone, order) }
         let statedTime = candidates.filter { $0 >= latestRowTime }.map { min($0, environment.now) }.max()
         return (max(latestRowTime, statedTime ?? latestRowTime), statedTime != nil)
+    }
+
+    /// Returns the currency of the rows that state none.
+    private func fallbackCurrency(_ table: Table, _ columns: Columns, _ choices: ImportChoices) -> String? {
+        choices.currency ?? currencyInHeader(table, columns) ?? environment.currency
     }
 
     /// Returns the currency in the name of the amount column, as in `Total (EUR)`.

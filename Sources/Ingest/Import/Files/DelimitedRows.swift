@@ -35,6 +35,7 @@ final class DelimitedRows: RowSource {
     init(_ text: TextStream, _ dialect: Dialect, name: String = "") {
         (self.text, self.dialect, self.name) = (text, dialect, name)
         isTerminator = (0..<256).map { $0 == 0x0A || $0 == 0x0D || $0 == Int(dialect.separator) }
+        row.isCommaSeparated = dialect.separator == 0x2C
     }
 
     func rewind() throws(Refusal) {
@@ -127,7 +128,7 @@ final class DelimitedRows: RowSource {
                 // A stray quote, as in `"Best" mug`, may seem to be closed by a later one, as in `Pan 12"`. The cell
                 // then has the separators of the rows in between. An address may have as many commas, but no lone quote.
                 let hasRows = line > startLine && width > 2 && separators >= (line - startLine) * (width - 1)
-                if hasRows && (hasLoneQuote || dialect.separator == 0x09) {
+                if hasRows && (hasLoneQuote || dialect.separator == 0x09 || enclosesDatedRows) {
                     throw unclosedQuote(in: startLine, "in its row")
                 }
                 return
@@ -138,6 +139,18 @@ final class DelimitedRows: RowSource {
         }
         // The file ended inside the quotes. If the cell spans several lines, it has swallowed the rows below it.
         if line > startLine + 1 { throw unclosedQuote(in: startLine, "before the file ends") }
+    }
+
+    /// Whether the quoted cell that has just been read is the rest of its row, any whole rows, and the start of another.
+    /// An address may have that shape by chance, but it has no date.
+    private var enclosesDatedRows: Bool {
+        let lines = row.pendingBytes.split { $0 == 0x0A || $0 == 0x0D }.map {
+            $0.split(separator: dialect.separator, omittingEmptySubsequences: false)
+        }
+        guard lines.count > 1, row.count + lines[0].count == width else { return false }
+        let between = lines.dropFirst().dropLast()
+        return (between.isEmpty ? lines[1].count == row.count + 1 : between.allSatisfy { $0.count == width })
+            && lines.joined().contains { CellTime(UnsafeRawBufferPointer(rebasing: $0)) != nil }
     }
 
     private func unclosedQuote(in line: Int, _ extent: String) -> Refusal {

@@ -59,7 +59,7 @@ final class JoinedRows: RowSource {
 
     let orders: OrderRows
     let header: [String]
-    private let items: Table
+    let items: Table
     private let key: Int
     private let payments: Payments?
     /// Whether each order's own amounts have counted in another table of payments.

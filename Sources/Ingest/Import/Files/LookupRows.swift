@@ -1,7 +1,7 @@
 // Adds columns to a table, whose cells are looked up in another table.
 
 final class LookupRows: RowSource {
-    private let table: Table
+    let table: Table
     private let appendCells: (_ original: Row, _ extended: Row) -> Void
     private let row = Row()
 

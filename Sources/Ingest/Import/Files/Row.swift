@@ -41,6 +41,8 @@ final class Row {
     var number = 0
     /// The number of days to add to this row's serial dates to make them relative to 1899-12-30.
     var serialDateOffset: Int64 = 0
+    /// Whether the row comes from a file with commas between its cells.
+    var isCommaSeparated = false
     private(set) var cells: [Cell] = []
     private let bytes = ByteBuffer(capacity: 4_096)
     private var start = 0
@@ -50,6 +52,7 @@ final class Row {
     var filledCount: Int { cells.reduce(0) { $0 + ($1.start < $1.end ? 1 : 0) } }
     /// The number of bytes in the cell that is currently being appended to.
     var pendingByteCount: Int { bytes.count - start }
+    var pendingBytes: UnsafeRawBufferPointer { UnsafeRawBufferPointer(rebasing: bytes.bytes[start...]) }
 
     func begin(_ number: Int) {
         self.number = number

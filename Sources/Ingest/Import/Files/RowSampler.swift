@@ -70,6 +70,8 @@ final class RowSampler {
     private(set) var rowCount = 0
     /// The number of the last row that may be another header.
     private(set) var lastHeaderRow = 0
+    /// The currency is not known yet, so the rows are checked for both kinds.
+    private(set) var splitCells: (withCents: SplitCells, withoutCents: SplitCells)
 
     /// Reads up to `limit` rows. `key` and `quantity` are the columns that probably hold the order number and the
     /// quantity.
@@ -78,6 +80,7 @@ final class RowSampler {
         counters = table.columns.map { _ in ColumnCounter() }
         isCompared = table.columns.map { $0.hasAny(.money) || !$0.hasAny([.number, .phone, .time, .incidental]) }
         even = Reservoir(capacity: table.evenSampleRows)
+        splitCells = (SplitCells(table.columns, hasCents: true), SplitCells(table.columns, hasCents: false))
         try table.rewind()
         var position = 0
         while rowCount < limit, let row = try table.rows.next() {
@@ -94,6 +97,8 @@ final class RowSampler {
         var hasTime = false
         for column in columns where counters[column].classify(row, column).contains(.time) { hasTime = true }
         if table.isDecoration(row, hasTime: hasTime) { return }
+        splitCells.withCents.check(row)
+        splitCells.withoutCents.check(row)
         let (piece, isContinuation) = piece(for: row)
         piece.rows.append((position, row.copy))
         even.offer(piece)

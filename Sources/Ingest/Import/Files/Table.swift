@@ -47,6 +47,8 @@ final class Table {
     private(set) var sampleCopies: [[Int]] = []
     /// The number of the last row that may be another header.
     private(set) var lastHeaderRow = 0
+    /// The number of the first row in which a comma has split a cell, if the currency has cents and if it has none.
+    private(set) var splitRows: (withCents: Int?, withoutCents: Int?) = (nil, nil)
     /// The bytes of the column names.
     private let headerCells: [[UInt8]]
     private let headerHashes: Set<UInt64>
@@ -87,6 +89,7 @@ final class Table {
 
     private func adopt(_ sampler: RowSampler) throws(Refusal) {
         (profiles, lastHeaderRow) = (sampler.profiles, sampler.lastHeaderRow)
+        splitRows = (sampler.splitCells.withCents.firstRow, sampler.splitCells.withoutCents.firstRow)
         (sample, sampleRowNumbers, sampleCopies) = ([], [], [])
         let row = Row()
         for copy in try sampler.sample() {

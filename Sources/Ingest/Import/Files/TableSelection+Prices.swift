@@ -1,4 +1,5 @@
 // Copies the prices of a price list into the tables of orders or items that name only their products.
+import Model
 
 extension TableSelection {
     mutating func addPrices() throws(Refusal) {
@@ -25,6 +26,7 @@ extension TableSelection {
                 return (name.has(.currency) || name.hasAll([.item, .name]) || name.normalised.contains("category"))
                     && !list.profiles[column].isAmount && sales.table.column(named: name.text) == nil
             }
+            try list.table.refuseSplitCells(hasCents: choices.currency.flatMap(Currencies.exponent) != 0)
             let prices = list.sellingPrices
             let cells = try list.table.lookup(prices + details, by: key.list, subject: "product")
             let names = prices.map { list.names[$0] }.map { $0.has(.unit) ? $0.text : "unit \($0.text)" }
