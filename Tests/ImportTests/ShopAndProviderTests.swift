@@ -243,12 +243,11 @@ import Testing
         #expect(orders(try read(shop, payments, links: links) { $0.overlap = .all }).count == 6)
     }
 
-    @Test func aPaymentOutweighsAFailedOrder() throws {
+    @Test(arguments: [("failed", true), ("cancelled", false)])
+    func aPaymentOutweighsOnlyAFailedOrder(status: String, counts: Bool) throws {
         let payments = Self.header + "ch_000000002,2026-10-21 10:00:30,20.00,0,eur,,,Paid,,bo@x.de,"
-        let importer = try read(Self.shop.replacing("completed,20.00", with: "failed,20.00"), payments)
-        withKnownIssue("the import does not tell a failed order from a cancelled one") {
-            #expect(orders(importer).contains("2502 bo@x.de 2000"))
-        }
+        let importer = try read(Self.shop.replacing("completed,20.00", with: "\(status),20.00"), payments)
+        #expect(orders(importer).filter { $0.contains("bo@x.de") } == (counts ? ["2502 bo@x.de 2000"] : []))
     }
 
     @Test func squaresExportNeedsItsPaymentIDs() throws {

@@ -1,4 +1,5 @@
 // Tests the cells that would give a wrong figure without a word if they were ignored, and the ordinary ones like them.
+import Intake
 import Testing
 
 @testable import Import
@@ -64,5 +65,123 @@ import Testing
     ])
     func harmlessCommasAreRead(header: String, cells: [String]) throws {
         #expect(try ImportResults.orders(table(header, cells)) == all)
+    }
+
+    // MARK: Refunds in per cent
+
+    @Test(arguments: [("Refund %", "50"), ("Refund rate", "0.5"), ("Refunded", "50%"), ("退款比例", "50%")])
+    func refundsInPerCentAreRefused(header: String, cell: String) throws {
+        let text = table("Amount,\(header)", ["10.00,\(cell)", "20.00,", "30.00,"])
+        #expect(ImportResults.refusal(text).contains("'\(header)' gives refunds in per cent"))
+        #expect(ImportResults.orders(try ImportResults.events(text) { $0.columns[.refunded] = "none" }) == all)
+    }
+
+    @Test func refundsInPerCentOfMostOrdersAreRefused() {
+        let text = table("Amount,Refund %", ["10.00,100", "20.00,50", "30.00,"])
+        withKnownIssue("a rate in half of the rows cannot be told from a product's return rate") {
+            #expect(ImportResults.refusal(text).contains("gives refunds in per cent"))
+        }
+    }
+
+    @Test func aRateThatHidesNoRefundIsIgnored() throws {
+        #expect(try ImportResults.orders(table("Amount,Refund %", ["10.00,0", "20.00,0", "30.00,"])) == all)
+        #expect(try ImportResults.orders(table("Amount,Refund rate", ["10.00,0.1", "20.00,0.2", "30.00,0.1"])) == all)
+        let both = table("Amount,Refund %,Refunded amount", ["10.00,50,5.00", "20.00,0,0", "30.00,0,0"])
+        #expect(try ImportResults.orders(both) == ["ann 10.00 -5.00", "bo 20.00", "cy 30.00"])
+    }
+
+    @Test(arguments: [
+        ("Refund reason", ["goodwill 10%", "", ""]), ("Refund reason", ["10%", "", ""]),
+        ("Refund note", ["10%", "", ""]),
+        ("Refund offer", ["goodwill 10%", "", ""]), ("退货率", ["5%", "0%", "12%"]),
+    ])
+    func otherPercentagesAreNoRefunds(header: String, cells: [String]) throws {
+        let rows = zip(["10.00", "20.00", "30.00"], cells).map { "\($0),\($1)" }
+        #expect(try ImportResults.orders(table("Amount,\(header)", rows)) == all)
+    }
+
+    // MARK: Cash books and ledgers
+
+    @Test(arguments: ["类型", "摘要"])
+    func negativeIncomeIsAReturn(header: String) throws {
+        let text = """
+            日期,客户,收/支,金额,\(header)
+            2025-03-14,ann,收入,20.00,销售
+            2025-03-15,bo,收入,48.00,销售
+            2025-03-16,bo,收入,-8.00,销售-退款
+            2025-03-17,cy,支出,90.00,房租
+            """
+        #expect(try ImportResults.orders(text) == ["ann 20.00", "bo 48.00 -8.00"])
+    }
+
+    @Test func onlyItsTypeMarksASuppliersRefund() throws {
+        let text = table("收/支,Amount,备注", ["收入,10.00,", "收入,20.00,七天包换-退款", "支出,30.00,"])
+        #expect(try ImportResults.orders(text) == ["ann 10.00", "bo 20.00"])
+    }
+
+    @Test func aProductCategoryIsNoLedger() throws {
+        #expect(try ImportResults.orders(table("Amount,商品类别", ["10.00,手机销售", "20.00,话费充值", "30.00,手机销售"])) == all)
+    }
+
+    @Test func aLedgersSaleWithoutAPaymentDateIsUnpaid() throws {
+        let text = table("Amount,类别,付款日期", ["10.00,消费,2025-03-14", "20.00,充值,2025-03-15", "30.00,消费,"])
+        #expect(ImportResults.refusal(text).contains("an unknown status in any column counts as a sale"))
+        #expect(ImportResults.orders(try ImportResults.events(text) { $0.nonSaleStatuses = ["充值"] }) == ["ann 10.00"])
+    }
+
+    // MARK: Failed orders
+
+    @Test(arguments: [(Int64(0), true), (2_000, false)])
+    func onlyAFailedOrderWithoutAnAmountMatchesByItsNumberAlone(amount: Int64, isTwin: Bool) {
+        var failed = SaleReport(role: .shop, shop: "", id: "1001", occurredAt: 0)
+        (failed.status, failed.hasFailed, failed.amount) = (.gone, true, amount)
+        var other = SaleReport(role: .shop, shop: "", id: "1001", occurredAt: 3_600_000)
+        other.amount = 5_000
+        #expect((other.twin(among: [failed]) { _ in false } != nil) == isTwin)
+    }
+
+    // MARK: Remarks
+
+    @Test(arguments: [("Bemerkung", "storniert"), ("Notes", "Cancelled"), ("备注", "作废"), ("Xyzzy", "annulée")])
+    func aRemarkMayCancelItsOrder(header: String, word: String) throws {
+        let text = table("Amount,\(header)", ["10.00,", "20.00,\(word)", "30.00,"])
+        #expect(ImportResults.refusal(text).contains("'\(header)' says '\(word)' in row 3"))
+        #expect(ImportResults.refusal(text).contains("an unknown status in any column counts as a sale"))
+        let cancelled = try ImportResults.events(text) { $0.nonSaleStatuses = [word] }
+        #expect(ImportResults.orders(cancelled) == ["ann 10.00", "cy 30.00"])
+        #expect(
+            ImportResults.orders(try ImportResults.events(text) { $0.nonSaleStatuses = [Question.emptyList] }) == all)
+    }
+
+    @Test(arguments: [["Cup,10.00,paid,", "Pot,5.00,paid,void"], ["Pot,5.00,paid,void", "Cup,10.00,paid,"]])
+    func aRemarkCancelsOnlyItsLineOfAPaidOrder(lines: [String]) throws {
+        let rows = lines.map { "1,2025-03-14,ann,\($0)\n" }.joined() + "2,2025-03-15,bo,Pan,20.00,paid,\n"
+        let text = "Order ID,Date,Customer,Product,Amount,Status,Notes\n" + rows
+        let events = try ImportResults.events(text) { $0.nonSaleStatuses = ["void"] }
+        #expect(ImportResults.orders(events) == ["ann 10.00", "bo 20.00"])
+    }
+
+    @Test func anUnknownColumnBesideAStatusHoldsNoRemarks() throws {
+        let header = "Amount,Status,Warranty"
+        #expect(try ImportResults.orders(table(header, ["10.00,paid,", "20.00,paid,void", "30.00,paid,"])) == all)
+        let text = table(header, ["10.00,paid,", "20.00,paid,void", "30.00,void,"])
+        let events = try ImportResults.events(text) { $0.nonSaleStatuses = ["void"] }
+        #expect(ImportResults.orders(events) == ["ann 10.00", "bo 20.00"])
+    }
+
+    @Test func aLateRemarkCancelsOnlyItsOwnOrder() throws {
+        let remarks = (0..<250).map { "no invoice for desk \($0)" } + ["cancelled"]
+        let rows = remarks.enumerated().map { "\(1_000 + $0),2025-03-14,C\($0 % 9),10.00,\($1)\n" }
+        let text = "Order ID,Date,Customer,Amount,Notes\n" + rows.joined()
+        #expect(ImportResults.refusal(text).contains("in row 252"))
+        #expect(
+            ImportResults.orders(try ImportResults.events(text) { $0.nonSaleStatuses = ["cancelled"] }).count == 250)
+    }
+
+    @Test func otherRemarksRaiseNoQuestion() throws {
+        #expect(
+            try ImportResults.orders(table("Amount,Notes", ["10.00,", "20.00,gift wrap cancelled", "30.00,"])) == all)
+        let both = table("Amount,Status,Notes", ["10.00,paid,", "20.00,cancelled,cancelled", "30.00,paid,"])
+        #expect(try ImportResults.orders(both) == ["ann 10.00", "cy 30.00"])
     }
 }

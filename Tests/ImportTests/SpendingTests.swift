@@ -134,12 +134,11 @@ import Testing
             2025-03-16 10:00:00,二维码收款-退款,波,支出,¥8.00,已退款￥8.00,1003
             2025-03-17 10:00:00,商户消费,超市,支出,¥90.00,已退款(￥5.00),1004
             2025-03-18 10:00:00,超市-退款,超市,收入,¥5.00,已退款￥5.00,1005
+            2025-03-19 10:00:00,商户消费,药房,支出,¥7.00,已全额退款,1006
+            2025-03-20 10:00:00,药房-退款,药房,收入,¥7.00,已全额退款,1007
             """
         let events = try ImportResults.events(table, currency: "CNY") { $0.zone = "Asia/Shanghai" }
-        #expect(ImportResults.orders(events).prefix(2) == ["安 20.00", "波 48.00 -8.00"])
-        withKnownIssue("A supplier's refund becomes an order that is refunded in full.") {
-            #expect(ImportResults.orders(events).count == 2)
-        }
+        #expect(ImportResults.orders(events) == ["安 20.00", "波 48.00 -8.00"])
     }
 
     @Test func aLedgersReceiptsAndReturnsAreNoSales() throws {
@@ -149,11 +148,26 @@ import Testing
         #expect(try ImportResults.orders(table) == ["ann 20.00 -5.00"])
     }
 
-    @Test func aMembersTopUpIsNotCountedBesideWhatItPaysFor() {
-        let table = "单号,日期,会员,类型,金额\n1,2025-03-14,ann,充值,500.00\n2,2025-03-15,ann,消费,20.00\n"
-        withKnownIssue("Both the top-up and the purchase count as sales.") {
-            #expect((try? ImportResults.orders(table)) != ["ann 500.00", "ann 20.00"])
-        }
+    @Test(arguments: [("销售", "收款"), ("销售单", "收款单"), ("消费", "充值"), ("会员消费", "会员充值"), ("Sale", "Top-up")])
+    func moneyPaidInIsNotCountedBesideTheSales(sale: String, paidIn: String) throws {
+        let table = """
+            日期,客户,类型,金额
+            2025-03-14,ann,\(paidIn),500.00
+            2025-03-15,ann,\(sale),20.00
+            2025-03-16,bo,\(sale),48.00
+            2025-03-17,bo,退货,-8.00
+            """
+        #expect(ImportResults.refusal(table).contains("--no-sales '\(paidIn)'"))
+        let events = try ImportResults.events(table) { $0.nonSaleStatuses = [paidIn] }
+        #expect(ImportResults.orders(events) == ["ann 20.00", "bo 48.00 -8.00"])
+        let all = try ImportResults.events(table) { $0.nonSaleStatuses = [Question.emptyList] }
+        #expect(ImportResults.orders(all) == ["ann 500.00", "ann 20.00", "bo 48.00 -8.00"])
+    }
+
+    @Test(arguments: [("收款", "充值"), ("销售", "消费"), ("Sale", "Sales receipt")])
+    func entriesOfOneKindAllCount(one: String, other: String) throws {
+        let table = "日期,客户,类型,金额\n2025-03-14,ann,\(one),20.00\n2025-03-16,bo,\(other),48.00\n"
+        #expect(try ImportResults.orders(table) == sales)
     }
 
     @Test func aTillsReceiptsMayBeInOrOut() throws {

@@ -117,6 +117,9 @@ extension Importer {
         addWithReason("owed", columns.owed, "unpaid if it is the full amount")
         addWithReason("paid", columns.balanceImpact, "unpaid if it says Memo")
         addWithReason("cancelled", columns.isCancelled ?? columns.cancelledAt)
+        for column in columns.remarks where choices.nonSaleStatuses.contains(where: StatusWords.isBareCancellation) {
+            lines.append(("cancelled", column, "only by the words listed in --no-sales"))
+        }
         let factor = columns.amount.quantity
         addWithReason("quantity", factor ?? columns.quantity, factor == nil ? "the amount is not multiplied by it" : "")
         let others: KeyValuePairs<String, [Int?]> = [

@@ -26,6 +26,9 @@ package struct Question: Equatable, Sendable {
     /// The value of `--no-sales` for the answer "none". Once that option is set, any unknown status that it omits counts
     /// as a sale, so this matches no status. The word "none" would not do, because a column may contain it.
     package static let emptyList = "unknown-ones-count"
+    /// Ends a message that suggests `--no-sales` for one column, because the option applies to the others too.
+    static let unknownStatusesCount =
+        "With either answer, an unknown status in any column counts as a sale unless you list it too"
 
     /// Whether the answer may name several choices. If there are several such questions, their answers are combined.
     package var takesList: Bool { option == "no-sales" }
@@ -98,6 +101,15 @@ extension Question {
         Question(
             option: option, text: text,
             choices: values.map { Choice(name: $0.name, detail: $0.detail, options: [option: $0.name]) })
+    }
+
+    /// Asks which of a column's values mark the rows that are no sales.
+    static func nonSales(in table: Table, column: Int, among values: [String]) -> Question {
+        let name = table.columns[column].text
+        return .values(
+            "no-sales", "Which values of '\(name)' mean that an order is not a sale?", values.map { ($0, "") }
+        )
+        .about(table, column: name)
     }
 
     static let dateOrders = [(name: "dmy", detail: "day"), (name: "mdy", detail: "month")]

@@ -135,7 +135,8 @@ extension ColumnFinder {
             let (name, profile) = (names[column], profiles[column])
             if profile.isYesOrNo && name.isApproval { return true }
             // These are states of the sale, which a full refund closes.
-            if !name.mentionsReturn, Set(profile.valueCounts.keys).isSubset(of: ["交易成功", "交易关闭"]) { return false }
+            let tradeStates = [StatusWords.successfulTrade, StatusWords.closedTrade]
+            if !name.mentionsReturn, profile.valueCounts.keys.allSatisfy(tradeStates.contains) { return false }
             let others: ColumnName.Concepts = name.mentionsReturn ? [] : [.order, .item, .customer, .laterEvent]
             return name.has(.status) && profile.filledRows > 0 && !profile.isTime && !name.isReason
                 && !name.hasAny(others.union([.shipping, .otherParty])) && !name.isIncidental
@@ -331,8 +332,8 @@ extension ColumnName {
     }
 
     /// A credit note is no note.
-    fileprivate var isIncidental: Bool { has(.incidental) && !normalised.contains("credit") }
-    fileprivate var isReason: Bool { mentions(ColumnName.reasonWords) }
+    var isIncidental: Bool { has(.incidental) && !normalised.contains("credit") }
+    var isReason: Bool { mentions(ColumnName.reasonWords) }
     fileprivate var isApproval: Bool { mentions(ColumnName.approvalWords) }
     fileprivate var mentionsRepayment: Bool { mentions(ColumnName.repaymentWords) }
     fileprivate var mentionsQualifier: Bool { mentions(ColumnName.qualifiers) }

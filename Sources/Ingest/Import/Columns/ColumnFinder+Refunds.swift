@@ -41,9 +41,11 @@ extension ColumnFinder {
     /// those amounts never exceed the order total. The column is used if the statuses confirm it. Otherwise, if one of
     /// its amounts equals the order total, the import stops and asks the user.
     func findUnnamedRefunds(_ columns: inout Columns) throws(Refusal) {
-        guard case .column(let amount) = columns.amount, !isSpecified(.refunded),
-            columns.refunded ?? columns.remaining ?? columns.refundList == nil
-        else { return }
+        guard !isSpecified(.refunded), columns.refunded ?? columns.remaining ?? columns.refundList == nil else {
+            return
+        }
+        try refuseRefundRates(columns)
+        guard case .column(let amount) = columns.amount else { return }
         let totals = table.parsed.numbers(amount)
         let statuses = table.sample.map { row in columns.statuses.map { StatusWords.meaning(row[$0]) } }
         let refundRows = statuses.indices.filter { statuses[$0].contains { $0 == .returned || $0 == .partlyReturned } }
@@ -67,6 +69,28 @@ extension ColumnFinder {
                     + "\(table.sampleRowNumbers[row]). If it is the refunded amount, pass --refunded \(quoted(column)). Otherwise, pass --refunded none",
                 asking: [.column(.refunded, in: table, among: [column])])
         }
+    }
+
+    /// Throws if the table gives its refunds only in per cent, because the orders would otherwise count in full.
+    private func refuseRefundRates(_ columns: Columns) throws(Refusal) {
+        func isNonzeroNumber(_ cell: String) -> Bool {
+            parseAmount(cell.replacing("%", with: ""))?.coefficient ?? 0 != 0
+        }
+        let column = names.indices.first { column in
+            guard names[column].has(.returned), !names[column].isHypothetical, column != columns.isReturned,
+                !names[column].hasAny([.customer, .tax, .shipping, .converted]),
+                !names[column].isReason, !names[column].isIncidental,
+                isRate(column) || profiles[column].variety.contains(where: { $0.hasSuffix("%") && isNonzeroNumber($0) })
+            else { return false }
+            // A rate in half of the rows or more is a statistic of the product or the customer.
+            let rows = table.sample.count { isNonzeroNumber($0[column]) }
+            return rows > 0 && rows * 2 < table.sample.count
+        }
+        guard let column, columns.returnedQuantity == nil else { return }
+        throw Refusal(
+            "\(table.name): '\(names[column].text)' gives refunds in per cent, but only amounts can be subtracted. Add a "
+                + "column 'Refunded amount', or pass --refunded none to ignore these percentages",
+            asking: [.column(.refunded, in: table, among: [])])
     }
 
     /// If the amount is already net of the refunds, adds them back so that they are deducted once, and a fully refunded

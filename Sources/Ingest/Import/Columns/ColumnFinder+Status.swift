@@ -27,10 +27,23 @@ extension ColumnFinder {
         columns.cancelledAt = cancellationColumns.first {
             profiles[$0].isTime || isCheckbox($0, StatusWords.isCancelled)
         }
-        // The `--no-sales` values may be in any column, whatever its name.
-        let columnsWithNonSales = names.indices.filter { hasValue($0, among: choices.nonSaleStatuses) }
+        let ledgerColumn = ledgerColumn
+        defer {
+            let used = columns.used
+            columns.remarks = candidates.filter { isRemark($0) && !used.contains($0) }
+        }
+        // The `--no-sales` values may be in any column, whatever its name. A remark that cancels an order does not make
+        // statuses of the other remarks.
+        let columnsWithNonSales = names.indices.filter { column in
+            let values = choices.nonSaleStatuses.filter { !isRemark(column) || !StatusWords.isBareCancellation($0) }
+            return column != ledgerColumn && hasValue(column, among: values)
+        }
         let nonSalesColumn = columnsWithNonSales.contains { names[$0].has(.status) } ? nil : columnsWithNonSales.first
         for column in candidates where column != columns.salesOptionColumn && !profiles[column].isTime {
+            if column == ledgerColumn {
+                readLedgerColumn(column, &columns)
+                continue
+            }
             if isDeliveryStatus(column) {
                 addDeliveryStatus(column, &columns)
                 continue
@@ -119,7 +132,7 @@ extension ColumnFinder {
     }
 
     /// Returns true if the column contains one of the `values`, apart from case and punctuation.
-    private func hasValue(_ column: Int, among values: [String]) -> Bool {
+    func hasValue(_ column: Int, among values: [String]) -> Bool {
         let wanted = Set(values.map(ColumnName.normalised))
         return profiles[column].valueCounts.keys.contains { wanted.contains(ColumnName.normalised($0)) }
     }
@@ -172,7 +185,7 @@ extension ColumnFinder {
 
     /// Returns true for a payment status column with an unrecognised name. All of its values must be known statuses. At
     /// least one must mean "paid", and at least one must mean unpaid, cancelled or refunded.
-    private func looksLikePaymentStatus(_ column: Int) -> Bool {
+    func looksLikePaymentStatus(_ column: Int) -> Bool {
         let profile = profiles[column]
         guard names[column].concepts.isSubset(of: [.order, .invoice]), profile.valueCounts.count <= 10,
             profile.filledRows * 2 > profile.rows, !profile.isYesOrNo
@@ -226,9 +239,7 @@ extension ColumnFinder {
             }
     }
 
-    func isTypeColumn(_ column: Int) -> Bool {
-        ["typ", "tipo", "soort", "类型"].contains(where: names[column].normalised.contains)
-    }
+    func isTypeColumn(_ column: Int) -> Bool { names[column].isType }
 
     /// Returns true if `State` holds region codes such as TX or OK.
     private func isRegion(_ column: Int) -> Bool {
@@ -364,11 +375,6 @@ extension ColumnFinder {
                 + "other sale statuses, as in --sales \(list(sales + unknown))"
                 + (nonSales.isEmpty
                     ? "" : ". Orders marked \(list(nonSales)) count only if you list those statuses in --sales too"),
-            asking: [
-                .values(
-                    "no-sales", "Which values of '\(table.columns[column].text)' mean that an order is not a sale?",
-                    unknown.map { ($0, "") }
-                ).about(table, column: table.columns[column].text)
-            ])
+            asking: [.nonSales(in: table, column: column, among: unknown)])
     }
 }

@@ -96,6 +96,9 @@ struct ColumnName {
         "versicherung", "remboursable", "reembolsable", "rimborsabile",
     ]
 
+    /// True for a name such as `Type` or `交易类型`.
+    var isType: Bool { ["typ", "tipo", "soort", "类型"].contains(where: normalised.contains) }
+
     /// True if the name has a percent sign, or a word such as "percent" or "rate".
     var mentionsRate: Bool { text.contains("%") || mentions(ColumnName.rateWords) }
 

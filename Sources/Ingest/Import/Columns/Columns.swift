@@ -139,6 +139,10 @@ struct Columns {
     var cancelledAt: Int?
     /// A yes/no column for whether the order was cancelled.
     var isCancelled: Int?
+    /// The columns of remarks, which matter only if a cell is a word for "cancelled".
+    var remarks: [Int] = []
+    /// The one of `statuses` that tells a ledger's sales from the money paid in. It does not show that a sale was paid.
+    var entryKind: Int?
     var product: Int?
     var quantity: Int?
     /// The discounts that remain to be deducted from `amount`.
@@ -154,7 +158,7 @@ struct Columns {
     var reasons: [Int: String] = [:]
 
     /// True if some status column says whether an order counts, and not merely whether it was cancelled or returned.
-    var hasStatus: Bool { statuses.count > deliveryStatuses.count }
+    var hasStatus: Bool { statuses.contains { !deliveryStatuses.contains($0) && $0 != entryKind } }
 
     /// The columns that determine an order's amount and refunds. The first one is the main amount or the unit price.
     var amounts: [Int] {

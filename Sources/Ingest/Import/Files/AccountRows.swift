@@ -7,6 +7,8 @@ final class AccountRows: RowSource {
     private let flow: CashFlow
     private let bill: PaymentBill?
     private let statuses: [Int]
+    private let typeColumns: [Int]
+    private let moneyColumns: [Int]
     private var isInSummary = false
     /// The columns whose roles follow from the layout.
     private(set) var roles: [ImportChoices.Role: Int]
@@ -18,6 +20,8 @@ final class AccountRows: RowSource {
         (rows, flow, bill) = (table.rows, CashFlow(table, choices), PaymentBill(table.columns))
         if bill == nil && flow.column == nil || flow.doubt != nil { return nil }
         statuses = table.columns.indices.filter { table.columns[$0].has(.status) }
+        typeColumns = table.columns.indices.filter { table.columns[$0].isType }
+        moneyColumns = table.columns.indices.filter { table.columns[$0].hasAny(.money) }
         roles = (bill?.roles ?? [:]).filter { $0.key == .amount || table.profiles[$0.value].filledRows > 0 }
         // A price is left to the usual rules, which multiply it by the quantity.
         if let income = flow.amounts?.income, !table.columns[income].has(.price) { roles[.amount] = income }
@@ -52,6 +56,9 @@ final class AccountRows: RowSource {
             markRefund(row)
         } else if flow.isSpending(row) {
             if isRefund(row) { markRefund(row) } else { row.exclusion = .spending }
+        } else if flow.column != nil, isWalletRefund(row), !hasNegativeAmount(row) {
+            // A supplier has paid the shop back. Negative income is instead a customer's return.
+            row.exclusion = .spending
         }
         return row
     }
@@ -59,16 +66,26 @@ final class AccountRows: RowSource {
     /// Returns whether a row of spending pays a customer back. A status such as `已全额退款` or `Refunded` instead describes a
     /// payment that has been refunded, so deducting its row would deduct that refund twice.
     private func isRefund(_ row: Row) -> Bool {
-        // In WeChat's wallet, this is the status of a partial refund's own row. The payment has the sum in brackets.
-        if statuses.contains(where: { ["已退款￥", "已退款¥"].contains(where: row.text($0).hasPrefix) }) { return true }
+        if statuses.contains(where: { StatusWords.isWalletPartialRefund(row.text($0)) }) { return true }
         let mentions = row.texts.map { Array(ColumnName.normalised($0).utf8) }.filter { text in
             AccountRows.refundWords.contains { $0.occurs(in: text) }
         }
         return !mentions.isEmpty && !mentions.contains { $0.starts(with: "已".utf8) || $0.starts(with: "refunded".utf8) }
     }
 
+    /// Returns whether the row is a refund's own row in WeChat's wallet, and not that of the refunded payment.
+    private func isWalletRefund(_ row: Row) -> Bool {
+        statuses.contains { StatusWords.isWalletPartialRefund(row.text($0)) }
+            || typeColumns.contains { StatusWords.isWalletRefundType(row.text($0)) }
+    }
+
+    private func hasNegativeAmount(_ row: Row) -> Bool {
+        roles[.amount].map(row.hasMinus) ?? moneyColumns.contains(where: row.hasMinus)
+    }
+
     private static let refundWords = Vocabulary.stems(of: .returned) + Vocabulary.stems("退货, =return")
-    private static let failureWords = Vocabulary.stems("fail, =closed, reject, declin, cancel, 失败, 关闭")
+    /// Words for a refund that was turned down or withdrawn.
+    private static let rejectionWords = Vocabulary.stems("=closed, reject, declin, cancel, 关闭")
 
     /// Moves the refund's amount and time into the columns in which a sale has them.
     private func markRefund(_ row: Row) {
@@ -80,7 +97,8 @@ final class AccountRows: RowSource {
         if let time = roles[.time], let source = bill?.refundTime, !row[source].isEmpty { row.swapCells(time, source) }
         let hasFailed = statuses.contains { column in
             let status = Array(ColumnName.normalised(row.text(column)).utf8)
-            return AccountRows.failureWords.contains { $0.occurs(in: status) }
+            return StatusWords.isFailed(row.text(column))
+                || AccountRows.rejectionWords.contains { $0.occurs(in: status) }
         }
         if hasFailed { row.exclusion = .gone }
         row.refund = Row.Refund(number: bill?.refundNumber.map(row.text) ?? "", namesSale: bill != nil)

@@ -32,6 +32,8 @@ struct Order {
     /// Whether the order has a value in the status column that `--sales` filters on.
     var hasSalesFilterValue = false
     var isCancelled = false
+    /// Whether the status says that the payment failed. A provider's export may show that a later attempt succeeded.
+    var hasFailed = false
     var isTest = false
     /// Whether the status says that the order was partly refunded.
     var isPartlyRefunded = false

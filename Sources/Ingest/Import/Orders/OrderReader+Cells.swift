@@ -182,7 +182,7 @@ extension OrderReader {
 
     private func status(_ row: Row, isFooter: Bool) -> OrderStatus? {
         if let column = columns.balanceImpact, row.text(column).lowercased() == "memo" { return .open }
-        var prevailingStatus: OrderStatus?
+        var prevailingStatus: OrderStatus? = isCancelledByRemark(row) ? .gone : nil
         var (isPaid, isPartlyRefunded) = (false, false)
         for column in columns.statuses where !row[column].isEmpty && !row[column].isSpreadsheetError {
             let text = row.text(column)
@@ -215,6 +215,13 @@ extension OrderReader {
         if isUnpaid(row) { return .open }
         // An order that is both open and paid is only waiting for shipment, so it counts.
         return prevailingStatus == .open && isPaid ? (isPartlyRefunded ? .partlyReturned : .sale) : prevailingStatus
+    }
+
+    /// Returns whether a failure is the only reason that the row's statuses give for not counting it.
+    func hasOnlyFailed(_ row: Row) -> Bool {
+        let reasons = columns.statuses.filter { statusCache[$0]?[row.text($0)] == OrderStatus.gone }
+        return !reasons.isEmpty && reasons.allSatisfy { StatusWords.isFailed(row.text($0)) }
+            && !isCancelledByRemark(row)
     }
 
     /// Returns whether the paid or owed column shows that nothing has been paid.

@@ -41,7 +41,7 @@ extension OrderReader {
         // A type such as `Transfer` or `Cancellation` says how or why the money went back.
         if columns.typeColumns.contains(column) { return .refund }
         // A sale is closed once it is refunded in full, but a refund is closed when it is turned down.
-        if text == "交易关闭" { return nonSaleStatuses.isEmpty ? nil : .refund }
+        if text == StatusWords.closedTrade { return nonSaleStatuses.isEmpty ? nil : .refund }
         if name.mentions(OrderReader.unrefundedWords) { return .gone }
         switch StatusWords.meaning(text) {
         case .open, .gone, .refundReversed: return .gone

@@ -18,6 +18,8 @@ final class OrderReader {
     private(set) var unreadable = UnreadableRows()
     /// The unrecognised statuses, by column.
     var unknownStatuses: [Int: Set<String>] = [:]
+    /// The remarks that call an order cancelled, and that `--no-sales` does not list.
+    var doubtfulRemarks: [(order: Int, column: Int, text: String, row: Int)] = []
     /// The names of guests by order index. A name applies only if no row of the order has a customer id.
     private var guests: [Int: String] = [:]
     /// The amounts of the lines that state a refund, by order index, for orders that have no sold line so far.
@@ -114,6 +116,7 @@ final class OrderReader {
         for (index, name) in guests.sorted(by: { $0.key < $1.key }) where ledger.orders[index].customer < 0 {
             ledger.orders[index].customer = ledger.customer(name)
         }
+        askAboutRemarks()
         for (column, words) in unknownStatuses.sorted(by: { $0.key < $1.key }) {
             refusals.add(
                 columns.refundTable == nil
@@ -357,6 +360,8 @@ final class OrderReader {
         }
         if let cancelled = columns.cancelledAt, !row[cancelled].isEmpty { ledger.orders[index].isCancelled = true }
         if table.listsCancellations { ledger.orders[index].isCancelled = true }
+        noteRemarks(row, ofOrder: index, values)
+        if status == .gone { ledger.orders[index].hasFailed = hasOnlyFailed(row) }
     }
 
     /// Turns an entry that has only returns into a sale. If the newest rows come first, a return precedes its sale.

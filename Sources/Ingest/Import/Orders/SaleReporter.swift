@@ -57,6 +57,7 @@ struct SaleReporter {
         (report.status, report.updatedAt, report.isImported) = (entry.status, order.updatedAt, true)
         report.currency = row.currency < 0 ? "" : ledger.currencies[Int(row.currency)].code
         (report.amount, report.returned) = (order.amount, order.returned)
+        report.hasFailed = entry.status == .gone && row.hasFailed && !row.isCancelled && !isPayment
         report.overlap = importer.overlap
         report.isAnonymous = namedBuyer(of: order) == nil
         report.hasWeakBuyer = isPayment && namedBuyer(of: order).map(CustomerLinks.isPayer) == true

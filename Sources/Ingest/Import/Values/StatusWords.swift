@@ -52,6 +52,37 @@ package enum StatusWords {
 
     static func isPayment(_ text: String) -> Bool { paymentTypeWords.contains(ColumnName.normalised(text)) }
 
+    /// Returns whether a ledger's kind of entry is a sale, as `销售` and `会员消费` are.
+    static func isSaleEntry(_ text: String) -> Bool { isEntry(text, among: saleEntries) }
+
+    /// Returns whether a ledger's kind of entry is money that a customer pays in, to settle an account or to top it up.
+    static func isMoneyPaidIn(_ text: String) -> Bool { isEntry(text, among: paidInEntries) }
+
+    /// A Chinese term may end a longer one. Any other must be the whole text, because a `Sales receipt` is a sale.
+    private static func isEntry(_ text: String, among terms: [String]) -> Bool {
+        let phrase = ColumnName.normalised(text)
+        return terms.contains { $0.allSatisfy(\.isASCII) ? phrase == $0 : phrase.hasSuffix($0) }
+    }
+
+    private static let saleEntries = [
+        "sale", "sales", "purchase", "verkauf", "vente", "venta", "vendita", "venda", "销售", "销售单", "销货", "出库",
+        "出库单", "消费", "売上", "매출",
+    ]
+    private static let paidInEntries = [
+        "receipt", "top up", "topup", "aufladung", "encaissement", "cobro", "incasso", "收款", "收款单", "回款", "还款",
+        "充值", "储值", "入金", "입금", "충전",
+    ]
+
+    /// The states of a sale at Alipay and Taobao. It is closed if it was cancelled, or refunded in full.
+    static let (successfulTrade, closedTrade) = ("交易成功", "交易关闭")
+
+    /// Returns whether the text is the status of a partial refund's own row in WeChat's wallet. The refunded payment has
+    /// the sum in brackets instead.
+    static func isWalletPartialRefund(_ text: String) -> Bool { ["已退款￥", "已退款¥"].contains(where: text.hasPrefix) }
+
+    /// Returns whether the text is the type of a refund's own row in WeChat's wallet, such as `超市-退款`.
+    static func isWalletRefundType(_ text: String) -> Bool { text.hasSuffix("-退款") }
+
     private static let documentTypes = stems(
         """
         =sale, =sales, =order, =payment, =charge, =purchase, =verkauf, =kauf, =zahlung, =bestellung, =auftrag, =vente, =venta, =vendita, =venda, \
@@ -232,6 +263,22 @@ package enum StatusWords {
     static func isCancelled(_ text: String) -> Bool {
         cancellationWords.match(ColumnName.normalised(text))
     }
+
+    /// Returns whether the text says "cancelled" and nothing else. A stem would also match a remark such as `Granulat`.
+    static func isBareCancellation(_ text: String) -> Bool { bareCancellations.contains(ColumnName.normalised(text)) }
+
+    private static let bareCancellations = Set(
+        """
+        cancelled, canceled, cancel, order cancelled, order canceled, void, voided, storniert, storno, annulé, annulée, \
+        anulado, anulada, cancelado, cancelada, annullato, annullata, geannuleerd, anulowane, iptal, batal, отменен, \
+        отмена, 取消, 已取消, 订单取消, 取消订单, 作废, 已作废, 作廢, キャンセル, 취소
+        """.split(separator: ", ").map { ColumnName.normalised(String($0)) })
+
+    /// Returns whether the status says that the order's payment failed. Unlike a cancelled order, it may be paid later.
+    static func isFailed(_ text: String) -> Bool { failureWords.match(ColumnName.normalised(text)) }
+
+    private static let failureWords = stems(
+        "fail, fehlgeschlagen, echou, fallid, fallit, mislukt, misslyck, nieudan, 失败, 失敗, 실패")
 
     private static let cancellationWords = stems(
         """

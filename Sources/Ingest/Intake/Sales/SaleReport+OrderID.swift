@@ -54,8 +54,9 @@ extension SaleReport {
         if !isSameKindOfName && (smallDrift != nil || other.smallDrift != nil) {
             isSame = isNearInTime && SaleMatch.isBeyondDoubt(isSameAmount, isSameBuyer, gap: gap)
         } else if isNearInTime {
-            // A failed order has left neither its amount nor its buyer.
-            isSame = isSameAmount || isSameBuyer || hasID && gap == 0 || other.hasFailed && isSameKindOfName
+            // A failed order's webhook has left neither its amount nor its buyer, whereas an export has both.
+            let isBlank = other.hasFailed && other.amount == 0
+            isSame = isSameAmount || isSameBuyer || hasID && gap == 0 || isBlank && isSameKindOfName
         } else {
             // An export may date an order by its payment or its delivery.
             isSame = isImported && isSameKindOfName && isSameAmount && isSameBuyer && gap <= SaleMatch.numberWindow
