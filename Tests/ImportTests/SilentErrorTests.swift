@@ -184,4 +184,36 @@ import Testing
         let both = table("Amount,Status,Notes", ["10.00,paid,", "20.00,cancelled,cancelled", "30.00,paid,"])
         #expect(try ImportResults.orders(both) == ["ann 10.00", "cy 30.00"])
     }
+
+    // MARK: Stray dates
+
+    /// Imports a file of five daily orders and one on `lastDay`.
+    private func read(lastDay: String, name: String = "orders.csv") throws -> Importer {
+        let days = (11...15).map { "2025-03-\($0)" } + [lastDay]
+        let rows = days.enumerated().map { "\(1_000 + $0),\($1) 10:00,C\($0),10.00\n" }
+        let file = MemoryFile(name, Array("Order ID,Date,Customer,Amount\n\(rows.joined())".utf8))
+        var choices = ImportChoices()
+        choices.zone = "UTC"
+        return try Importer.read([file], choices, currency: "EUR")
+    }
+
+    /// Returns the day on which each order of that file was updated.
+    private func updateDays(lastDay: String, name: String = "orders.csv") throws -> [Substring?] {
+        try read(lastDay: lastDay, name: name).events.map { $0["updated_at"]?.prefix(10) }
+    }
+
+    @Test func theReportWarnsOfAStrayOrderThatIsSetAside() throws {
+        let report = try read(lastDay: "2025-12-16").report
+        #expect(report.contains("Warning: orders.csv counts as exported on 2025-03-15, because the date 2025-12-16"))
+        #expect(report.contains("pass --exported"))
+        #expect(try read(lastDay: "2025-04-10").report.contains("Warning") == false)
+        #expect(try read(lastDay: "2025-12-16", name: "orders-2025-12-17.csv").report.contains("Warning") == false)
+    }
+
+    @Test func aStrayOrderDoesNotDateItsExport() throws {
+        func expected(_ day: Substring) -> [Substring?] { Array(repeating: day, count: 5) + ["2025-12-16"] }
+        #expect(try updateDays(lastDay: "2025-12-16") == expected("2025-03-15"))
+        #expect(try updateDays(lastDay: "2025-12-16", name: "orders-2025-03-17.csv") == expected("2025-03-17"))
+        #expect(try updateDays(lastDay: "2025-04-10").allSatisfy { $0 == "2025-04-10" })
+    }
 }

@@ -239,6 +239,14 @@ def test_a_single_week_publishes_no_fit_for_the_rules_that_serve_writes(shop: Sh
     expect_words(shop.rfmd("fit --list"), "No fit has been published")
 
 
+def test_a_file_with_a_stray_row_can_be_corrected(shop: Shop) -> None:
+    shop.start()
+    week = "".join(f"{1000 + n},{n},2025-03-1{n} 10:00,{n}0.00,0,paid\n" for n in range(1, 6))
+    run(shop, ORDERS + week + "1006,6,2025-12-16 10:00,5.00,0,paid\n")
+    later = "1005,5,2025-03-15 10:00,38.00,0,paid\n1007,7,2025-03-20 10:00,5.00,0,paid\n"
+    expect(counts(run(shop, ORDERS + later))[1], (1, "-12.00"))
+
+
 # Known faults, which ServeTests.swift expects
 
 
@@ -253,12 +261,3 @@ def a_second_credit_note_without_a_number(shop: Shop) -> None:
     header = "Customer ID,Date,Amount\n"
     run(shop, header + "7,2025-03-13,50.00\n8,2025-03-14,20.00\n7,2025-03-17,-10.00\n")
     expect_change(run(shop, header + "7,2025-03-17,-10.00\n8,2025-03-18,30.00\n9,2025-03-19,30.00\n"), "-10.00")
-
-
-def a_correction_after_a_file_with_a_stray_row(shop: Shop) -> None:
-    """The stray row dates the first export, which then seems newer than the second."""
-    shop.start()
-    week = "".join(f"{1000 + n},{n},2025-03-1{n} 10:00,{n}0.00,0,paid\n" for n in range(1, 6))
-    run(shop, ORDERS + week + "1006,6,2025-12-16 10:00,5.00,0,paid\n")
-    later = "1005,5,2025-03-15 10:00,38.00,0,paid\n1007,7,2025-03-20 10:00,5.00,0,paid\n"
-    expect_change(run(shop, ORDERS + later), "-12.00")

@@ -36,10 +36,9 @@ import Testing
         }
     }
 
-    @Test(arguments: ["a_second_credit_note_without_a_number", "a_correction_after_a_file_with_a_stray_row"])
-    func weeklyFilesKeepEveryChange(scenario: String) throws {
-        try withKnownIssue("an import takes a change for one that rfmd has had, or for an outdated one") {
-            try run("weekly_files.\(scenario)")
+    @Test func weeklyFilesKeepEveryChange() throws {
+        try withKnownIssue("an import takes a refund for one that rfmd has had") {
+            try run("weekly_files.a_second_credit_note_without_a_number")
         } matching: {
             $0.comments.contains { $0.rawValue.contains("AssertionError: a change is lost") }
         }

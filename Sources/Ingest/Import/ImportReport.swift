@@ -334,10 +334,19 @@ extension Importer {
             asking: sales.isEmpty ? [] : [question.about(parsed.table)])
     }
 
+    /// Warns if stray orders have made the table seem older than its rows, because they may be a quiet shop's real ones.
+    private func strayOrderWarning(_ parsed: ParsedTable) -> String? {
+        guard let strays = parsed.strays, strays.latest > parsed.exportTime else { return nil }
+        func day(_ time: Int64) -> Substring { CivilTime.text(time + parsed.utcOffset).prefix(10) }
+        return "\(parsed.table.name) counts as exported on \(day(parsed.exportTime)), because the date "
+            + "\(day(strays.first)) follows a long pause and may be mistyped. If it is right, pass --exported "
+            + "TIME, so that the file's corrections replace older records."
+    }
+
     // MARK: Examples
 
     private var amountsSection: String {
-        var text = doubts.map { "Warning: \($0)\n" }.joined()
+        var text = (doubts + tables.compactMap(strayOrderWarning)).map { "Warning: \($0)\n" }.joined()
         if !rivals.isEmpty { text += "Other columns would give, instead of \(total)\n" }
         for rival in rivals { text += "  \(rival.total ?? "a further question") with \(rival.options)\n" }
         guard let order = workedOrder else { return text }

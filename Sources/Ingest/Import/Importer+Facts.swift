@@ -52,18 +52,12 @@ extension Importer {
 
     /// The longest ordinary time without orders, in ms. A shop may be closed for a long weekend.
     package static let maxPause = 3 * CivilTime.millisecondsPerDay
-    private static let (maxStrayOrders, ordersBeforePause) = (5, 10)
 
     /// The time up to which the files show who has ordered. Refunds alone do not show that, and neither do a few stray
     /// orders after a pause that is unusual for the shop, such as a test sale or a mistyped date.
     package var ordersKnownUntil: Int64? {
-        let times = finalOrders.orders.suffix(Self.maxStrayOrders + Self.ordersBeforePause).map(\.time)
-        // The stray orders must be fewer than the others.
-        let stray = times.indices.dropFirst(max(times.count - Self.maxStrayOrders, times.count / 2 + 1)).first {
-            let usualSpan = times[$0 - 1] - times[max(0, $0 - Self.ordersBeforePause)]
-            return times[$0] - times[$0 - 1] > max(Self.maxPause, usualSpan)
-        }
-        return stray.map { times[$0 - 1] } ?? times.last
+        let strays = StrayOrders.count(in: finalOrders.orders.lazy.map(\.time), maxPause: Self.maxPause)
+        return finalOrders.orders.dropLast(strays).last?.time
     }
 
     /// The number of people who have an order that counts.

@@ -45,9 +45,11 @@ struct ParsedTable {
     var columns: Columns
     var unreadable: UnreadableRows
     var rows: Int
-    /// The export time or, if that is unknown, the latest time in the table.
+    /// The export time or, if that is unknown, the latest time in the table apart from its stray orders.
     var exportTime: Int64
     var isExportTimeKnown = true
+    /// The time of the first stray order, and the latest time in the whole table.
+    var strays: (first: Int64, latest: Int64)?
     /// The UTC offset of the file's time zone at `exportTime`, in ms.
     var utcOffset: Int64
     /// The number of `continuationRows` whose amount equals their own price times quantity.
@@ -72,6 +74,12 @@ struct ParsedTable {
     }
 
     var hasCustomerNumbers: Bool { table.columns[columns.customers[0]].has(.number) }
+
+    /// Returns the time at which an order that was placed at `time` had the state that the table shows.
+    func updateTime(ofOrderAt time: Int64) -> Int64 {
+        guard let strays, time >= strays.first else { return max(exportTime, time) }
+        return max(exportTime, strays.latest)
+    }
 
     func addsUpRows(of order: Order) -> Bool { !startsWithTotal && (isSummed || !order.amount.isUniform) }
 }
@@ -322,14 +330,21 @@ package final class Importer {
         refusals.attempt { () throws(Refusal) in
             try table.refuseSplitCells(hasCents: hasCents(table, columns, fallbackCurrency(table, columns, choices)))
         }
+        let firstOrder = ledger.orders.count
         try reader.read { environment.progress(table.name, $0) }
-        let fileZone = zone ?? ZoneTable(name: "", transitions: [], offsets: [reader.utcOffset])
+        let rowTimes = reader.rowTimes
+        let fileZone = zone ?? ZoneTable(name: "", transitions: [], offsets: [rowTimes.utcOffset])
+        // One mistyped date must not make the export seem newer than the files of the next months.
+        let orderTimes = ledger.orders[firstOrder...].compactMap { $0.isReturn ? nil : $0.time }
+        let ordinary = choices.exportTime == nil ? rowTimes.withoutStrayOrders(orderTimes) : nil
         let exportTime = exportTime(
-            of: table, reader.latestTime, fileZone, choices.dateOrder ?? dateOrder ?? evidence.dates.order)
+            of: table, ordinary?.latest ?? rowTimes.latest, fileZone,
+            choices.dateOrder ?? dateOrder ?? evidence.dates.order)
         tables.append(
             ParsedTable(
                 table: table, columns: columns, unreadable: reader.unreadable, rows: reader.rowCount,
                 exportTime: exportTime.time, isExportTimeKnown: exportTime.isKnown,
+                strays: ordinary.map { ($0.firstStray, rowTimes.latest) },
                 utcOffset: fileZone.local(max(0, exportTime.time)) - max(0, exportTime.time),
                 lineTotalRows: reader.lineTotalRows, continuationRows: reader.continuationRows, dateOrder: dateOrder,
                 provenDateOrder: evidence.dates.order, decimalSeparator: separator,

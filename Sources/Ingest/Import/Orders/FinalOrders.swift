@@ -248,7 +248,7 @@ struct FinalOrders {
         guard amount >= 0, amount <= Limits.amountMinorUnits else { return .failure(guest ?? .noAmount) }
         let state = FinalOrder(
             ledgerIndex: Int32(index), time: time, amount: amount, returned: min(returned, amount),
-            updatedAt: max(parsed.exportTime, time))
+            updatedAt: parsed.updateTime(ofOrderAt: time))
         if order.customer < 0 { return .success(state) }
         reconciliation.orders.rows += Int(order.rows + (isRefund ? 0 : order.returnRows))
         reconciliation.refunds.rows += Int(isRefund ? order.returnRows : 0)
@@ -272,7 +272,8 @@ struct FinalOrders {
         guard order.customer >= 0, let time = order.time, time > Limits.earliestTime, time <= now else { return nil }
         let amount = order.currency < 0 ? 0 : min(max(0, order.amount.first), Limits.amountMinorUnits)
         return FinalOrder(
-            ledgerIndex: Int32(index), time: time, amount: amount, returned: 0, updatedAt: max(parsed.exportTime, time))
+            ledgerIndex: Int32(index), time: time, amount: amount, returned: 0,
+            updatedAt: parsed.updateTime(ofOrderAt: time))
     }
 
     // MARK: Sales that several tables report

@@ -168,16 +168,12 @@ extension OrderReader {
         for column in columns.times {
             guard let time = timeParser.parse(row, column, columns) else { continue }
             found = found ?? time
-            advanceLatestTime(to: time)
+            rowTimes.add(time, inRowOf: found?.timestamp)
         }
         for column in columns.pastTimes {
-            if let time = timeParser.parse(row, column, nil) { advanceLatestTime(to: time) }
+            if let time = timeParser.parse(row, column, nil) { rowTimes.add(time, inRowOf: found?.timestamp) }
         }
         return found
-    }
-
-    private func advanceLatestTime(to time: ParsedTime) {
-        if time.latest > latestTime { (latestTime, utcOffset) = (time.latest, time.utcOffset) }
     }
 
     private func status(_ row: Row, isFooter: Bool) -> OrderStatus? {
@@ -334,7 +330,7 @@ extension OrderReader {
                 guard let time = timeParser.parse(String(part.dropFirst("date:".count)), row, column) else {
                     continue
                 }
-                advanceLatestTime(to: time)
+                rowTimes.add(time, inRowOf: nil)
                 ledger.datedRefunds.append(
                     DatedRefund(order: Int32(index), time: time.timestamp, minorUnits: last, position: position))
             }

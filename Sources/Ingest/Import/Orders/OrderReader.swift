@@ -34,10 +34,7 @@ final class OrderReader {
     /// The index of the previous row's order.
     var lastOrder: Int?
     var lastKey = ""
-    /// The latest time in the table. The order states in the table are at least this recent.
-    var latestTime = Int64.min
-    /// The UTC offset in which `latestTime` was written, in ms.
-    var utcOffset: Int64 = 0
+    var rowTimes = RowTimes()
     /// The number of continuation rows whose amount equals the row's price times quantity.
     private(set) var lineTotalRows = 0
     /// The number of continuation rows, which are all rows of an order except the first.
