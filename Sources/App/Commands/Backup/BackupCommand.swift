@@ -49,7 +49,7 @@ enum BackupCommand {
             try invocation.requireConfigurationFile()
             let settings = try Configuration.load(invocation.configPath, isForKafka: false).settings
             let (folder, now) = (BackupFolder(settings), TrustedClock().now())
-            // The daemon does this too, but it may never have started since the repair.
+            // The daemon deletes these too, but it may not have run since the snapshots were set aside.
             for warning in SnapshotFolders(settings).deleteExpired(now: now) { printError("rfmd backup: \(warning)\n") }
             if folder.path == nil {
                 if isScheduled { return }
@@ -149,7 +149,7 @@ enum BackupCommand {
     static func writeFromKafka(_ path: String, _ configuration: Configuration, isLenient: Bool) throws -> BackupManifest
     {
         let client = configuration.brokers(instance: "backup")
-        // What has gone into a pipe cannot be taken back.
+        // Try again if the daemon deletes records before they are copied. A pipe allows only one attempt.
         var attempts = StreamFile.isStream(path) ? 1 : 5
         while true {
             var (isOvertaken, isEmpty) = (false, false)
@@ -165,7 +165,8 @@ enum BackupCommand {
                     }
                     isEmpty = writer.manifest.shards.isEmpty
                     if isEmpty { throw TextFailure(text: writer.manifest.omissions.joined(separator: "; ")) }
-                    // The files come last, so that they have seen the events of the saved batches.
+                    // The files come last, so that the cockpit and the sender have had time to read the events of the
+                    // saved batches.
                     let problems = try ServiceFile.backUp(configuration.settings, to: writer)
                     writer.manifest.omissions += problems
                     try writer.finish()
@@ -213,7 +214,7 @@ enum BackupCommand {
 }
 
 extension CommittedShards {
-    /// `progress` is called again and again while a shard is loaded.
+    /// `progress` is called repeatedly while a shard is loaded.
     init(
         _ topics: OutputTopics, _ client: any Brokers, _ reader: any LogReader, _ storage: FileSnapshotStorage,
         progress: @escaping () -> Void

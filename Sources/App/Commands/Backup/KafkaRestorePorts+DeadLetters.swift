@@ -1,5 +1,5 @@
 // Moves the dead letters that still await a replay, for `rfmd restore --old-config`. The topic cannot be copied as it
-// is, because its markers name offsets.
+// is, because the markers in it refer to offsets, which change in a move.
 import Backup
 import Codec
 import Config
@@ -8,7 +8,8 @@ import TextIO
 import Worker
 
 extension KafkaRestorePorts {
-    /// Call this after the restore's marker, which would compare the copies' offsets with those of the new inputs.
+    /// Call this after `supersedeDeadLetters`. Its marker would otherwise cover the copies, whose offsets are those of
+    /// the former inputs and cannot be compared with the new ones.
     func moveDeadLetters(from former: KafkaRestorePorts, _ restore: Restore) throws {
         let (old, topic, backup) = (former.configuration, configuration.outputs.deadLetters, restore.plan.backup)
         if former.id == id && old.outputs.deadLetters == topic { return }
@@ -21,7 +22,7 @@ extension KafkaRestorePorts {
         var present: Set<String> = []
         try forEachCurrentDeadLetter { _, origin in present.insert(origin) }
         try former.forEachCurrentDeadLetter { letter, origin in
-            // The daemon reads the records of the gap again.
+            // Skip the dead letters of the gap, because the daemon reads their records again.
             guard let end = read[letter.source.topic]?.dropFirst(Int(letter.source.partition)).first,
                 letter.offset < end, !letter.isReplayed, !erased.contains(letter), !present.contains(origin)
             else { return }

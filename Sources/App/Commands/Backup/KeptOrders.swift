@@ -21,8 +21,9 @@ final class KeptOrders {
     private var held = HeldOrders()
     /// The customers who keep orders, and the ids that stay linked.
     private var ids: Set<[UInt8]> = []
+    /// The keys of the kept orders.
     private var keys: Set<UInt64> = []
-    /// The sales that stay as they are, and the keys of all order ids in them.
+    /// The sales that `findPartialSales` has found, each with the keys of all its order ids.
     private var partialSales: [UInt64: [UInt64]] = [:]
     private var partialOrders: Set<UInt64> = []
     /// For each of those sales, an order id that the new mapping changes.
@@ -81,8 +82,11 @@ final class KeptOrders {
         printOut("kept: \(count.counted("order")) that the inputs no longer hold\n")
     }
 
-    /// The old mapping's results count too, because the new one may skip an order that should never have counted.
-    /// Returns the sales as the inputs alone report them.
+    /// Finds the orders that the inputs still hold, which the recount does not keep. Returns the sales as the inputs
+    /// alone report them.
+    ///
+    /// It reads the inputs with both the new and the old mapping. For example, a corrected mapping may skip test orders
+    /// that the old one counted. Those must go, and not be kept as if the inputs had lost them.
     private func findHeldOrders(completeSince: Int64?) throws(TextFailure) -> SaleLedger? {
         var isReread = true
         let collector = EventCollector(
@@ -118,8 +122,9 @@ final class KeptOrders {
         return replayer.owners.sales
     }
 
-    /// Finds the joined sales of which the inputs hold only a part, such as the refund of an imported order.
-    /// Each keeps its order, its reports and their owners, so the records that are read again change nothing.
+    /// Finds the sales that several sources have reported, and of which the inputs hold only a part. For example, the
+    /// order was imported, and the payment provider's refund of it is still in an input. Such a sale keeps its order,
+    /// its reports and their owners, so the records that are read again change nothing.
     private func findPartialSales(in source: String, reread: SaleLedger?, completeSince: Int64?) throws(TextFailure) {
         func isLost(_ report: SaleReport) -> Bool {
             // If the inputs are complete, a report can be missing only because the mapping has been corrected.
@@ -139,6 +144,7 @@ final class KeptOrders {
         held.release(partialOrders)
     }
 
+    /// Moves an old shard's kept orders into the new shard, and notes their customers and links for `kept`.
     func keep(of old: Engine, in engine: Engine) {
         engine.keepOrders(of: old, except: &held) { id, orders, count in
             if id.withUnsafeBytes({ erased.covers($0, in: old) }) { return nil }
@@ -152,6 +158,8 @@ final class KeptOrders {
         }
     }
 
+    /// Returns a record of the intake's state if it belongs to a kept order or customer. Deletions and the sources'
+    /// rhythms are always kept.
     func kept(_ record: CopiedRecord) -> CopiedRecord? {
         switch record.intakeState {
         case .alias(_, nil), .addresses(_, nil), .watch: return record

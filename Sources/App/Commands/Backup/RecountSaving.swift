@@ -46,8 +46,8 @@ struct RecountSaving {
         return saved
     }
 
-    /// Reduces the state, which it reads unless it is `saved`, to a file. Returns the manifest of the whole state, or nil
-    /// if there is nothing to continue from.
+    /// Writes the reduced backup to `path`. It starts from `saved`, or else from a temporary backup that it makes.
+    /// Returns the manifest of the whole state, or nil if no state can be read.
     func reduce(_ saved: Saved?, to path: String, keepsOrders: Bool) throws -> BackupManifest? {
         try ServiceFile.createFolder(configuration.settings.snapshots.folder.value)
         let scratch = TemporaryPath(path + ".all")

@@ -50,7 +50,7 @@ enum RestoreCommand {
             try ports.checkTopics(restore.plan)
             return restore
         }
-        // The plan for a shop that is running says that nothing will be missing.
+        // Check this before the plan is printed. For a running shop it would say that nothing will be missing.
         if options.isEmbedded && !invocation.flags.contains("dry-run") { try files.checkServicesAreStopped() }
         let keepsAccess = invocation.flags.contains("keep-access") || restore.plan.hasStayedStopped
         printOut(
@@ -92,7 +92,8 @@ enum RestoreCommand {
         invocation.startStep(configuration.settings).show()
     }
 
-    /// Names files rather than the data folder, which may also hold the backups or the services' present files.
+    /// Lists what to delete after a move from the embedded log. It does not name the whole data folder, which may also
+    /// hold the backups or the files that the services still use.
     private static func printLeftovers(of former: Configuration, _ settings: Settings) {
         guard let log = former.localLog() else { return }
         func folders(_ settings: Settings) -> [Located<String>] {
@@ -119,8 +120,9 @@ enum RestoreCommand {
         do { return try body() } catch { throw TextFailure(text: "\(failureText(error))\n\(advice)") }
     }
 
-    /// The file is read several times, through one descriptor, so that rotation cannot take it away. A pipe is first
-    /// copied to a file, which has no name and so cannot outlive a kill.
+    /// Returns a function that reads the backup from its start. All passes use one descriptor, so that the nightly
+    /// rotation cannot delete the file between them. A pipe is first copied to a file, which has no name and so cannot
+    /// outlive a kill.
     static func opener(_ path: String) throws -> () throws -> BackupReader {
         let name = path == "-" ? "standard input" : "'\(path)'"
         var file = path == "-" ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC)

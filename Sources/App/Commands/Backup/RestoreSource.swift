@@ -87,7 +87,8 @@ final class RestoreSource {
         let plain = try plan(base)
         let backup = plain.plan.backup
         guard lacksInputs(plain.plan) else { return try add(nil, to: base, plain, plan) }
-        // The snapshots on this machine may be of quite another shop than a file that was brought here.
+        // A file that the operator names may be of another shop than this machine's snapshots, so they must continue
+        // its state.
         let found = file == nil ? sets.first : sets.first { $0.snapshots.continues(backup) }
         if let newest = sets.first, newest.folders != found?.folders, newest.newest.time > backup.time {
             let folder = ShellText.word(newest.folders[0])
@@ -105,12 +106,13 @@ final class RestoreSource {
         }
         let plain = try plan(base)
         let restore = try add(found, to: base, plain, plan)
-        // A backup of the same state may be as new as its snapshots.
+        // It is no error if the snapshots add nothing to a backup of the same state, which may be just as new.
         if usesSnapshots || found.snapshots.continues(plain.plan.backup) { return restore }
         throw TextFailure(text: "no snapshot in \(folder) is usable and newer than the backup")
     }
 
-    /// `--from` leaves a gap on purpose, which counts only if rfmd's own topics are lost too.
+    /// Returns true if the inputs cannot supply all that followed the backup. What `--from` skips on purpose counts
+    /// only if rfmd's own topics are lost too.
     private func lacksInputs(_ plan: RestorePlan) -> Bool {
         plan.mayLackInputs && (options.from == nil || !plan.unreadable.isEmpty)
     }
@@ -138,7 +140,8 @@ final class RestoreSource {
         return nil
     }
 
-    /// Saves what Kafka still has of the current state, such as the intake's part, because the restore replaces that.
+    /// Backs up what Kafka still has of the current state, such as the intake's part, to serve as the base when there
+    /// is no backup. It reuses the file that an interrupted restore has kept.
     private func remains(of found: SnapshotFolders.Found) throws -> Opener? {
         choices.append("Use no backup, because backup.folder has none that fits.")
         for folder in found.folders where access("\(folder)/\(Self.remains)", F_OK) == 0 {

@@ -15,7 +15,8 @@ package struct BackupFolder: Sendable {
     private let within: Int64?
     /// An empty file whose modification time is that of the last backup to a file or pipe of the operator's choice.
     private let marker: String
-    /// The same for the last recount, which makes an empty start deliberate.
+    /// An empty file whose modification time is that of the last recount. It shows that a start without state is
+    /// intended.
     private var recountMarker: String { "\(snapshots)/.\(prefix)last-recount" }
     private let snapshots: String
 

@@ -98,7 +98,7 @@ package struct ServiceFile {
             }
             try writer.write(file: file.name, from: source)
         }
-        // Whoever cannot read a service's files may not see its lock either.
+        // A user who cannot read a service's files may not see its lock either, so any problem leaves this in doubt.
         writer.manifest.servicesWereStopped = wereStoppedBefore && areStopped() && problems.isEmpty
         return problems
     }

@@ -42,7 +42,8 @@ package final class ServiceFileRestore {
     private let configuration: Configuration
     package private(set) var survey: ServiceFileSurvey
     private var files: [ServiceFile] { survey.files }
-    /// Marks a file whose offsets already belong to this cluster.
+    /// The name that is stored in a file once its offsets belong to this cluster, so that they are not translated
+    /// twice.
     private let cluster: String
     private let scratch: ScratchFolder
     /// Distinguishes the files that this run sets aside from those of earlier runs.
@@ -56,7 +57,8 @@ package final class ServiceFileRestore {
     package private(set) var plan: [String] = []
     /// The files of the backup that have no place in this configuration.
     package private(set) var leftOut: [String] = []
-    /// Who had access at the backup, but may have lost it since. Only the lost files knew.
+    /// The users and tokens that had access at the backup, but may have lost it since. Only the lost files recorded
+    /// that.
     package private(set) var doubtfulAccess: [Credential] = []
     /// Those of them that the operator has confirmed. The others come back without access.
     package var confirmedAccess: Set<Credential> = []
@@ -264,7 +266,8 @@ package final class ServiceFileRestore {
             if try !isCopy && database.belongs(to: cluster) { break }
             rows = rows.map { $0.moved(to: 0) } + translated
         case .replaced(let isReplaced):
-            // A surviving file may have followed the new topic already, unless it has an offset beyond the end.
+            // A copy from the backup reads a replaced topic from its start. A surviving file may already have followed
+            // the new topic, so it starts again only if one of its offsets is beyond the end.
             lost = Set(rows.filter { isCopy || $0.next > ends[$0.partition] ?? 0 }.map(\.partition.topic))
                 .filter(isReplaced)
             // The last row for a partition wins, so a file that already follows a renamed topic keeps its offsets.
@@ -308,7 +311,7 @@ package final class ServiceFileRestore {
     }
 
     private func install(_ copy: String, as file: ServiceFile) throws {
-        // Nothing would erase anybody from a file that a killed restore has left.
+        // Delete the temporary files of a killed restore, because no erasure would ever reach them.
         for name in Files.names(inFolder: file.folder) ?? [] where name.hasSuffix(".tmp") {
             if "\(file.folder)/\(name)".hasPrefix("\(file.path).") { unlink("\(file.folder)/\(name)") }
         }

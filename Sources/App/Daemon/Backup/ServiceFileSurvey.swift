@@ -60,7 +60,8 @@ package struct ServiceFileSurvey {
             try database.checkIntegrity()
             let saved = try Database(copy)
             if try database.identity() != saved.identity() { return .restarted }
-            // A rehearsal leaves a file from an earlier backup, which this one does not descend from.
+            // A restored file lists the backup that it came from. It is outdated if this backup is newer and does not
+            // list that one, as when the file is left from a trial restore on a spare machine.
             guard let origin = try? database.number("SELECT max(at) FROM backups") else { return nil }
             let isOutdated = try saved.number("SELECT max(at) > ?1 AND NOT max(at = ?1) FROM backups", .number(origin))
             return isOutdated == 1 ? .outdated : nil
@@ -75,7 +76,8 @@ package struct ServiceFileSurvey {
         files.filter { $0.service == service && $0.isDatabase && saved.contains($0.name) }.map { defects[$0.name] }
     }
 
-    /// Whether the folder is no longer the one that the backup saw. A damaged file shows that it still is.
+    /// Whether the folder is no longer the one that the backup saw, because none of its databases continues its copy. A
+    /// database that is merely damaged shows that the folder has survived.
     private func hasLostFolder(_ service: ServiceFile.Service) -> Bool {
         let defects = databaseDefects(of: service)
         return !defects.isEmpty && defects.allSatisfy { $0 != nil && $0 != .damaged }

@@ -42,7 +42,8 @@ final class SnapshotKeeper: Sendable {
         while thread.isRunning && TrustedClock.monotonic() < deadline { usleep(2_000) }
     }
 
-    /// Takes the snapshots of a shard's earlier states out of the way of pruning. They may hold what its genesis lacks.
+    /// Sets aside the snapshots from before a shard's genesis, so that they are not pruned. They may hold customers
+    /// whom the new state lacks.
     func setAside(shard: Int32, before genesis: Digest) throws(TextFailure) {
         if try folders.setAside(shard: shard, before: genesis, in: asideFolder) == 0 { return }
         logger.notice(

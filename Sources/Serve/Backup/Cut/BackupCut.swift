@@ -1,7 +1,9 @@
 // Writes one consistent cut of a group's state to a backup, without the daemon's help.
 //
 // Each shard is saved as of its own last batch, and the intake as of a later moment between two of its transactions.
-// The records that were in flight between the two are saved too, so a restore continues any merge that was open.
+// The records that were in flight between the two are saved too, so a restore continues any merge that was open. For
+// example, if a shard has applied `rfm.events` up to offset 100 and the intake has written up to 130, the backup holds
+// those 30 events.
 import Codec
 import Engine
 import Model
@@ -44,7 +46,7 @@ package final class BackupCut {
     private let copier: RecordCopier
     private let progress: (String) -> Void
 
-    /// `progress` receives the name of what is being read, again and again.
+    /// `progress` is called repeatedly with the name of what is being read.
     package init(
         _ options: Options, _ reader: any WatermarkReader, _ clock: TrustedClock, _ writer: BackupWriter,
         progress: @escaping (String) -> Void = { _ in }
@@ -54,8 +56,8 @@ package final class BackupCut {
         copier = RecordCopier(reader, writer, isLenient: options.isLenient, progress: progress)
     }
 
-    /// Leaves the writer open for files. Throws `.abort` if the daemon deleted records before they were copied. A new
-    /// attempt may then succeed.
+    /// Writes the shards and the records, and leaves the writer open so that the caller can add files. Throws `.abort`
+    /// if the daemon deleted records before they were copied. A new attempt may then succeed.
     package func run(_ shards: CommittedShards) throws(TransportFailure) {
         let (topics, version) = (options.topics, options.version)
         let outputs = topics.allOutputs(
@@ -64,12 +66,15 @@ package final class BackupCut {
         writer.manifest.topics = Dictionary(outputs) { $1 }
         let events = topics.eventTopics(ladders: options.ladders, using: options.optionalOutputs)
         let published = (events + [topics.deadLetters]).flatMap(partitions)
+        // Read these before the first shard, so that every event that a saved shard has yet to write lies after them.
         let outputEnds = published.isEmpty ? [:] : try reader.lastStableOffsets(of: published)
         for kind in [BackupTopic.versions, .erased, .intake] { copier.follow(kind, partitions(kind).first, from: 0) }
         try copier.copy(to: reader.lastStableOffsets(of: copier.partitions))
         var copiedAt = clock.elapsed()
         for index in 0..<options.shards {
             guard try write(index, of: shards) else { break }
+            // Loading the shards can take long, and the daemon deletes applied events after each snapshot. Copy the new
+            // records several times per snapshot interval, to stay ahead of that.
             if clock.elapsed() - copiedAt < options.snapshotInterval / 4 { continue }
             try copier.copy(to: reader.lastStableOffsets(of: copier.partitions))
             copiedAt = clock.elapsed()
@@ -86,7 +91,7 @@ package final class BackupCut {
         writer.manifest.topics[kind.rawValue].map(partitions) ?? []
     }
 
-    /// Returns false if there is no trace of the shard.
+    /// Saves a shard, or with `isLenient` what its snapshots still hold. Returns false if nothing is left of it.
     private func write(_ index: Int32, of shards: CommittedShards) throws(TransportFailure) -> Bool {
         let state: CommittedShards.State
         do throws(TransportFailure) {
@@ -95,7 +100,7 @@ package final class BackupCut {
             }
             state = try shards.load(index)
         } catch {
-            // A failure that may pass is no reason to give up a shard.
+            // A temporary failure, such as a lost connection, is no reason to give up a shard.
             guard case .denied = error else { throw error }
             guard options.isLenient else {
                 throw .denied("\(error.text). A backup needs the snapshots of all instances in snapshots.folder")
@@ -127,15 +132,19 @@ package final class BackupCut {
         return true
     }
 
+    /// Copies the rest of the intake's state and of the records in flight, up to a moment between two of its
+    /// transactions.
     private func cutIntake() throws(TransportFailure) {
-        // Compaction may replace a record below the boundary with one above it, so the last copy must be brief.
+        // While a copy runs, the intake may rewrite a key after the boundary, and compaction may then remove the value
+        // before it. The backup would have neither. So repeat with a new boundary until a round is brief.
         for _ in 0..<5 {
             let ends = try boundary(of: [.intake, .erased, .events].flatMap(partitions))
             let began = clock.elapsed()
             try copier.copy(to: ends)
             if clock.elapsed() - began < 5_000 { break }
         }
-        // These topics may reach beyond the boundary: the intake ignores a second reply to a merge.
+        // These topics are copied from the intake's saved position to their end, even beyond the boundary. That is
+        // harmless, because the intake ignores a second reply to a merge.
         for kind in [BackupTopic.relay, .requests] {
             for partition in partitions(kind) {
                 let offset = copier.positions[partition.topic]?.dropFirst(Int(partition.partition)).first
@@ -163,6 +172,7 @@ package final class BackupCut {
         return [:]
     }
 
+    /// Stores in the manifest where each input resumes, and where each output ended.
     private func notePositions(_ ends: [TopicPartition: Int64]) throws(TransportFailure) {
         let (topics, shards) = (options.topics, writer.manifest.shards)
         var sources = copier.positions.filter { options.isSource($0.key) }
@@ -182,7 +192,7 @@ package final class BackupCut {
         var positions = offsets.map { BackupManifest.Position(offset: $0) }
         for (partition, offset) in zip(partitions(of: topic), offsets) where offset > 0 {
             do { positions[Int(partition.partition)].previous = try fingerprint(before: offset, in: partition) } catch {
-                // The daemon needs no right to read its outputs.
+                // The daemon's ACLs need not allow reading its outputs, so their positions may go without fingerprints.
                 guard case .denied = error else { throw error }
                 break
             }
@@ -190,7 +200,8 @@ package final class BackupCut {
         return positions
     }
 
-    /// Searches backwards in growing steps, because markers and aborted records take up offsets too.
+    /// Returns the fingerprint of the last record before `offset`. It searches backwards in growing steps, because
+    /// transaction markers and aborted records take up offsets too.
     private func fingerprint(before offset: Int64, in partition: TopicPartition) throws(TransportFailure)
         -> BackupManifest.Fingerprint?
     {

@@ -16,9 +16,11 @@ final class RecordCopier {
     private(set) var positions: [String: [Int64]] = [:]
     private var published: PublishedState
     private var erased = ErasedList()
-    /// The intake's records that are written only if nothing supersedes them: its progress, and any with an erased id.
+    /// The intake's records that `finish` writes, of which only the last value per key is kept. They are its progress,
+    /// which changes in every transaction, and the records that name an erased id, which a later record may have
+    /// removed.
     private var held: [[UInt8]: CopiedRecord] = [:]
-    // The hashes of what the manifest counts.
+    // The hashes of the aliases and the open merges, which the manifest counts.
     private var aliases: Set<UInt64> = []
     private var openMerges: Set<UInt64> = []
 
@@ -35,7 +37,7 @@ final class RecordCopier {
         offsets[partition] = offset
     }
 
-    /// Fails, unless the backup may be incomplete.
+    /// Throws `reason`, or with `isLenient` lists it among the manifest's omissions.
     func omit(_ reason: String, or failure: (String) -> TransportFailure = TransportFailure.denied)
         throws(TransportFailure)
     {
@@ -43,6 +45,7 @@ final class RecordCopier {
         if !writer.manifest.omissions.contains(reason) { writer.manifest.omissions.append(reason) }
     }
 
+    /// Copies the next round: the records of each followed partition up to its offset in `ends`.
     func copy(to ends: [TopicPartition: Int64]) throws(TransportFailure) {
         for (kind, partition) in followed {
             guard let from = offsets[partition], let end = ends[partition], from < end else { continue }

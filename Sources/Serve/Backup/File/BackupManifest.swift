@@ -36,8 +36,10 @@ package struct BackupManifest: Equatable, Sendable, FieldCodable {
     /// The number of records, by the raw value of their `BackupTopic`.
     package var records: [String: Int] = [:]
 
-    /// Such a backup has no position in Kafka. All its omissions are of state, although some are worded like those of
-    /// files, because no better copy is left and so a restore needs no `--accept-loss` for them.
+    /// True if the backup was composed of snapshots without an older backup, and so has no position in Kafka.
+    ///
+    /// Its omissions are all of state. Some are worded with `fileOmission` nevertheless, so that a restore lists them
+    /// without asking for `--accept-loss`: no better copy is left that the operator could choose instead.
     package var isFromSnapshotsAlone: Bool {
         clusterID.isEmpty && !outputs.isEmpty && outputs.values.allSatisfy(\.isEmpty)
     }

@@ -58,7 +58,7 @@ package final class BackupReader {
             manifest.shards.append(shard)
             section = .shard(shard)
         case .file:
-            // A restore must not be led out of its folders.
+            // Refuse the parts "", "." and "..", so that a file's name cannot lead a restore out of its folders.
             let path: String = try decode { $0.coded() }
             let parts = path.utf8.split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
             if parts.contains(where: { "..".utf8.starts(with: $0) || $0.contains(0) }) { throw malformed }

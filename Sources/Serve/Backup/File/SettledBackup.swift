@@ -41,6 +41,7 @@ package struct SettledBackup {
         guard let newest = manifest.shards.last?.version, let rules = engines.last?.rules else { return }
         for (index, engine) in engines.enumerated() {
             engine.contactMemory = ledger
+            // The rules may have changed while the backup was written. Queries need the same rules in every shard.
             var version = manifest.shards[index].version
             if version != newest, (try? engine.check(rules)) != nil {
                 settle(engine)
@@ -50,6 +51,7 @@ package struct SettledBackup {
             shards.append(RecordApplier(engine: engine, version: version, controlTopic: manifest.topics["events"]))
             for record in events[index] ?? [] { apply(record, to: shards[index]) }
         }
+        // Do the intake's part of the open merges: pass each state that a shard has handed over to its survivor.
         let router = CustomerRouter(identity: nil, erasure: nil, aliases: AliasTable(aliases.values))
         for (id, state) in relayed + shards.flatMap(\.handovers).map({ ($0.customer, $0.record) }) {
             router.receive(state, of: id) { output in
@@ -63,7 +65,7 @@ package struct SettledBackup {
 
     private func apply(_ record: CopiedRecord, to shard: RecordApplier) {
         guard let input = shard.controlInput else { return }
-        // Records went on arriving while the backup was being written.
+        // A record may be newer than the backup's time, because records went on arriving while it was being written.
         let timestamp = (record.headers.sourceTimestamp ?? record.timestamp).map { min(max($0, 0), Limits.latestTime) }
         let now = min(max(manifest.time, timestamp ?? 0), manifest.time + CivilTime.millisecondsPerDay)
         record.withBytes { key, value in

@@ -75,13 +75,15 @@ struct LastingRecords {
         return ledger
     }
 
-    /// Writes what the topics lack.
+    /// Writes the records that `stored`, the present contents of the topics, lacks. Every fit is written again, because
+    /// the order of the fits decides which one is in force.
     func write(over stored: LastingRecords, _ topics: OutputTopics, _ writer: RecordWriter) throws {
         for record in records where record != stored.versions[record.key] || fitKeys.contains(record.key) {
             let (key, value) = record.encoded(group: group)
             try writer.add((key, value), to: topics.versions)
         }
-        // A repeated restore finds the revisions that were committed, so the nonce is unique enough as an id.
+        // A revision's key must not be written twice. Its nonce is enough for that here, because a repeated restore
+        // skips the revisions that an earlier run has committed.
         for revision in edits.revisions where revision.number > stored.edits.head {
             let (key, value) = edits.record(of: revision, id: revision.nonce)
             try writer.add((key, value), to: topics.versions)

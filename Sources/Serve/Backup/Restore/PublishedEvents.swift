@@ -11,7 +11,8 @@ package struct PublishedEvents {
     package private(set) var incomplete: [TopicPartition] = []
     private var ranges: [(partition: TopicPartition, from: Int64, end: Int64)] = []
     private let backedUp: [JournalRecord]
-    /// The rank of the backup's geneses in `Announcement.order`.
+    /// When the backup's state began. In `Announcement.order`, this time ranks its events against those of other
+    /// states.
     let createdAt: Int64
 
     /// Finds the gap. `starts` has an offset at or before the backup for every partition of the event topics, which is
@@ -39,8 +40,9 @@ package struct PublishedEvents {
         body: (_ id: UnsafeRawBufferPointer, Announcement) throws(TransportFailure) -> Void
     ) throws(TransportFailure) {
         let document = Document()
-        // A restore or a recount in the gap began another genesis, whose events may be in other partitions. Geneses
-        // follow each other, so the timestamp of any one event ranks its genesis.
+        // An event's id is GENESIS-SHARD-BATCH-POSITION, which orders the events of one genesis. A restore or a recount
+        // in the gap began another genesis, whose batches count from the start again. Geneses never overlap in time, so
+        // the timestamp of any one of its events ranks a genesis among the others.
         var geneses: [Substring: (rank: Int64, firstBatch: UInt64)] = [:]
         for record in backedUp { geneses["\(record.genesis.id)-\(record.shard)"] = (createdAt, record.batch + 1) }
         for (partition, from, end) in ranges {

@@ -31,8 +31,8 @@ package struct RecordedEntry {
         }
     }
 
-    /// Returns the record that adds the entry to the contact ledger, unless that has it. This reaches those who become
-    /// customers only when their lost orders are sent again.
+    /// Returns the record that adds the entry to the contact ledger, or nil if the ledger has it. This reaches the
+    /// people who are not in the backup, and become customers only when their lost orders are sent again.
     func add(to ledger: ContactLedger) -> VersionsRecord.Encoded? {
         let history = ContactHistory(entries: [.init(playbook: playbook, time: time)])
         return customer.withUnsafeBytes { ledger.add(history, for: $0, writer: ContactLedger.intakeWriter) }

@@ -17,7 +17,8 @@ extension Restore {
         }
     }
 
-    /// Returns the origin's name for one of rfmd's topics, if that is another topic than `name` in the restored cluster.
+    /// Returns the origin's name for one of rfmd's topics, if the topic has moved or was renamed. Returns nil if `name`
+    /// in the restored cluster is that very topic, or if the origin is not the backup's cluster.
     private func former(_ key: String, _ name: String) -> String? {
         guard !options.isRecount, origin.id == backup.clusterID, let old = formerNames[key] else { return nil }
         return old == name && origin.id == cluster.id ? nil : old
@@ -26,6 +27,8 @@ extension Restore {
     /// The backup's offsets in a topic of the restored cluster, if it is the one that the backup saw.
     package func sameOffsets(_ name: String) -> [Int64]? { origin.id == cluster.id ? plan.originOffsets[name] : nil }
 
+    /// Reads what one of rfmd's topics received in the gap: first in the former topic, if any, and then in the restored
+    /// one.
     private func scanGap(_ key: String, _ name: String, _ body: (CopiedRecord, Int32) throws -> Void) throws {
         if let old = former(key, name) { try origin.scan(old, from: plan.originOffsets[old] ?? [], body) }
         if !options.isRecount { try cluster.scan(name, from: sameOffsets(name) ?? [], body) }
@@ -36,6 +39,7 @@ extension Restore {
         record.key.flatMap { erased[$0] }.map { $0.cutoff >= record.writtenAt ?? .min } ?? false
     }
 
+    /// Commits what has been written, and waits until it can be read.
     private func settle(_ topic: String, _ writer: RecordWriter) throws {
         try writer.commit()
         try cluster.awaitTransactions(in: [topic])
@@ -54,10 +58,14 @@ extension Restore {
         }
     }
 
-    /// Returns the offsets at which the shards begin. The topic is trimmed instead of recreated, and only after the
-    /// imports of the gap have been appended again, so that no kill can lose them.
+    /// Fills `rfm.events` with the records that were in flight at the backup, and with those that commands wrote in the
+    /// gap. Returns the offsets at which the shards begin.
+    ///
+    /// The intake will map everything else again from its sources, but an import or a replayed dead letter exists only
+    /// here. So the topic is not recreated. Those records are appended again, and only then are the old ones deleted,
+    /// so that no kill can lose them.
     func restoreEvents(_ writer: RecordWriter, _ ports: any RestorePorts) throws -> [Int64] {
-        // The intake takes a topic that has never had a record for a deleted one.
+        // Write at least one record, because the intake takes a topic that has never had one for a deleted one.
         try writer.add(([], ControlRecord(.filler).encoded), to: topics.events)
         try settle(topics.events, writer)
         let kept = try cluster.offsets(in: topics.events, at: .max)
@@ -70,12 +78,14 @@ extension Restore {
         }
         try forEachSaved(.events) { record, partition in
             let kind = record.control?.kind
-            // The marks of an import keep their places among a shard's events, unless those are divided anew.
+            // These records go to every partition, so each copy stays in its own, between the same events. That is
+            // possible only if no customer changes their shard.
             if [.importBegins, .importEnds, .timeStops, .timeResumes].contains(kind), !plan.movesCustomers {
                 return try writer.add(record, to: topics.events, partition)
             }
             if isFromCommand(record) { written.insert(record.digest) }
-            // The erased list covers every spelling, and the intake says again whether orders are missing.
+            // The other records for every partition are not needed. The restore itself removes every spelling of an
+            // erased address, and the intake reports again whether orders are missing.
             if kind == .filler || kind?.isBroadcast == true { return }
             if kind == .erase || record.key?.withUnsafeBytes(isErased) != true { try add(record) }
         }
@@ -95,7 +105,8 @@ extension Restore {
         if options.isRecount { return first }
         let start = try sameOffsets(name).map { zip($0, first).map(max) } ?? cluster.offsets(in: name, at: backup.time)
         var present: Set<Digest> = []
-        /// Two imports have equal marks if their files end at the same time.
+        /// Tells requests apart. The control records around two imports are equal if their files end at the same time,
+        /// so the time at which they were written counts too.
         func identity(_ record: CopiedRecord) -> Digest {
             guard record.control != nil else { return record.digest }
             return Digest(of: record.value ?? [], seed: UInt64(truncatingIfNeeded: record.writtenAt ?? 0))
@@ -113,7 +124,9 @@ extension Restore {
         return start
     }
 
-    /// Returns the owners that imports have registered in the gap, and keeps them for a run that finds their topic deleted.
+    /// Returns the intake's records about the orders that were imported in the gap, which say who owns each order. No
+    /// source will supply them again. They are also saved to disk, because the restore deletes `rfm.intake`, and may
+    /// then be killed.
     func keepImportedOwners(_ ports: any RestorePorts) throws -> [CopiedRecord] {
         var (orders, owners) = (Set<Digest>(), [CopiedRecord]())
         let document = Document()
@@ -143,13 +156,16 @@ extension Restore {
         try writer.add((state.key, state.value), to: topics.intake)
     }
 
+    /// Fills `rfm.intake` with the backup's records and the new positions, and `rfm.relay` with the replies in flight.
+    /// Whatever names an erased person is removed or made anonymous.
     func restoreIntake(_ offsets: [String: [Int64]], importedOwners: [CopiedRecord], _ writer: RecordWriter) throws {
         func restore(_ record: CopiedRecord, _: Int32 = 0) throws {
             var record = record
             switch record.intakeState {
             case nil, .group?, .placement?, .positions?, .readUntil?: return
             case .owner(_, _, let id?, _)? where id.withUnsafeBytes(isErased): record.value = OrderOwnerIndex.nobody
-            // The intake finds the orders from before an erasure by their timestamps, which the new topic replaces.
+            // The id has returned since its erasure, but this order is the erased person's. The intake tells that by
+            // the record's timestamp, which the copy loses, so it is decided here.
             case .owner(_, _, let id?, _)? where erased[id]?.erasedAt ?? .min >= record.timestamp ?? 0:
                 record.value = OrderOwnerIndex.nobody
             case .alias(_, let alias?)? where alias.id.withUnsafeBytes(isErased): record.value = nil
@@ -172,7 +188,8 @@ extension Restore {
     /// Brings the events of the gap into the restored topics, with their ids, and returns where they begin.
     func gatherOutputs(_ writer: RecordWriter) throws -> [String: [Int64]] {
         var starts: [String: [Int64]] = [:]
-        // The margin allows for the brokers' clocks. An event's id shows whether it is older than the backup.
+        // Begin ten minutes early, because the brokers' clocks may differ. That does no harm, since an event's id shows
+        // whether it is older than the backup.
         let since = backup.time - 600_000
         for (key, name) in topics.eventOutputs(ladders: options.ladders, using: options.optionalOutputs) {
             if let old = former(key, name) {
@@ -184,8 +201,9 @@ extension Restore {
         return starts
     }
 
-    /// Returns where a reader with these offsets continues in the event topics that have moved or were renamed. Where
-    /// partitions were joined, that is the first event that it has not read.
+    /// Returns where a reader with these offsets continues in the event topics that have moved or were renamed. If
+    /// several former partitions were copied into one, it continues at the earliest event that it has not read in any
+    /// of them, and so may read others twice.
     package func translate(_ offsets: [TopicPartition: Int64]) -> [TopicPartition: Int64] {
         var translated: [TopicPartition: Int64] = [:]
         for (key, name) in topics.eventOutputs(ladders: options.ladders, using: options.optionalOutputs) {
@@ -202,7 +220,8 @@ extension Restore {
         return translated
     }
 
-    /// Copies the events that `target` lacks and a reader may still need.
+    /// Copies the events that `target` lacks from the former topic `old`. These are the events of the gap, and any
+    /// earlier ones that the cockpit or the sender has yet to read. It notes their new offsets in `copiedOffsets`.
     private func copy(_ old: String, from gap: [Int64], to target: TopicPartition, _ writer: RecordWriter) throws {
         var present: [Digest: Int64] = [:]
         func index() throws {

@@ -1,7 +1,13 @@
 // Replaces a group's state with a backup. Creating a `Restore` verifies the file and plans, and writes nothing.
 //
-// From its first write to its last, a marker keeps the daemon out. A killed restore is run again from the start, so no
-// step may destroy what a later run needs, or add anything twice.
+// These files use three terms:
+// - The *gap* is the time since the backup. rfmd may have gone on working in it, and published events.
+// - The *origin* is the cluster that holds what rfmd wrote in the gap. It is the restored cluster, except in a move.
+// - An *announcement* is an event that subscribers have received. The restored shards read the inputs of the gap again
+//   without emitting events, and then emit only what differs from the announcements (decision 0061).
+//
+// From the restore's first write to its last, a marker keeps the daemon out. A killed restore is run again from the
+// start, so no step may destroy what a later run needs, or add anything twice.
 import Codec
 import Engine
 import Intake
@@ -28,9 +34,12 @@ package final class Restore {
     let formerNames: [String: String]
     let open: () throws -> BackupReader
     let erasedInBackup: ErasedList
-    /// The ids that were erased in the gap, as far as the restore meets them. The router announces the others.
+    /// The ids that were erased in the gap, and that the restore has found in the backup or in rfmd's topics. The
+    /// erased list has only digests, so the intake announces any other erasure when an input names its id (decision
+    /// 0072).
     var newlyErased: Set<[UInt8]> = []
-    /// The ids with events from a later state than the backup's, such as that of a recount which this restore undoes.
+    /// The ids that have events from a state that began after the backup, such as that of a recount which this restore
+    /// undoes.
     private var announcedByLaterState: Set<[UInt8]> = []
     private var lasting: LastingRecords
     var backup: BackupManifest { plan.backup }
@@ -64,7 +73,7 @@ package final class Restore {
         let used = OptionalOutputs(versions.map(\.optionalOutputs)).subtracting([.identity, .erasure, .profiles])
         var options = options
         options.optionalOutputs.formUnion(used)
-        // A playbook may have been started since the backup.
+        // With editing on, a user may have started a playbook since the backup, so there may be actions to pause.
         if options.editing != nil { options.contactsCustomers = true }
         self.options = options
         let added = options.former.map {
@@ -119,6 +128,8 @@ package final class Restore {
             )
         }
         all.unite(with: lasting)
+        // An erasure stores each source's offsets, which say what had been read before it. They stay valid only in the
+        // sources whose records have kept their offsets.
         let kept = options.sources.filter {
             $0 == topics.requests ? sameOffsets($0) != nil : !plan.renumbered.contains($0)
         }
@@ -128,7 +139,8 @@ package final class Restore {
         return stored
     }
 
-    /// Returns the events in the alerts topic since the backup. The margin allows for the brokers' clocks.
+    /// Returns the events in the alerts topic since the backup. It begins ten minutes early, because the brokers'
+    /// clocks may differ from the one that dated the backup.
     package func publishedAlerts() throws -> [[UInt8]] {
         var events: [[UInt8]] = []
         for (source, topic) in [(origin, options.former?.0.alerts ?? topics.alerts), (cluster, topics.alerts)] {
@@ -149,27 +161,30 @@ package final class Restore {
     package func run(_ ports: any RestorePorts, beforeFinish: () throws -> Void = {}) throws {
         try checkLosses()
         try ports.deleteConsumerGroups()
-        // A frozen intake could commit without its group, so it is fenced.
+        // An intake that was only frozen could wake up and commit, even without its consumer group. Opening a producer
+        // with its transactional id fences it.
         if !options.sources.isEmpty { try ports.sink("intake").close() }
         let sink = try ports.sink("restore")
         defer { sink.close() }
         let writer = RecordWriter(sink)
         let kept = options.ownTopics.map(\.topic).filter { !plan.recreatedTopics.contains($0) }
-        // This comes before the marker, because the daemon can end its own hanging transactions.
+        // Wait before the marker is set. If a transaction hangs, the daemon can then still start and abort it.
         try cluster.awaitTransactions(in: kept)
         if origin.id != cluster.id { try origin.awaitTransactions(in: backup.outputs.keys.sorted()) }
         let stored = try readLastingRecords()
         let owners = try keepImportedOwners(ports)
 
+        // The marker must be set before any topic is deleted, unless the topic for the marker has to be created first.
         let canMark = try !cluster.partitions(of: topics.versions).isEmpty
         if !canMark { try recreateTopics(ports) }
         try writer.add(RestoreMarker.record(group: options.group, isSet: true), to: topics.versions)
-        // A later run would find the lost topics in place, so the pause cannot wait.
+        // Commit the pause with the marker. After a kill, the next run would find the lost topics recreated, and would
+        // no longer see a reason to pause.
         var pause = lasting.published.pause
         let begun = pause.beginAfterRestore()
         if plan.pausesActions { try writer.add((begun.key, begun.value), to: topics.versions) }
         try writer.commit()
-        // A daemon that started since the first check has not seen the marker.
+        // A daemon may have started since the first check, before the marker was set. This call fails if one runs.
         try ports.deleteConsumerGroups()
         if plan.pausesActions {
             lasting.add(CopiedRecord(key: begun.key, value: begun.value), of: .versions, writer: options.group)
@@ -195,13 +210,14 @@ package final class Restore {
             try writer.add(
                 CopiedRecord(key: nil, value: shard.snapshot.journalRecord), to: topics.journal, shard.record.shard)
         }
-        // An intake that finds no group looks for the marker.
+        // The intake's `group` record comes last, because an intake checks the marker only while that is missing.
         if !options.sources.isEmpty { try add(.group(options.group), writer) }
         try writer.add(RestoreMarker.record(group: options.group, isSet: false), to: topics.versions)
         try writer.commit()
     }
 
-    /// Also drops the entries of erased people, and any that a damaged file has made up.
+    /// Adds `recordedEntries` to the contact ledger. It first drops those of erased people, and the invalid ones that a
+    /// damaged file may have supplied.
     private func addRecordedEntriesToLedger() {
         recordedEntries.removeAll { !$0.isValid || erased[$0.customer] != nil }
         if recordedEntries.isEmpty { return }
@@ -217,6 +233,9 @@ package final class Restore {
     }
 
     /// Returns true if everything that the backup holds under this id belongs to an erased person.
+    ///
+    /// An erased id can order again, and is then a new customer. If Ann was erased in March and returned in April, a
+    /// backup from May holds the new customer, who stays. They go only if the id was erased again after that backup.
     func isErased(_ id: UnsafeRawBufferPointer) -> Bool {
         guard let erasure = erased[id] else { return false }
         noteIfNewlyErased(id)
@@ -229,7 +248,8 @@ package final class Restore {
         if erased.hasUnannounced && erased.isUnannounced(Array(id)) { newlyErased.insert(Array(id)) }
     }
 
-    /// The router will skip the requests of the gap, whose erasures a shard may never have announced.
+    /// Makes the shards announce the erasures of the gap. The intake will skip their requests, because the erased list
+    /// has them already, and the lost shards may never have announced them.
     private func announceErasures(_ writer: RecordWriter) throws {
         for id in newlyErased.sorted(by: { $0.lexicographicallyPrecedes($1) }) {
             let (count, notes) = lasting.erased.takeUnannounced(id)
@@ -239,8 +259,12 @@ package final class Restore {
         }
     }
 
-    /// Subscribers may know an alias of the backup as a customer again. Its shard announces the merge only if they do,
-    /// and the intake ignores the shard's reply, because the merge is closed.
+    /// Announces again the merges that a later state has undone. For example, the backup has `guest` merged into `ann`,
+    /// and a recount in the gap made `guest` a customer again, with events. Subscribers must now hear of the merge once
+    /// more.
+    ///
+    /// The shard emits the event only if subscribers know the id as a customer. The intake ignores the shard's reply,
+    /// because the merge is closed.
     private func announceMerges(_ writer: RecordWriter) throws {
         if announcedByLaterState.isEmpty || backup.aliases == 0 { return }
         var saved: [Digest: AliasTable.Alias] = [:]
@@ -252,14 +276,15 @@ package final class Restore {
             guard let alias = aliases[id], alias.openMerge == nil, !id.withUnsafeBytes(isErased) else { continue }
             var leave = ControlRecord(.leave)
             leave.survivor = aliases.survivor(of: id)
-            // An earlier merge would be backfill, and have no event.
+            // A merge that is dated before `emitFrom` would be backfill, and would emit no event.
             try send(leave, to: id, notBefore: backup.shards.map(\.record.genesis.emitFrom).max() ?? 1, writer)
         }
     }
 
     private func send(_ control: ControlRecord, to id: [UInt8], notBefore: Int64 = 1, _ writer: RecordWriter) throws {
         var record = CopiedRecord(key: id, value: control.encoded)
-        // A later time would fire the timers of the gap early.
+        // Date the record at the earliest clock of the shards. A later time would advance a clock, and fire the timers
+        // of the gap before its inputs have been read.
         record.timestamp = backup.shards.compactMap(\.record.clock).min().map { max($0, notBefore, 1) }
         try writer.add(record, to: topics.events, id.withUnsafeBytes(plan.partitioning.shard))
     }
@@ -291,7 +316,8 @@ package final class Restore {
         return try builder.finish()
     }
 
-    /// Sorts the events of the gap by their new shard, and returns what hands them to a shard's engine.
+    /// Reads the events of the gap, and sorts them by their new shard. Returns a function that begins a shard's
+    /// catch-up with its share of them. They wait in `spool`, because they may not fit into memory.
     private func catchUp(with published: [String: [Int64]], _ spool: ChunkSpool, now: Int64) throws -> (Int32, Engine)
         throws -> Void
     {
@@ -316,7 +342,8 @@ package final class Restore {
             func add(_ id: UnsafeRawBufferPointer, _ event: Announcement) throws(TransportFailure) {
                 let shard = Int(
                     plan.movesCustomers || !options.sources.isEmpty ? plan.partitioning.shard(of: id) : partition)
-                // Another spelling of an erased address may have become a customer only after the erasure.
+                // If `ann@mail.example` was erased, `Ann@mail.example` may have become a new customer afterwards. Its
+                // events then call for no announcement of the erasure.
                 let isNewcomer = id.respelledAddress != nil && erased[id]?.covers(event.decidedAt) == false
                 if !isNewcomer || event.kind == .customerErased { noteIfNewlyErased(id) }
                 if event.order.genesis > events.createdAt { announcedByLaterState.insert(Array(id)) }
@@ -333,13 +360,16 @@ package final class Restore {
                 try chunk().array.withUnsafeBytes {
                     var reader = ByteReader($0)
                     while let id = try? reader.readLengthPrefixed() {
-                        // An erasure finds another spelling of an address only among the customers.
+                        // An id whose inputs may be lost becomes a customer at the end of the gap. That must not happen
+                        // to an erased id, nor to an address in an unusual spelling, which an erasure in the gap would
+                        // miss because it searches only the customers for other spellings.
                         let mayBeLost = lacksInputs && erased[id] == nil && id.respelledAddress == nil
                         try engine.addAnnouncements(reader.readLengthPrefixed(), for: id, mayBeLost: mayBeLost)
                     }
                 }
             }
-            // The producers of a direct input may use any partitioner. A shard ignores the entries of other shards' ids.
+            // Every shard gets all entries, and ignores those of other shards' ids. rfmd cannot sort them by shard,
+            // because the producers of a direct input may use any partitioner.
             for entry in recordedEntries { try entry.announce(to: engine) }
             engine.forgetLadders(otherThan: options.ladders)
             engine.dateTriggers { try? lasting.version(named: $0)?.ruleset() }

@@ -6,6 +6,7 @@ import Worker
 typealias Positions = [BackupManifest.Position]
 
 extension BackupManifest.Position {
+    /// The offset after the last record that was read. Transaction markers may lie between it and `offset`.
     var afterPrevious: Int64 { previous.map { $0.offset + 1 } ?? offset }
 }
 
@@ -76,6 +77,7 @@ extension RestoreCluster {
         }
     }
 
+    /// Returns each partition's first offset at or after `time`. `.min` gives its start, and `.max` its end.
     func offsets(in topic: String, at time: Int64) throws -> [Int64] {
         try partitions(of: topic).map {
             let (first, end) = try range(of: $0)
@@ -94,9 +96,11 @@ extension RestoreCluster {
         for (partition, position) in zip(partitions, positions) {
             let (range, known) = (try range(of: partition), position.previous)
             if range.end < position.offset { return nil }
-            // A backup may have had no right to read the other topics.
+            // Without a fingerprint, there is nothing to compare. In `rfm.events`, which a backup can always read, a
+            // missing fingerprint means that no record preceded the position, and that is checked.
             if known == nil && topic != backup.topics["events"] { continue }
             let found = try first(in: partition, from: known?.offset ?? 0, end: position.offset)
+            // A record that compaction or retention has removed is no sign of another topic.
             if found == nil && (mayBeCompacted || known?.offset ?? 0 < range.first) { continue }
             if found.map(BackupManifest.Fingerprint.init) != known { return nil }
         }
@@ -118,7 +122,8 @@ extension RestoreCluster {
                 .map { $0.offset + 1 }
         }
         if offsets.count == partitions.count { return offsets }
-        // Only unchanged offsets tell added partitions from records that were distributed anew.
+        // The mirror has more partitions. They can be read from their start if they were merely added, but not if the
+        // old records were spread over them. Only unchanged offsets prove the former.
         guard offsets == positions.map(\.afterPrevious) else { return nil }
         return offsets + partitions.dropFirst(offsets.count).map { _ in 0 }
     }
@@ -128,8 +133,8 @@ extension RestoreCluster {
         try zip(partitions(of: topic), offsets).filter { try range(of: $0).first > $1 }.map(\.0)
     }
 
-    /// Returns the partitions that have deleted records, and keep none from before `time`. Offsets cannot tell, because
-    /// compaction and transactions leave some without a record.
+    /// Returns the partitions that may have deleted records from after `time`: those that have deleted some, and keep
+    /// none from before it. It looks for a record, because compaction and transactions leave offsets without one.
     func expired(in topic: String, since time: Int64) throws -> [TopicPartition] {
         try zip(partitions(of: topic), offsets(in: topic, at: time))
             .filter { try range(of: $0).first > 0 && first(in: $0, end: $1) == nil }.map(\.0)

@@ -1,5 +1,5 @@
 // Decides, without writing anything, whether a backup can be restored, where reading resumes and what will be missing.
-// The gap is the time since the backup. The origin is the cluster that holds what rfmd wrote in the gap.
+// Restore.swift defines the gap and the origin.
 import Codec
 import Intake
 import Model
@@ -19,6 +19,7 @@ package struct RestorePlan {
     private(set) var movedInputs: [String] = []
     /// The inputs that the restore creates.
     package private(set) var createdInputs: [String] = []
+    /// Whether the restored cluster has a state, which the restore replaces.
     package private(set) var replacesState = false
     /// Whether that state began after the backup, with a restore, a recount or a rebuild.
     private var replacesLaterGenesis = false
@@ -46,7 +47,8 @@ package struct RestorePlan {
     private(set) var partitioning: Partitioning
     private(set) var movesCustomers = false
     private var resizesProfiles = false
-    /// A key of the profiles topic must never be in two partitions, because their order is undefined.
+    /// The topics that the restore deletes and creates again. The profiles topic is among them if customers change
+    /// their partition, because a consumer could not tell which of a key's two partitions has the newer profile.
     package var recreatedTopics: [String] {
         options.ownTopics.filter { ["journal", "intake", "relay"].contains($0.key) }.map(\.topic)
             + (options.version.writesProfiles && (resizesProfiles || movesCustomers) ? [options.topics.profiles] : [])
@@ -70,7 +72,7 @@ package struct RestorePlan {
         if !options.isRecount {
             try findOmissions(in: origin)
             try findGap(in: origin)
-            // A journal that cannot be read is no evidence, but no obstacle to the restore either.
+            // If the journal cannot be read, the restore goes ahead, but does not assume that rfmd stayed stopped.
             hasStayedStopped = backup.servicesWereStopped && (try? journalEndsWithBackup(in: origin)) == true
         }
         for topic in options.directInputs + options.sources where topic != options.topics.requests {
@@ -82,8 +84,9 @@ package struct RestorePlan {
             }
         }
         try findUnreadRecords(in: origin)
+        // With one partition, the intake's partitioner has placed nobody, so the new shards are free to use another.
         let known = placement.flatMap { backup.partitions > 1 ? [$0] : nil } ?? survey.partitioners
-        // The customers must be where rfmd's own producers will put their records.
+        // Only rfmd writes to the embedded log, always with murmur2, so the customers must be placed in that way.
         let isFixed = options.isEmbedded && !options.isRecount && !options.directInputs.isEmpty
         try choosePartitioner(isFixed ? [.murmur2] : known, survey)
     }
@@ -118,7 +121,7 @@ package struct RestorePlan {
     private mutating func findOmissions(in origin: any RestoreCluster) throws {
         notes = backup.omissions.filter { $0.contains(BackupManifest.fileOmission) }
         losses = backup.omissions.filter { !notes.contains($0) }
-        // With the former configuration, the command moves the dead letters.
+        // With `--old-config`, the command moves the dead letters, so none stay behind.
         guard options.former == nil, let topic = backup.topics["dead_letters"],
             origin.id != cluster.id || topic != options.topics.deadLetters,
             try origin.offsets(in: topic, at: .min) != origin.offsets(in: topic, at: .max)
@@ -126,6 +129,7 @@ package struct RestorePlan {
         notes.append("\(topic): the dead letters stay in the former topic, so replay them before the backup")
     }
 
+    /// Finds the backup's offsets in the origin, and notes the topics of rfmd that no longer hold the whole gap.
     private mutating func findGap(in origin: any RestoreCluster) throws {
         for topic in Set(backup.sources.keys).union(backup.outputs.keys).sorted() {
             originOffsets[topic] = try origin.offsets(in: topic, of: backup)
@@ -150,6 +154,7 @@ package struct RestorePlan {
         doubts.append("\(requests): repeat any 'rfmd merge', 'erase' or 'import --send' since \(backup.timeText)")
     }
 
+    /// Returns true if no shard has committed a batch since the backup.
     private func journalEndsWithBackup(in origin: any RestoreCluster) throws -> Bool {
         guard origin.id == backup.clusterID, let journal = backup.topics["journal"] else { return false }
         var last: [Int32: [UInt8]] = [:]
@@ -162,9 +167,11 @@ package struct RestorePlan {
         return try cluster.offsets(in: restored, at: backup.time) == cluster.offsets(in: restored, at: .max)
     }
 
+    /// Returns true if `rfm.events` may have lost an import of the gap. Without `rfm.requests`, it has the only copy.
     private func lacksImports(_ events: String, in origin: any RestoreCluster) throws -> Bool {
         guard let from = originOffsets[events] else { return true }
-        // The topic may have been recreated since, and trimmed to where it looks like the one that the backup saw.
+        // A later restore or recount may have recreated the topic. Once it has been trimmed, its offsets can look like
+        // those that the backup saw.
         if replacesLaterGenesis && origin.id == cluster.id { return true }
         // An interrupted restore has trimmed the topic, but only after it had appended the imports again.
         func isInterrupted(on cluster: any RestoreCluster) throws -> Bool {
@@ -181,6 +188,7 @@ package struct RestorePlan {
 
     private static let overlap = ". Orders read twice count once, but clicks may count twice"
 
+    /// Returns the time up to which every partition had been read: the earliest timestamp among their last records.
     private func lastRead(_ positions: Positions) -> Int64? { positions.compactMap { $0.previous?.timestamp }.min() }
 
     /// Producers' clocks differ, so a record that was not read may be a little older than one that was.
@@ -208,8 +216,14 @@ package struct RestorePlan {
                 + (others > 0 ? " and \(others.counted("record")) that the new one already has\(Self.overlap)" : ""))
     }
 
+    /// Decides where an input resumes, and notes what is or may be missing. It takes the first of these that applies:
+    /// 1. The time of `--from`, or the oldest record in a recount.
+    /// 2. The backup's offsets, if the topic is the one that the backup saw.
+    /// 3. The offsets after the last records that were read, if the topic is a mirror that has them.
+    /// 4. A minute before the time of those records, so that some records are read twice.
     private mutating func resume(_ topic: String, isOnOrigin: Bool) throws {
-        // An unknown input takes the place of those that are no longer configured.
+        // An input that the backup does not know is taken for the successor of the inputs that are no longer
+        // configured, as after a renaming. It resumes at the time that they had reached.
         let kept = options.directInputs + options.sources + backup.topics.values
         let replaced = backup.sources.filter { !kept.contains($0.key) }.sorted { $0.key < $1.key }
         let positions = backup.sources[topic] ?? replaced.flatMap(\.value)
@@ -225,7 +239,7 @@ package struct RestorePlan {
         let isUnchanged = exact?.starts(with: positions.map(\.afterPrevious)) ?? (isOnOrigin && positions.isEmpty)
         if same == nil && !isUnchanged { renumbered.insert(topic) }
         let first = try cluster.offsets(in: topic, at: .min)
-        // Without a last record, no time tells what the backup lacks.
+        // The backup has no last record of this partition, so no timestamp shows whether the deleted ones were read.
         if same == nil, !options.isRecount,
             zip(first, backup.sources[topic] ?? []).contains(where: { $1.previous == nil && $0 > $1.offset })
         {
@@ -267,7 +281,8 @@ package struct RestorePlan {
         }
     }
 
-    /// Checks that the inputs have the first and the last record of the gap in each partition of a former input.
+    /// Notes a loss if a former input has records of the gap that the new inputs lack. As a sample, it looks for the
+    /// first and the last such record of each partition.
     private mutating func findUnreadRecords(in origin: any RestoreCluster) throws {
         for topic in backup.sources.keys.sorted() where topic != backup.topics["requests"] {
             if movedInputs.contains(topic) { continue }
@@ -285,7 +300,9 @@ package struct RestorePlan {
         }
     }
 
-    /// `known` are the partitioners that explain the backup. The producers of a direct input have the last word.
+    /// Chooses how customers are assigned to the new shards. It prefers `known`, the partitioners that fit the backup's
+    /// shards. If the records in a direct input contradict those, the records win, because each customer must be in the
+    /// shard that reads their records.
     private mutating func choosePartitioner(_ known: [KeyPartitioner], _ survey: ShardSurvey) throws {
         let isResized = partitions != backup.partitions
         var fitting = (known + KeyPartitioner.allCases).map { Partitioning($0, count: partitions) }
@@ -293,7 +310,7 @@ package struct RestorePlan {
         if known.isEmpty && !isResized && options.sources.isEmpty { return }
         for topic in options.directInputs
         where isResized || cluster.id != backup.clusterID || originOffsets[topic] == nil {
-            // An intake judges the partitioner by the oldest records.
+            // With an intake, read from the start, because the intake will judge the partitioner by the oldest records.
             try cluster.scan(topic, from: options.sources.isEmpty ? offsets[topic] ?? [] : []) { record, partition in
                 record.key?.withUnsafeBytes { key in fitting.removeAll { $0.shard(of: key) != partition } }
             }

@@ -1,4 +1,4 @@
-// What a restore is told, and how it reaches Kafka and the disk.
+// The options of a restore, and the interfaces through which it reaches Kafka and the disk.
 import Codec
 import Model
 import Rules
@@ -13,7 +13,8 @@ package struct RestoreOptions {
     package var editing: EditableRules?
     /// The ladders whose topics may hold events of the gap, including those that an edit could have added.
     package var ladders: [LadderSource]
-    /// These include the outputs of the backup's rules, because the restored shards end their tags and actions there.
+    /// The optional topics to create. They include those that only the backup's rules use, because the restored shards
+    /// still publish the end of their tags and actions there.
     package var optionalOutputs: OptionalOutputs
     /// The topics that the intake reads, including the requests.
     let sources: [String]
@@ -28,7 +29,7 @@ package struct RestoreOptions {
     /// Whether the restored cluster is the embedded log, whose inputs only rfmd writes.
     package var isEmbedded = false
     package var acceptsLoss = false
-    /// Whether there is anything for a pause to hold.
+    /// Whether rfmd may send messages to customers. Otherwise a restore that loses records need not pause actions.
     package var contactsCustomers: Bool
     /// A recount restores a reduced backup, and then reads all inputs as backfill. It has no gap to catch up with.
     package var isRecount = false

@@ -5,7 +5,8 @@ import Model
 import Worker
 
 struct UnreadRecords {
-    /// A copy keeps both. A sender may repeat a record within a millisecond, so equal records are counted.
+    /// What a record and its copy have in common. A producer may send the same record twice within a millisecond, so
+    /// `missing` counts the records with each identity.
     private struct Identity: Hashable {
         let digest: Digest
         let writtenAt: Int64?
@@ -17,6 +18,7 @@ struct UnreadRecords {
     private let start: [Int64]
     private let origin: any RestoreCluster
     private var missing: [Identity: Int] = [:]
+    /// The number of records that the former input received after the backup.
     private(set) var count = 0
     /// The number of them that the new input has already.
     private(set) var presentCount = 0

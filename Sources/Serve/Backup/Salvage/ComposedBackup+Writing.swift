@@ -9,12 +9,13 @@ import Worker
 extension ComposedBackup {
     /// There must be a base, or a snapshot that can be loaded. The caller may add files, and finishes the writer.
     package func write(to sink: @escaping ByteSink) throws -> BackupWriter {
-        // The time says since when something may be missing.
+        // Use the oldest time of any part, because a restore takes it for the start of what may be missing.
         let time = openBase == nil ? fromSnapshots?.times.lowerBound ?? 0 : base.time
         let writer = try BackupWriter(time: time, group: options.group, sink)
         if openBase == nil { describeMissingBase(in: &writer.manifest) } else { copyPositions(to: &writer.manifest) }
         let aliases = people.settleAliases()
-        // These must follow the base's records: the ledger's replace them, and the control records build on them.
+        // These are written after the base's records. The histories must replace the base's copies, and the control
+        // records must be applied after its events.
         var (histories, controls) = ([VersionsRecord.Encoded](), [[CopiedRecord]]())
         func writeShard(_ saved: BackupShard?, _ reader: BackupReader?) throws {
             let (shard, engine) = try state(of: writer.manifest.partitions, saved, reader, &writer.manifest)
@@ -40,7 +41,7 @@ extension ComposedBackup {
         }
         while writer.manifest.partitions < count { try writeShard(nil, nil) }
 
-        // A restore sends each record to the shard of its key.
+        // Any partition will do, because a restore sends each record to the shard of its key.
         controls[0] += people.takeAnnouncements().map {
             control(.announcedErasure, for: $0, in: writer.manifest.shards[0])
         }
@@ -78,6 +79,7 @@ extension ComposedBackup {
         return (shard, engine)
     }
 
+    /// Returns a shard without customers. It borrows the genesis of another shard's snapshot.
     private func emptyState(of index: Int) throws -> (shard: BackupShard, engine: Engine) {
         guard var record = chosen.min(by: { $0.key < $1.key })?.value.record else {
             preconditionFailure("a backup is composed of nothing")
@@ -119,14 +121,16 @@ extension ComposedBackup {
             guard case .addresses(_, let entry?)? = record.intakeState else { return true }
             return !people.isErasedSinceBase(entry.id)
         case .versions:
-            // A snapshot in the middle of a change of rules cannot list its histories. Without its mark, the shard does.
+            // This mark says that the ledger has all of a shard's histories. A snapshot from the middle of a change of
+            // rules cannot list them, so the mark is dropped, and the restored shard writes them itself.
             let key = VersionsRecord(key: record.key, value: record.value, group: options.group)?.key
             if case .complete(let shard)? = key { return chosen[Int(shard)] == nil }
             return true
         }
     }
 
-    /// No snapshot knows how far the intake had read, so it resumes where the base ends. Orders count once anyway.
+    /// Takes the base's positions. No snapshot knows how far the intake had read, so it resumes where the base ends,
+    /// and the shards drop the orders that they have already. Only a direct input resumes at the snapshot's offset.
     private func copyPositions(to manifest: inout BackupManifest) {
         (manifest.clusterID, manifest.topics, manifest.omissions) = (base.clusterID, base.topics, base.omissions)
         (manifest.sources, manifest.outputs) = (base.sources, base.outputs)

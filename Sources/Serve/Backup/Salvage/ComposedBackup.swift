@@ -23,12 +23,12 @@ package final class ComposedBackup {
     package private(set) var problems: [String] = []
     /// The number of shards of the result.
     private(set) var count = 0
-    /// False if the base was divided in another way, so that its shards cannot stand in for lost snapshots.
+    /// False if the base has another number of shards, so that its shards cannot stand in for lost snapshots.
     private(set) var hasBaseShards = true
     private(set) var versions: [Digest: [UInt8]] = [:]
     /// The rules versions, fits and edits that are newer than the base.
     private(set) var newVersions: [VersionsRecord] = []
-    /// Whether a copy of the topics tells the edits, fits and erasures since the base.
+    /// Whether a copy of the topics supplies the edits, fits and erasures since the base.
     package private(set) var hasNewerTopics = false
     let ledger: ContactLedger
     var people = SurvivingPeople()
@@ -44,9 +44,10 @@ package final class ComposedBackup {
         for record in saved + copies.flatMap(\.versions) {
             if case .rules(let digest) = record.key, record.version != nil { versions[digest] = record.value }
         }
-        // An erasure is never undone, whereas the edits of another cluster belong to another history.
+        // Take the erasures from every copy, because an erasure is never undone. Edits and fits count only if they are
+        // from the base's cluster.
         for copy in copies { people.erased.unite(with: copy.erased) }
-        // Without a base, nobody can tell the latest erasures from those of years ago.
+        // The erasures since the base must be announced again. Without a base, they cannot be told from old ones.
         if openBase != nil { people.erased.expectAnnouncements(since: people.erasedInBase) }
         let related = copies.filter { base.clusterID.isEmpty || $0.clusterID == base.clusterID }
         if let newest = related.max(by: { $0.time < $1.time }) {
@@ -66,7 +67,8 @@ package final class ComposedBackup {
         return times.isEmpty ? nil : (times.count, times[0]...times[times.count - 1])
     }
 
-    /// Whether a customer who is between two snapshots cannot be taken from the base, as `SurvivingPeople` would.
+    /// Whether a merged customer may be missing. A customer can have left one shard's snapshot without having reached
+    /// the other's. `SurvivingPeople.addUnjoined` then takes them from the base, which must be of the same state.
     package var mayLackMerged: Bool {
         options.version.mergesCustomers && count > 1 && !(knowsErased && (0..<count).allSatisfy(continuesBase))
     }
@@ -97,7 +99,8 @@ package final class ComposedBackup {
     private func choose(from set: SnapshotSet) {
         for (index, snapshots) in set.shards.enumerated() {
             let saved = base.shards.indices.contains(index) ? base.shards[index] : nil
-            // A shard that the base lacks is either missing from it, or belongs to a state with more partitions.
+            // A snapshot is used only if it is newer than `rival`. If the base is of the same state and lacks this
+            // shard, there is none. If it is of another state with fewer shards, its last shard dates it.
             let rival = (set.continues(base) ? saved : saved ?? base.shards.last)?.record
             problems += set.problems[index]
             for snapshot in snapshots {

@@ -17,7 +17,7 @@ package struct SnapshotSet {
     /// Why files of each shard could not be listed.
     let problems: [[String]]
 
-    /// A set is in two storages while it is being set aside.
+    /// Lists the snapshots in all `storages`. A set that was only partly set aside is spread over two of them.
     package init(group: String, shards count: Int32, in storages: [any SnapshotStorage]) {
         let listings = (0..<count).map { shard in storages.map { ($0, $0.list(group: group, shard: shard)) } }
         problems = listings.map { $0.flatMap { _, listing in listing.damaged.map(\.text) } }
@@ -83,13 +83,14 @@ extension JournalRecord {
     /// The wall-clock time of the batch in ms. For a batch without slices, only a lower bound is known.
     package var time: Int64 { max(genesis.createdAt, slices.last?.wallTime ?? .min) }
 
-    /// False for the first batch of a restore. It holds nothing new, and a restore that was killed leaves some of them.
+    /// False for the first batch of a restore, which the command wrote and not the daemon. Its snapshot holds nothing
+    /// that the backup lacks, and a killed restore may have written it for only some shards.
     package var isDaemonsWork: Bool { !genesis.beginsWithState || batch > 1 }
 
     /// Ranks the snapshots of any shards by how new their contents are.
     package var recency: (Int, Int64) { (isDaemonsWork ? 1 : 0, time) }
 
-    /// Compares two states of a shard. Batch numbers begin again with each genesis.
+    /// Returns true if this is a later state of the shard than `other`. Batch numbers begin again with each genesis.
     func follows(state other: JournalRecord) -> Bool {
         genesis.id == other.genesis.id ? batch > other.batch : genesis.createdAt > other.genesis.createdAt
     }

@@ -44,8 +44,11 @@ struct SurvivingPeople {
         return records.map { ($0.key, $0.value ?? []) }.sorted { $0.key.lexicographicallyPrecedes($1.key) }
     }
 
-    /// Takes each customer who has first ordered since `saved` for an account, unless their id is an address. Otherwise
-    /// a shared browser could link two of them. A guest who is taken for an account merely stays a customer of their own.
+    /// Marks as an account each customer whose first order is later than `saved`, unless their id is an email address.
+    ///
+    /// The intake never links two accounts, but its record of the new ones is lost. Without the mark, two people who
+    /// log in from one browser could be merged. The opposite error is mild: a guest who is taken for an account merely
+    /// stays a separate customer.
     mutating func addAccounts(of engine: Engine, since saved: Engine?) {
         let (reader, older) = (CustomerReader(engine), saved.map(CustomerReader.init))
         for ordinal in 0..<reader.customerCount where reader.features(ordinal).ordersTotal > 0 {
@@ -64,7 +67,7 @@ struct SurvivingPeople {
     /// Makes an alias of each former id in a snapshot. `isSameState` is false if a recount or a restore lies between
     /// the base and the snapshot.
     mutating func addMerges(of engine: Engine, isSameState: Bool) {
-        // A recount undoes wrong merges.
+        // An alias of the base that is a customer in a later state was unmerged by a recount.
         if !isSameState { aliases = aliases.filter { !$0.value.id.withUnsafeBytes(engine.hasCustomer) } }
         let reader = CustomerReader(engine)
         for ordinal in 0..<reader.customerCount {
@@ -75,8 +78,9 @@ struct SurvivingPeople {
             // An erased id that is still here has returned, and announcing its erasure would remove the new customer.
             for id in [survivor] + ids { _ = erased.takeUnannounced(id) }
             for id in ids {
-                // A snapshot does not say who asked for a merge. A recount keeps only explicit ones, but those keep
-                // their survivor from being linked, as a guest with a browser must be when they register.
+                // A snapshot does not say whether a merge was explicit or a link. Assume that it was explicit, because
+                // a recount keeps only those. The exception is a browser that was merged into a guest's address. An
+                // explicit merge would keep that guest from being linked to their account when they register.
                 let isGuest = survivor.plainAddress != nil && id.plainAddress == nil
                 let recovered = AliasTable.Alias(id: id, into: survivor, isExplicit: !isGuest, openMerge: nil)
                 var alias = aliases[Digest(of: id)] ?? recovered
@@ -96,7 +100,8 @@ struct SurvivingPeople {
         return AliasTable(aliases.values)
     }
 
-    /// Removes the erased from a shard of the base, or from a snapshot, which may have them as returned customers.
+    /// Removes the erased customers from a shard. In the base, that is every id that was erased since. A snapshot may
+    /// be later than the erasure, so an id that has ordered again stays in it.
     mutating func removeErased(from engine: Engine, isOfBase: Bool) {
         if erased.isEmpty { return }
         let ids = engine.removeErased(from: 0) {
@@ -115,11 +120,13 @@ struct SurvivingPeople {
         }
     }
 
-    /// Gives a snapshot those customers of the base who had left it for a shard whose snapshot does not have them yet.
-    /// The erased must have been removed from `saved`.
+    /// Adds to a snapshot's `engine` the customers whom a merge has left in no snapshot. For example, `guest` has left
+    /// shard 0 for `ann` in shard 1, whose snapshot is older than that merge. `saved`, the base's shard 0, still has
+    /// `guest`, who comes back as a separate customer. The erased must have been removed from `saved`.
     func addUnjoined(of saved: Engine, to engine: Engine) throws {
         // A conversion cannot begin while another change of rules is under way.
         while saved.isSweeping { saved.finishSlice(advancingTo: nil) }
+        // Remove everybody else from `saved`. They are not erased, but this call removes any customers.
         _ = saved.removeErased(from: 0) { id in
             if engine.hasCustomer(id) || !saved.hasCustomer(id) || joined.contains(Array(id)) { return true }
             // The base's own records in flight finish the other merges.
@@ -128,7 +135,9 @@ struct SurvivingPeople {
         if saved.customerCount > 0 { try engine.adopt(converting: saved) }
     }
 
-    /// Returns the control records that finish the merges of which the shard has seen only the beginning.
+    /// Returns the control records that finish the merges of which the shard has seen only the beginning. A customer
+    /// whom another shard's survivor already includes gets a `leave`. A survivor who waits for a state that will never
+    /// come gets an empty `join`.
     func endsOfMerges(in engine: Engine, _ table: AliasTable) -> [(id: [UInt8], record: ControlRecord)] {
         // The intake ignores the state with which the shard replies, because the merge is closed.
         let doubles = joined.filter { $0.withUnsafeBytes(engine.hasCustomer) }

@@ -50,7 +50,8 @@ package struct TopicCopy {
         let partition = TopicPartition(topic: name, partition: 0)
         let (from, end) = (offsets[name] ?? 0, try reader.range(of: partition).end)
         guard from < end else { return false }
-        // A read that fails halfway must leave no change that the caller does not hear of.
+        // Change a copy, and keep it only if the read succeeds. Otherwise a change could be applied without being
+        // reported, and would never be saved.
         var (next, hasChanged) = (self, false)
         try reader.read(
             partition, from: from, end: end, progress: {},

@@ -50,7 +50,7 @@ package struct RecountBackup {
 
     private func kept(_ record: CopiedRecord, of topic: BackupTopic) -> CopiedRecord? {
         switch topic {
-        // The router will not repeat an erasure that no shard has announced yet.
+        // Keep the erasures in flight. The intake has listed them as done, so it would not send them again.
         case .events: return record.control?.kind == .erase ? record : nil
         case .intake:
             if case .placement = record.intakeState { return record }
@@ -60,7 +60,8 @@ package struct RecountBackup {
     }
 
     private func write(_ shard: BackupShard, _ old: Engine, to writer: BackupWriter) throws {
-        // A restore keeps the events of its gap by digest, so the ids that are no customers yet cannot be carried over.
+        // During a restore's catch-up, the shard knows the announcements of ids that are no customers yet only by their
+        // digests. The new shard needs the ids, so it would not know what those have been told.
         try require(
             !old.isCatchingUp || old.isRecounting || options.acceptsLoss,
             "rfmd has not caught up since its restore, so a recount would repeat events: start the daemon and wait "
@@ -71,7 +72,8 @@ package struct RecountBackup {
         record.offsets = Dictionary(uniqueKeysWithValues: version.mappings.map { ($0.topic, 0) })
         (record.genesis.hasFixedHashKey, record.genesis.rebuiltUpTo) = (true, .min)
         record.genesis.outlivesInputs = outlivesInputs
-        // An event clock may end the catch-up long before now, and the timers in between must emit their events.
+        // Only with the wall clock is everything before now backfill. An event clock may end the catch-up long before
+        // now, and the timers in between must emit their events.
         if isWallClock { record.genesis.emitFrom = now }
 
         let engine = try record.genesis.makeEngine(rules: version.ruleset(), limits: version.limits)
@@ -92,7 +94,7 @@ package struct RecountBackup {
         try writer.write(reduced, engine)
     }
 
-    /// Reads the events that a damaged shard has published since its last readable batch, as far as they may be read.
+    /// Reads the events that a damaged shard has published since its last readable batch, if the ACLs allow that.
     private func forEachEvent(after shard: BackupShard, _ body: (UnsafeRawBufferPointer, Announcement) -> Void)
         throws(TransportFailure)
     {
@@ -110,7 +112,8 @@ package struct RecountBackup {
 }
 
 extension BackupManifest {
-    /// What a recount cannot do without. It leaves the services' files alone, and judges a catch-up itself.
+    /// The omissions that matter to a recount. Missing files of the services do not, because it leaves those alone.
+    /// Neither does an unfinished catch-up, which `RecountBackup` checks for itself.
     package var stateOmissions: [String] {
         if isFromSnapshotsAlone { return omissions }
         return omissions.filter { !$0.contains(BackupManifest.fileOmission) && $0 != BackupCut.catchUpOmission }

@@ -61,7 +61,8 @@ package final class ShardBuilder {
 
     package func add(_ shard: BackupShard, _ engine: Engine) throws {
         let index = shard.record.shard
-        // In a sweep, removing one customer would evaluate another, so such a shard takes the long way too.
+        // A shard whose customers all stay is published as it is, unless it is in a sweep. Removing an erased customer
+        // would then evaluate another one, so such a shard is taken apart and rebuilt too.
         if partitioning == nil && !engine.isSweeping {
             applyNewerFacts(to: engine, from: 0)
             try prepare(index, engine)
@@ -83,10 +84,14 @@ package final class ShardBuilder {
         return built.sorted { $0.record.shard < $1.record.shard }
     }
 
-    /// If the customers have two rules versions, the new shard begins in a sweep from the older to the newer. The daemon
-    /// finishes it, and emits its events. A sweep knows only two versions, so the customers of any other are converted here.
+    /// Builds a new shard from the chunks that the old shards have for it.
+    ///
+    /// A backup may be made during a change of rules, so the chunks may have several rules versions. With two, the new
+    /// shard begins in a sweep from the older to the newer. The daemon finishes it, and emits its events. A sweep knows
+    /// only two versions, so the customers of any other are converted here.
     private func build(_ index: Int32, from chunks: [Chunk]) throws {
         let replaced = Set(chunks.map(\.source.previousDigest))
+        /// Orders the versions by age. One that any shard is replacing is older than one that none is replacing.
         func rank(_ chunk: Chunk) -> (Int, UInt64) {
             (chunk.origin.hasOldRules ? 0 : replaced.contains(chunk.digest) ? 1 : 2, chunk.versionNumber)
         }
@@ -115,6 +120,7 @@ package final class ShardBuilder {
         try publish(engine, as: index, after: newest.source, previous: older?.digest)
     }
 
+    /// Applies the consents and erasures since the backup to the customers from `ordinal` on.
     private func applyNewerFacts(to engine: Engine, from ordinal: Int) {
         if let contacts { engine.recallConsents(from: ordinal, in: contacts) }
         if let isErased { _ = engine.removeErased(from: ordinal, isErased) }

@@ -14,7 +14,8 @@ package struct Partitioning: Equatable, Sendable {
 }
 
 package struct ShardSurvey {
-    /// Some ids of each shard. They are judged later, because a backup ends with its shard count.
+    /// Some ids of each shard. They are checked afterwards, because the number of shards is known only at the backup's
+    /// end.
     private var samples: [[[UInt8]]] = []
     private var hasFixedHashKey = true
     private var customers = 0
@@ -29,7 +30,8 @@ package struct ShardSurvey {
         bytes += engine.size
     }
 
-    /// The partitioners that explain the shards. With one shard, or very few customers, several do.
+    /// The partitioners that put every sampled id into the shard that has it. With one shard, or very few customers,
+    /// several do.
     package var partitioners: [KeyPartitioner] {
         KeyPartitioner.allCases.filter { partitioner in
             let partitioning = Partitioning(partitioner, count: Int32(samples.count))
