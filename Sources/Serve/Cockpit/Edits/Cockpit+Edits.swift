@@ -35,9 +35,7 @@ extension Cockpit {
         let plan = try plan(checkedDraft(request, state), by: "", state)
         var (version, fit) = (plan.version, PreviewFit(fit: plan.version.fit, isPreviewOnly: plan.newFit != nil))
         var search = WhatIfSearch(version.ruleset(with: fit.fit), isDisconnected: request.isDisconnected)
-        let undo = plan.revision.undoes.map {
-            UndoEffect(of: $0, isLatest: $0 == state.published.edits.revisions.lastEdit?.number, shards)
-        }
+        let undo = plan.revision.undoes.map { undoEffect(of: $0, plan, state) }
         search.restores = undo?.restores == true
         let metadata = try search.run(shards)
         let playbooks = plan.revision.edits.map(\.object).filter(\.isAboutPlaybook).map(\.name)
@@ -79,6 +77,16 @@ extension Cockpit {
             }
             json.objects("reach", reach ?? []) { $0.write(to: json) }
         }
+    }
+
+    /// Asks the shards, unless the log of edits already shows that the undo cannot restore.
+    private func undoEffect(of number: Int, _ plan: Plan, _ state: EditState) -> UndoEffect {
+        if plan.edited.compiled.version == state.inForce.compiled.version { return UndoEffect(.nothingToRestore) }
+        let usable = state.published.edits.revisions.filter { state.inForce.skipped[$0.number] == nil }
+        if usable.lastEdit?.number != number { return UndoEffect(.older) }
+        let expected = state.inForce.version(with: state.published.fits)
+        let isShadowed = expected.ruleset(with: expected.fit).lastEdit?.revision == number
+        return isShadowed ? UndoEffect(of: number, shards) : UndoEffect(.rulesOnly)
     }
 
     func applyEdits(_ request: HTTPRequest, _ principal: Principal) throws(Problem) -> HTTPResponse {
@@ -130,7 +138,9 @@ extension Cockpit {
         let published = state.adding(revision, after: newFit)
         let outcome = state.file.inForce(published)
         if let reason = outcome.skipped[revision.number] { throw .invalidEdit("changes", reason) }
-        let version = outcome.compiled.version.with(published.fits.inForce(for: outcome.compiled)?.fit)
+        var version = outcome.version(with: published.fits)
+        // A preview evaluates only the drafted rules.
+        version.lastEdit = nil
         var plan = Plan(revision: revision, edited: edited, version: version, newFit: newFit)
         if !draft.discardsOverridden && !revision.edits.allSatisfy(\.object.isAboutPlaybook) {
             let moves = try Moves(fitter.shards, rules: version.ruleset(with: version.fit))

@@ -139,9 +139,12 @@ extension CustomerReader {
 }
 
 extension QueryMetadata {
+    /// Whether every shard has responded, and none is lagging.
+    var isCurrent: Bool { respondingShards == shardCount && staleShards.isEmpty }
+
     /// Throws if a shard is unavailable or lagging, because that shard may not have applied the latest opt-outs.
     package func requireCurrentConsents() throws(Problem) {
-        if respondingShards == shardCount && staleShards.isEmpty { return }
+        if isCurrent { return }
         throw Problem(503, "the customers are not up to date", "some are unavailable or catching up: try again")
     }
 }
