@@ -94,6 +94,32 @@ import Testing
         try shop.post(oneOff("sale", at: "now"), expecting: 409)
     }
 
+    @Test func aCampaignWithoutANameIsNamedAfterItsLabelAndReplacesNothing() throws {
+        func draft(_ label: String) -> String {
+            oneOff("", at: "2099-01-01T00:00:00Z", #""to":"crm","with":{"label":"\#(label)"}"#)
+                .replacing(#""name":"","#, with: "")
+        }
+        let name = try #require(
+            try shop.post(draft("双11 sale"), to: "/preview").rows("changes").first?["name"] as? String)
+        #expect(name == "11_sale-\(Digest(of: Array("双11 sale".utf8)).short)")
+        try shop.post(draft("双11 sale"))
+        try shop.post(oneOff(name, at: "2099-01-01T00:00:00Z", #""to":"crm","with":{"label":"Renamed"}"#))
+        for label in ["双11 sale", "Renamed", "back"] { try shop.post(draft(label), expecting: 409) }
+        #expect(try labels() == [name: "Renamed"])
+    }
+
+    @Test func anAudienceCannotReadAFitThatTheDaemonsLack() throws {
+        try shop.rewriteFile(EditedShop.text + "warnings: [{ name: risky, severity: low, when: churn_risk > 0.9 }]\n")
+        let draft = oneOff("sale", at: "now", #""to":"crm","when":"churn_risk > 0.5""#)
+        let request = HTTPRequest(
+            "/v1/campaigns", ["name": "sale", "to": "crm", "where": "churn_risk > 0.5"], post: [])
+        let refusals = try ["/preview", ""].map { try shop.post(draft, to: $0, expecting: 422) }
+        for refusal in try refusals + [shop.send(request, expecting: 422)] {
+            #expect(refusal["title"] as? String == "the rule needs a fit that the daemons lack")
+        }
+        try shop.post(oneOff("sale", at: "now", #""to":"crm","when":"recency > 5""#))
+    }
+
     @Test func aTestGoesToEachArmsDestinationAndPublishesNothing() throws {
         let sent = Mutex<[SampleAction]>([])
         func test(_ settings: String, failing: Bool = false) -> UInt32 {

@@ -1,5 +1,5 @@
-// Checks what the rules' compiler cannot know about a drafted playbook or one-off campaign: that its name is free, and
-// that a one-off campaign is never sent twice.
+// Checks what the rules' compiler cannot know about a drafted playbook or one-off campaign: that its name is free, that
+// a one-off campaign is never sent twice, and that the daemons can select its audience.
 import Analysis
 import Codec
 import HTTPServer
@@ -14,8 +14,11 @@ extension Cockpit {
         let document = Document()
         for (index, edit) in draft.proposedEdits(state.file).enumerated() where edit.object.kind == .playbook {
             let oneOff = SentCampaign(edit, document)
-            if let oneOff { try check(oneOff, edit, field: "changes[\(index)]", state) }
             let name = edit.object.name
+            if draft.newCampaigns.contains(name), edit.base != nil || sentCampaign(name) != nil {
+                throw .campaignNameTaken(oneOff?.name ?? name)
+            }
+            if let oneOff { try check(oneOff, edit, field: "changes[\(index)]", state) }
             guard let label = oneOff?.name ?? edit.label(document), label != playbookLabels[name] else { continue }
             try CampaignRequest.check(name: label)
             let configured = state.file.applying(state.inForce.edits).playbookLabels.map { ($0.key, $0.value) }
@@ -33,6 +36,7 @@ extension Cockpit {
     private func check(_ campaign: SentCampaign, _ edit: Edit, field: String, _ state: EditState) throws(Problem) {
         guard edit.base == nil else { throw .invalidEdit(field, "only the configuration file can change it") }
         try shards.query { _ in }.requireCurrentConsents()
+        try requireFit(toSendTo: campaign.rule, state)
         let now = shardTime()
         if let earlier = sentCampaigns.first(where: { $0.playbook == campaign.playbook }) {
             guard earlier.isWaiting(at: max(now, options.now())) else { throw .campaignNameTaken(earlier.name) }
@@ -40,7 +44,7 @@ extension Cockpit {
             // A playbook's entries would keep its customers out of a campaign of the same name.
             let wasPlaybook = state.published.edits.revisions.flatMap(\.edits).contains {
                 guard $0.object == edit.object, case .set = $0.change else { return false }
-                return SentCampaign($0, Document()) == nil
+                return !$0.definesOneOff
             }
             let hasResults = try campaignSummaries().contains { $0.storedName == campaign.playbook }
             if wasPlaybook || hasResults {

@@ -32,12 +32,7 @@ struct OneOffSending {
                 422, "only a selection by a rule can be sent",
                 "'\(other)' is not a rule: select with 'where' alone, or export the recipients", parameter: other)
         }
-        // The cockpit would count the customers with a fit of its own, and the daemons would select others.
-        let (rules, fit) = (state.inForce.compiled.rules, version.fit)
-        let query = try CustomerQuery(parameters).compiled(for: rules)
-        if query.readsFit && rules.needsFit && fit == nil || query.readsModel && rules.needsModel && fit?.model == nil {
-            throw Problem(422, "the rule needs a fit that the daemons lack", "run 'rfmd fit' first", parameter: "where")
-        }
+        try cockpit.requireFit(toSendTo: parameters["where"] ?? "", state)
         (self.parameters, self.destination, consent) = (parameters, destination, state.file.consent(for: destination))
     }
 
@@ -87,6 +82,16 @@ extension EditState {
 }
 
 extension Cockpit {
+    /// Throws if an audience's rule reads a fit that the daemons are still waiting for. The cockpit would count the
+    /// customers with a fit of its own, and the daemons would select others. An invalid rule is reported later.
+    func requireFit(toSendTo rule: String, _ state: EditState) throws(Problem) {
+        let (rules, fit) = (state.inForce.compiled.rules, try AllShards(shards).activeRules().version.fit)
+        guard let query = try? CustomerQuery(["where": rule]).compiled(for: rules) else { return }
+        if query.readsFit && rules.needsFit && fit == nil || query.readsModel && rules.needsModel && fit?.model == nil {
+            throw Problem(422, "the rule needs a fit that the daemons lack", "run 'rfmd fit' first", parameter: "where")
+        }
+    }
+
     func draw(sending playbook: PlaybookSource, _ criteria: CustomerQuery) throws(Problem) -> OneOffDraw {
         let state = try editState()
         let version = state.inForce.compiled.version

@@ -21,6 +21,8 @@ struct EditDraft {
     var changes: [Change] = []
     var undoes: Int?
     var discardsOverridden = false
+    /// The one-off campaigns that are named after their labels. Such a change may only create a campaign.
+    var newCampaigns: Set<String> = []
 
     private static let maxChanges = 64
     private static let maxCommentBytes = 1_000
@@ -68,7 +70,7 @@ struct EditDraft {
             if (undone.edits + edits).allSatisfy({ $0.change == .revert }) {
                 throw .invalidEdit("undo", "the configuration file overrides that edit: restore the file first")
             }
-            if edits.contains(where: { SentCampaign($0, Document()) != nil }) {
+            if edits.contains(where: \.definesOneOff) {
                 throw .invalidEdit("undo", "a one-off campaign cannot be sent again: create a new campaign")
             }
         }
@@ -146,13 +148,17 @@ extension EditDraft {
 
     private mutating func add(_ item: Node, now: () -> Int64) throws(Problem) {
         let field = "changes[\(changes.count)]"
-        guard item.isObject, let kind = item.string("kind").flatMap(Edit.Kind.init), let name = item.string("name"),
+        let isOneOff = item.member("definition")?.member("trigger")?.member("once") != nil
+        let label = isOneOff ? item.member("definition")?.member("with")?.string("label") : nil
+        guard item.isObject, let kind = item.string("kind").flatMap(Edit.Kind.init),
+            let name = item.string("name") ?? label.map(SentCampaign.playbook),
             let definition = item.children.first(where: { $0.memberName == "definition" }),
             definition.isObject || definition.isNull
         else {
             let kinds = Edit.Kind.allCases.map(\.rawValue).joined(separator: ", ")
             throw .invalidEdit(field, "expected a 'kind' (\(kinds)), a 'name', and a 'definition' or null")
         }
+        if item.string("name") == nil { newCampaigns.insert(name) }
         var change = Change(object: Edit.Object(kind: kind, name: name))
         if changes.map(\.object).contains(change.object) { throw .invalidEdit(field, "'\(name)' is changed twice") }
         if definition.isObject {
