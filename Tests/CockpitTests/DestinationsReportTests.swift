@@ -22,13 +22,14 @@ import Testing
         #expect(report(.success("{\(list)}")) == #""delivery":{"problem":null,\#(list)}"#)
     }
 
-    @Test func theCountsOfStaleActionsAreCopied() {
+    @Test func theCountsOfStaleAndSkippedActionsAreCopied() {
         let counts = """
             "counts":{"read":3,"skipped":0,"waiting":0,"sending":0,"done":0,"refused":0,"in_doubt":0,"discarded":0,\
             "lost":0,"expired":1,"withdrawn":2}
             """
-        let status = #"{"destinations":[{"name":"erp","kind":"webhook","state":"ok",\#(counts)}]}"#
-        #expect(report(.success(status)).contains(counts))
+        let actions = #""actions":[{"playbook":"sale","arm":"A","skipped_again":2,"skipped_cap":7}]"#
+        let status = #"{"destinations":[{"name":"erp","kind":"webhook","state":"ok",\#(counts),\#(actions)}]}"#
+        #expect([counts, actions].allSatisfy(report(.success(status)).contains))
     }
 
     @Test func orphanedMessagesAreCopied() {

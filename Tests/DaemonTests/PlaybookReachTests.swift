@@ -203,6 +203,9 @@ import Testing
 
         let held = try rfmd("explain", "--state", state, "c7").outputText
         #expect(held.contains("  win_back, in the holdout: spend_total >= 50\n"), "\(held)")
+        // The state does not know whether the sender has delivered the action.
+        let soon = try rfmd("explain", "--state", state, "soon").outputText
+        #expect(soon.contains("entered on 2025-07-19; the action was issued, and expires on 2025-07-22\n"), "\(soon)")
         let last = try rfmd("explain", "--state", state, "last").outputText
         #expect(last.contains("  2025-08-11  playbook win_back: the customer is skipped (condition)\n"), "\(last)")
     }

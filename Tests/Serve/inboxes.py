@@ -93,6 +93,10 @@ def test_the_cap_outlives_a_kill_and_spans_destinations(shop: Shop) -> None:
         return [counts["capped"], counts["capped_by_sender"], counts["reached"]]
 
     shop.wait_for("a preview that counts the cap", lambda: everybody() == [INBOXES, INBOXES, 0])
+    # An export ignores the cap, and the two groups of a campaign that is sent are counted in the same way.
+    sent, exported = (send(shop, f"name=all&holdout=0.5&preview=1{to}") for to in ("&to=crm", ""))
+    expect((sent["recipients"], sent["held_out"]), (exported["recipients"], exported["held_out"]))
+    expect(sent["recipients"] - sent["capped"] + sent["capped_held_out"], sent["capped_by_sender"])
     shop.kill()
     shop.start()
     send(shop, "name=south&to=mailer&holdout=0&where=customer.region==%22south%22")

@@ -148,5 +148,7 @@ def test_a_correction_reaches_those_whom_a_paused_campaign_missed(shop: Shop) ->
     shop.wait_for("everybody", lambda: len(reached("spring")) + len(reached("corrected")) >= 30)
     shop.wait_for("the skips", lambda: outcomes(shop)["skipped_cap"] >= len(reached("spring")))
     assert reached("corrected")
+    customer = json.loads(ask(shop, f"/v1/customer?id={reached('spring')[0]}"))
+    expect([entry["playbook"] for entry in customer["playbooks_past"]], ["spring"])
     expect((counts["reached"], counts["capped_by_sender"]), (len(reached("corrected")), len(reached("spring"))))
     expect(sorted(reached("spring") + reached("corrected")), sorted(shop.totals()))

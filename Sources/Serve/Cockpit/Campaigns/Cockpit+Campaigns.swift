@@ -150,7 +150,7 @@ extension Cockpit {
         var revision: Int?
         if let preview = request.parameters["preview"] {
             guard preview == "1" else { throw .invalidParameter("preview", preview, "expected 1") }
-        } else if drawn.recipients == 0 && drawn.capped == 0 {
+        } else if drawn.recipients == 0 {
             throw Problem(
                 422, "the campaign would have no recipients",
                 "of the selected customers, \(drawn.leftOut) may not be contacted and \(drawn.heldOut) would be in the holdout"

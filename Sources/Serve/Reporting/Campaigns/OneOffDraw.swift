@@ -13,17 +13,18 @@ package struct OneOffDraw {
         package var members: [CampaignMember] = []
         /// For each member of a campaign that is sent, the digest of their inbox, if their destination knows it.
         var inboxes: [Int64?] = []
-        /// The numbers of selected customers who must not be contacted, and who have reached the frequency cap. They
-        /// are in neither group.
+        /// The number of selected customers who must not be contacted. They are in neither group.
         package var leftOut = 0
-        package var capped = 0
+        /// The numbers of customers who have reached the frequency cap, and of those among them who were drawn for the
+        /// holdout. They count in `recipients` or `heldOut`, but do not become members.
+        fileprivate var (capped, cappedHeldOut) = (0, 0)
         /// The latest time at which a shard was read.
         package var time: Int64?
         fileprivate var sending: Sending?
         fileprivate var arms: [String] = []
 
-        package var heldOut: Int { members.count { $0.arm == Assignment.holdoutName } }
-        package var recipients: Int { members.count - heldOut }
+        package var heldOut: Int { members.count { $0.arm == Assignment.holdoutName } + cappedHeldOut }
+        package var recipients: Int { members.count + capped - heldOut }
 
         package func write(to json: JSONWriter) {
             json.number("recipients", Int64(recipients))
@@ -41,8 +42,9 @@ package struct OneOffDraw {
             }
             let total = reached.values.reduce(0, +)
             json.number("capped", Int64(capped))
+            json.number("capped_held_out", Int64(cappedHeldOut))
             json.number("capped_by_sender", sending.cappedInboxes == nil ? nil : Int64(skipped))
-            json.number("sharing_inbox", Int64(recipients - skipped - total))
+            json.number("sharing_inbox", Int64(recipients - (capped - cappedHeldOut) - skipped - total))
             json.number("reached", Int64(total))
             json.objects("arms", arms) { arm in
                 json.string("name", arm)
@@ -90,6 +92,7 @@ package struct OneOffDraw {
         return Outcome(
             members: parts.flatMap(\.members), inboxes: parts.flatMap(\.inboxes),
             leftOut: parts.reduce(0) { $0 + $1.leftOut }, capped: parts.reduce(0) { $0 + $1.capped },
+            cappedHeldOut: parts.reduce(0) { $0 + $1.cappedHeldOut },
             time: metadata.latestTime, sending: sending, arms: playbook.arms.map(\.name))
     }
 
@@ -112,6 +115,7 @@ package struct OneOffDraw {
             }
             if sending != nil && state.isCapped(ordinal, for: playbook, at: sentAt) {
                 drawn.capped += 1
+                if reader.withID(ordinal, playbook.arm) == nil { drawn.cappedHeldOut += 1 }
                 return
             }
             let rung = reader.query.rules.ladders.isEmpty ? nil : reader.rung(of: ordinal, on: 0)

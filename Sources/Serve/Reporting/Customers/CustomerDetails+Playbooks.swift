@@ -27,7 +27,7 @@ extension CustomerDetails {
         var text: String {
             switch event {
             case .entered: "the customer enters \(CustomerDetails.text(ofArm: arm))"
-            case .actionDue: "the action is due"
+            case .actionDue: "the action is issued"
             case .skipped: "the customer is skipped (\(reason ?? ""))"
             case .withdrawn: "the action is withdrawn (\(reason ?? ""))"
             }
@@ -75,7 +75,20 @@ extension CustomerDetails {
             + steps.filter { !$0.isAction }.map { PlaybookStatus(state: .waiting, since: $0.since, until: $0.until) }
     }
 
+    /// Writes the entries into playbooks that no longer run. They still count towards the cap, so they explain a skip.
+    private func writePastEntries(to json: JSONWriter) {
+        let past = reader.playbooks(of: ordinal).entries.filter { entry in
+            !rules.playbooks.contains { $0.source.name == entry.playbook }
+        }
+        if past.isEmpty || rules.hasLadder(named: "playbooks_past") { return }
+        json.objects("playbooks_past", past) { entry in
+            json.string("playbook", entry.playbook)
+            json.timestamp("since", entry.time)
+        }
+    }
+
     func writePlaybooks(_ upcoming: [Change], to json: JSONWriter) {
+        writePastEntries(to: json)
         if rules.playbooks.isEmpty { return }
         if !rules.hasLadder(named: "playbooks") {
             json.array("playbooks") {
@@ -122,7 +135,7 @@ extension CustomerDetails {
                 let (since, until) = (day(status.since), status.until.map(day))
                 return switch status.state {
                 case .waiting: "    triggered on \(since); waiting until \(until ?? "")"
-                case .actionDue: "    entered on \(since); the action is due and expires on \(until ?? "")"
+                case .actionDue: "    entered on \(since); the action was issued, and expires on \(until ?? "")"
                 case .entered: "    entered on \(since)" + (until.map { "; cannot re-enter before \($0)" } ?? "")
                 }
             }

@@ -65,6 +65,11 @@ package struct DestinationsReport {
         json.copyNumber("lag", of: destination)
         json.copyNumber("oldest_seconds", of: destination)
         json.bool("is_full", destination.member("is_full").map(\.asText) == "true")
+        guard let actions = destination.member("actions"), actions.isArray else { return }
+        json.objects("actions", Array(actions.children)) { arm in
+            for name in ["playbook", "arm"] as [StaticString] { json.string("\(name)", arm.string(name)) }
+            for name in ["skipped_again", "skipped_cap"] as [StaticString] { json.copyNumber(name, of: arm) }
+        }
     }
 }
 
