@@ -81,6 +81,16 @@ import Worker
         #expect(ids == Self.byAmount)
     }
 
+    @Test(arguments: ["customers.csv", "customers.ndjson", "follow-up.csv"])
+    func aShortExportIsRefusedWhileAShardIsMissing(path: String) throws {
+        let shards = [try Shard(Self.shop([1]), index: 0), try Shard(Self.shop([2]), index: 1)]
+        shards[1].shop.withLock { $0 = nil }
+        let cockpit = try TestShop(shards: shards).cockpit
+        #expect(cockpit.handle(HTTPRequest("/v1/\(path)")).status == 503)
+        let caveats = cockpit.handle(HTTPRequest("/v1/count.txt")).headers.map(\.value)
+        #expect(caveats.contains("1 shard is unavailable: its customers are missing from the results"))
+    }
+
     private func unsortedExport(_ shards: [Shard]) throws -> () -> HTTPResponse.Part {
         let cockpit = try TestShop(shards: shards).cockpit
         let display = DisplayFit(rules: try AllShards(cockpit.shards).activeRules().rules, isDisplayOnly: false)

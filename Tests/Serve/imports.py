@@ -375,9 +375,9 @@ def test_opt_outs_silence_the_accounts_that_have_or_get_the_address(shop: Shop) 
         append(shop, "woo", anns_order([], 1, customer_id=account, billing={"email": f"{name}@example.org"}, **names))
 
     def await_contactable(*ids: str) -> None:
-        def found() -> set[str]:
-            text = request(shop.data / "cockpit.socket", "/v1/customers.ndjson?contactable=1")[1]
-            return {json.loads(line)["customer_id"] for line in text.splitlines()}
+        def found() -> set[str] | None:
+            status, text = request(shop.data / "cockpit.socket", "/v1/customers.ndjson?contactable=1")
+            return {json.loads(line)["customer_id"] for line in text.splitlines()} if status == 200 else None
 
         shop.wait_for(f"only {ids} to be contactable", lambda: found() == set(ids))
 

@@ -96,12 +96,8 @@ final class CustomerQueryRunner {
         for caveat in caveats { printError(caveat + "\n") }
         guard local != nil || live?.client.isReachable == true, let status = try? send(HTTPRequest("/v1/status")).text
         else { return }
-        let unavailable = status.ranges(of: #""state":"away""#).count
-        if unavailable > 0 {
-            printError(
-                "\(unavailable.counted("shard is unavailable: its", "shards are unavailable: their")) customers are missing from the results\n"
-            )
-        }
+        let unavailable = Caveats.sentence(unavailableShards: status.ranges(of: #""state":"away""#).count)
+        if let unavailable, !caveats.contains(unavailable) { printError(unavailable + "\n") }
         if let known = status.firstMatch(of: /"orders_known_until":"([^"]*)","orders_are_stale":true/) {
             printError("the results lack the orders after \(known.1), because no later file has been imported\n")
         }

@@ -24,7 +24,7 @@ extension Cockpit {
             try customerSearch(query, format, request).run(shards, keeping: .first(Cockpit.maxPagedRows))
         }
         if format != .json {
-            if request.parameters["end"] != nil { try requireAllShards(list.metadata) }
+            if format != .table { try requireAllShards(list.metadata) }
             if query.isContactable { try list.metadata.requireCurrentConsents() }
             let limit = request.parameters["limit"].flatMap { Int($0) } ?? .max
             let count = min(limit, list.total)
@@ -41,7 +41,7 @@ extension Cockpit {
             let (search, isSorted) = (try customerSearch(query, format, request), count <= Ranking.maxSortedRows)
             let queue = ExportQueue(isSorted ? .sorted(search.idOrder, limit: limit) : .unsorted(search))
             let all = try search.run(shards, keeping: .all(queue))
-            if !isSorted || request.parameters["end"] != nil { try requireAllShards(all.metadata) }
+            try requireAllShards(all.metadata)
             let body = try queue.body(header: all.header, self)
             reportExport(request, principal, rows: count)
             return export(body, format, all.caveats, "customers")
@@ -87,6 +87,7 @@ extension Cockpit {
         return response
     }
 
+    /// An export has no place to say that it is incomplete.
     func requireAllShards(_ metadata: QueryMetadata) throws(Problem) {
         if metadata.unavailableShards != nil { throw .incompleteExport }
     }
@@ -136,6 +137,7 @@ extension Cockpit {
             let isLong = min(limit, list.shown.customers) > list.rows.count
             let queue = isLong ? ExportQueue(.sorted(.ascending, limit: limit)) : nil
             let all = if let queue { try search().run(shards, keeping: .all(queue)) } else { list }
+            if format != .table { try requireAllShards(all.metadata) }
             if all.withoutConsent != nil { try all.metadata.requireCurrentConsents() }
             let body = try queue?.body(header: all.header, self)
             reportExport(request, principal, rows: min(limit, all.shown.customers))
@@ -206,7 +208,9 @@ extension Cockpit {
         let list = try customerSearch(query, .json, request).run(shards, keeping: .first(0))
         if isText {
             let sum = list.sum.map { "\t\(JSONWriter.decimal($0, digits: list.sumDigits))" } ?? ""
-            return HTTPResponse(200, "\(list.total)\(sum)\n", headers: list.caveats.headers)
+            let missing = Caveats.sentence(unavailableShards: list.metadata.shardCount - list.metadata.respondingShards)
+            let headers = list.caveats.headers + (missing.map { [(name: Cockpit.caveatHeader, value: $0)] } ?? [])
+            return HTTPResponse(200, "\(list.total)\(sum)\n", headers: headers)
         }
         return json { list.writeTotals(to: $0) }
     }

@@ -30,6 +30,13 @@ package struct Caveats: Sendable {
         return sentences + [Caveats.sentence(incompleteCustomers: incompleteCustomers)].compactMap(\.self)
     }
 
+    /// Returns the caveat about missing shards, or nil if `count` is zero.
+    package static func sentence(unavailableShards count: Int) -> String? {
+        if count == 0 { return nil }
+        return count.counted("shard is unavailable: its", "shards are unavailable: their")
+            + " customers are missing from the results"
+    }
+
     /// Returns the caveat about incomplete orders, or nil if `count` is zero.
     static func sentence(incompleteCustomers count: Int) -> String? {
         if count == 0 { return nil }
