@@ -113,6 +113,21 @@ import Worker
         #expect(try ids("today") == ["r20", "r21", "late"])
     }
 
+    @Test func callsFurtherDownLeaveTodaysListAsItWas() throws {
+        let orders = (10..<30).map { ("r\($0)", TestShop.regular(4, gap: 56, silence: 36, amount: 9_000 - $0)) }
+        let cockpit = try TestShop(Dictionary(uniqueKeysWithValues: orders), ladders: [Self.ladder], fit: TestShop.fit)
+            .cockpit
+        let shop = TestShop(Cockpit(cockpit.shards, cockpit.options, followUpStore: store))
+        for number in 20..<30 { try called("r\(number)", daysAgo: 0, .reached) }
+        for isOpen in [true, false] {
+            shop.cockpit.invalidateFollowUpCache()
+            let rows = try shop.json("/v1/follow-up", ["list": "today"]).objects("rows")
+            #expect(rows.map { $0.string("customer_id") } == Self.firstTen)
+            #expect(rows.allSatisfy { ($0.string("urgency") != nil) == isOpen })
+            for id in Self.firstTen { try called(id, daysAgo: 0, .reached) }
+        }
+    }
+
     @Test func aCustomerWhoOrdersAfterTheCallIsNotReplaced() throws {
         try record("r10")
         shop.cockpit.shards.query { [now] shard in
@@ -191,6 +206,22 @@ import Worker
         request.method = "DELETE"
         #expect([shop.cockpit.handle(request).status, shop.cockpit.handle(request).status] == [200, 404])
         #expect(try ids("put-off") == ["r10"])
+    }
+
+    @Test(arguments: [false, true]) func theOlderRouteLeavesThePagesCallsAlone(isPutOff: Bool) throws {
+        func mark(_ body: String) throws -> (isListed: Bool, notes: [String?]) {
+            let response = shop.cockpit.handle(HTTPRequest("/v1/follow-up/late", post: Array(body.utf8)))
+            #expect(response.status == 204)
+            let calls = try shop.json("/v1/calls", ["id": "late"]).objects("calls")
+            return (try shop.text("/v1/follow-up").contains(#""late""#), calls.map { $0.string("note") })
+        }
+        let status = isPutOff ? #"false,"until":"\#(dayText(today + 5))""# : "true"
+        try record("late", #"{"done":\#(status),"note":"page"}"#)
+        #expect(try mark(#"{"done":\#(status),"note":"first"}"#) == (false, ["first", "page"]))
+        #expect(try mark(#"{"done":\#(status),"note":"second"}"#) == (false, ["second", "page"]))
+        #expect(try mark(#"{"done":false}"#) == (true, ["page"]))
+        #expect(try ids("regular").contains("late"))
+        #expect(try FollowUpStore(folder.url("ticks.db").path).marks == store.marks)
     }
 
     @Test func badRequestsStoreNothing() {

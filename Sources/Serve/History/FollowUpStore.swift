@@ -19,12 +19,15 @@ package struct FollowUpMark: Sendable, Equatable {
     package static let putOff = "put-off"
     /// The reason of a mark that is only a note, and settles no follow-up.
     package static let noteOnly = "note-only"
+    /// The reason of a call after which the customer was put back on the list. It no longer settles a follow-up.
+    package static let putBack = "put-back"
 
     /// Why the customer was on the follow-up list, such as the name of a warning. The same reason can recur, and
     /// `episode` identifies the occurrence. Both values come from the list.
     package var reason: String
     package var episode: Int64
-    /// Tells apart the marks for one reason and episode, so that a second call does not replace the first.
+    /// Tells apart the marks for one reason and episode, so that a second call does not replace the first. It is 0 only
+    /// for the one mark that `POST /v1/follow-up` sets and replaces.
     package var sequence = 0
     /// The user who set the mark, or nil for a local user.
     package var by: String?
@@ -38,6 +41,8 @@ package struct FollowUpMark: Sendable, Equatable {
     package var putOffUntil: Int64? { reason == FollowUpMark.putOff ? episode : nil }
 
     package var isNoteOnly: Bool { reason == FollowUpMark.noteOnly }
+    /// Whether the mark affects the lists, rather than only appearing among the customer's calls and notes.
+    package var settlesFollowUp: Bool { !isNoteOnly && reason != FollowUpMark.putBack }
 
     /// The value of the column `reason`, such as `overdue#1`. It includes the sequence, so that the table keeps the key
     /// that older releases expect.
@@ -163,11 +168,13 @@ package final class FollowUpStore: Sendable {
     /// The marks of each customer, oldest first.
     package var marks: [[UInt8]: [FollowUpMark]] { state.withLock { $0.marks } }
 
-    /// Stores a mark. It replaces the first one for the same reason and episode, unless `keepsEarlier` is true.
+    /// Stores a mark. It replaces the one with the same key, unless `keepsEarlier` gives it a free sequence above 0.
     package func add(_ mark: FollowUpMark, of customer: [UInt8], keepsEarlier: Bool = false) throws(DatabaseFailure) {
         try state.withLock { state throws(DatabaseFailure) in
             var mark = mark
-            while keepsEarlier, state.marks[customer, default: []].contains(where: mark.hasKey) { mark.sequence += 1 }
+            while keepsEarlier, mark.sequence == 0 || state.marks[customer, default: []].contains(where: mark.hasKey) {
+                mark.sequence += 1
+            }
             try write(&state) { database throws(DatabaseFailure) in
                 try database.transaction { () throws(DatabaseFailure) in
                     try FollowUpStore.insert(mark, of: customer, into: database)

@@ -93,7 +93,13 @@ extension Cockpit {
             at: MarkRequest.time(after: listed.marks.last?.mark))
         try changeMarks { () throws(DatabaseFailure) in
             if let mark { return try followUpStore.add(mark, of: listed.id) }
-            for (owner, mark) in listed.marks { try followUpStore.remove(mark, of: owner) }
+            for (owner, mark) in listed.marks {
+                // A call from /v1/calls stays in the customer's history.
+                var kept = mark
+                kept.reason = FollowUpMark.putBack
+                if mark.sequence > 0 { try followUpStore.add(kept, of: owner, keepsEarlier: true) }
+                try followUpStore.remove(mark, of: owner)
+            }
         }
         return HTTPResponse(204, "")
     }

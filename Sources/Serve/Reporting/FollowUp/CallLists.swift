@@ -97,25 +97,20 @@ final class DayOfCalls: Sendable {
 
     fileprivate let regular = Ranking(.first(maxCallBacks))
     fileprivate let oneTime = Ranking(.first(maxCallBacks))
-    /// The status of each row of the two rankings, and what it adds to the totals, by customer id.
-    private let details = Mutex<[[UInt8]: (isOpen: Bool, sum: FollowUpSum)]>([:])
+    /// What each row of the two rankings adds to the totals, by customer id.
+    private let sums = Mutex<[[UInt8]: FollowUpSum]>([:])
 
     fileprivate func note(_ entry: FollowUpEntry, id: [UInt8]) {
-        details.withLock { $0[id] = (entry.status == .open, FollowUpSum(entry)) }
+        sums.withLock { $0[id] = FollowUpSum(entry) }
     }
 
     func fill(_ list: inout FollowUpList) {
-        let details = details.withLock { $0 }
+        let sums = sums.withLock { $0 }
         list.rows = []
         for (rows, usual) in [(regular.rows, DayOfCalls.regulars), (oneTime.rows, DayOfCalls.oneTimeBuyers)] {
             let size = max(usual, rows.count { $0.key < Call.firstOrdinaryKey })
-            // A call still counts if new data has pushed its customer down a little. Otherwise the day would reopen.
-            let near = rows.prefix(2 * size)
-            var room = size - near.count { details[$0.id]?.isOpen == false }
-            for row in near {
-                guard let (isOpen, sum) = details[row.id] else { continue }
-                if isOpen && room <= 0 && row.key >= Call.firstOrdinaryKey { continue }
-                if isOpen { room -= 1 }
+            for row in rows.prefix(size) {
+                guard let sum = sums[row.id] else { continue }
                 list.rows.append(row)
                 list.shown.add(sum)
             }

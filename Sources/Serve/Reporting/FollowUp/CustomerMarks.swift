@@ -18,7 +18,7 @@ package struct CustomerMarks {
     /// After this many unanswered calls in a row, the customer rests as after any other call.
     private static let maxTries = 3
 
-    /// The marks under all of the customer's ids, oldest first. Mere notes are left out.
+    /// The marks under all of the customer's ids, oldest first. Those that settle no follow-up are left out.
     package private(set) var all: [Stored] = []
     private var currentID: [UInt8] = []
     private let lastOrder: Int64
@@ -26,7 +26,7 @@ package struct CustomerMarks {
     package init(of ordinal: Int, lastOrder: Int64, _ reader: CustomerReader, among stored: [[UInt8]: [FollowUpMark]]) {
         self.lastOrder = lastOrder
         if stored.isEmpty { return }
-        all = CustomerMarks.withNotes(of: ordinal, reader, among: stored).filter { !$0.mark.isNoteOnly }
+        all = CustomerMarks.withNotes(of: ordinal, reader, among: stored).filter(\.mark.settlesFollowUp)
         if !all.isEmpty { currentID = reader.id(of: ordinal) }
     }
 

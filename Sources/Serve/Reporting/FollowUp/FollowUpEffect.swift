@@ -36,7 +36,7 @@ package struct FollowUpEffect: Sendable {
             // Several calls about one warning count as one.
             var episodes = Set<Int64>()
             return marks.filter {
-                !FollowUpReason.isMild($0.reason) && $0.putOffUntil == nil && !$0.isNoteOnly
+                !FollowUpReason.isMild($0.reason) && $0.putOffUntil == nil && $0.settlesFollowUp
                     && episodes.insert($0.episode).inserted && span.contains($0.at)
             }.map { (customer: customer, at: $0.at) }
         }
