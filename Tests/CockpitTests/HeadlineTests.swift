@@ -56,6 +56,13 @@ import Testing
         #expect(try headlines(shop) == (["rose"], "<li>Revenue rose 30.0%.</li>"))
     }
 
+    @Test func aClosedStoreIsNamedIfItsCustomersSpendLessElsewhere() throws {
+        let shop = try chain { _, usual in usual == "a" ? ("new", 55) : (usual, 100) }
+        #expect(try headlines(shop).0 == ["fell", "especially a", "but.rose new"])
+        let causes = try shop.json("/v1/overview", ["period": "2026-01"]).object("change").objects("causes")
+        #expect(causes.map { $0["switched"] as? Bool } == [false, false])
+    }
+
     @Test func aFallIsNamedBesideTheRiseOfOtherCustomers() throws {
         let shop = try chain { _, usual in (usual, ["a": 50, "b": 160][usual] ?? 90) }
         let (clauses, sentence) = try headlines(shop)
@@ -94,6 +101,19 @@ import Testing
         let report = try shop.text("/v1/report", ["month": "2025-12"])
         #expect(report.contains("Revenue was 12,400.00 USD, the same per day as in November 2025."))
         #expect(!report.contains("+3.3%") && report.contains("adjusted for 31 days against 30"))
+    }
+
+    /// 280 customers pay 50 once a month. November has 30 days, and December has 31.
+    @Test func aLongerMonthIsNoFallForSubscriptions() throws {
+        // 1 October, 1 November and 1 December are 147, 116 and 86 days ago.
+        let orders = (0..<Int64(280)).map { number in
+            ("c\(number)", [147, 116, 86].map { ($0 - number % 28, Int64(50)) })
+        }
+        let shop = try TestShop(Dictionary(uniqueKeysWithValues: orders), ladders: [], fit: TestShop.fit)
+        let revenue = try shop.json("/v1/overview", ["period": "2025-12"]).objects("kpis")[0]
+        #expect(revenue.number("value") == 14_000 && revenue.number("previous") == 14_000)
+        #expect(revenue["like_for_like"] is NSNull)
+        #expect(try shop.text("/v1/report", ["month": "2025-12"]).contains("<li>Revenue was 14,000.00 USD. "))
     }
 
     @Test func eachRowOfTheSplitListsItsCustomers() throws {

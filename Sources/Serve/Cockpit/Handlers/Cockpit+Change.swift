@@ -18,7 +18,7 @@ extension Cockpit {
             let display = try displayFit()
             return RevenueChange(aggregates, periods) { count(into: $0, aggregates, display) }
         }
-        change?.omitsGuests = guests?.isPresent == true
+        change?.guests = guests
         return change
     }
 

@@ -4,10 +4,12 @@ import History
 import Model
 import Rules
 
-package struct GuestRevenue {
+package struct GuestRevenue: Sendable {
     /// The raw values are part of the API, and name the page's texts.
     enum Statement: String {
         case unknown
+        /// There are such orders, but nobody knows which of them the report's filter would select.
+        case unfiltered
         case atLeast = "at_least"
         case amount
         /// The amount, and the change in revenue with guests.
@@ -20,12 +22,14 @@ package struct GuestRevenue {
     /// The guests' revenue in the later period, and that period's revenue with it, in minor units.
     private(set) var revenue: Int128?
     private(set) var total: Int128?
+    /// The guests' revenue in the earlier period, and the change in revenue with guests.
+    private(set) var earlierRevenue: Int128?
     private(set) var growth: Double?
 
-    /// Returns nil for a filtered report, because a guest matches no filter.
+    /// Returns nil for a report on customers who are selected by their behaviour, which a guest does not have.
     package init?(_ sales: GuestSales, _ periods: PeriodPair, _ daily: DailyAggregates) {
         let aggregates = daily.aggregates
-        guard aggregates.filter == nil else { return nil }
+        guard !aggregates.selectsOnBehaviour else { return nil }
         let zone = aggregates.rules.zone
         func sum(_ days: DayRange) -> Int128 {
             let times = zone.start(of: days.lowerBound)..<zone.start(of: days.upperBound + 1)
@@ -39,13 +43,17 @@ package struct GuestRevenue {
         }
         let (now, before) = (sum(periods.days), sum(periods.earlier))
         self.periods = periods
+        guard aggregates.filter == nil else {
+            statement = now > 0 || before > 0 ? .unfiltered : isComplete(periods.days) ? nil : .unknown
+            return
+        }
         guard isComplete(periods.days) else {
             (statement, revenue) = now > 0 ? (.atLeast, now) : (.unknown, nil)
             return
         }
         (revenue, total) = (now, daily.revenue(periods.days).map { $0 + now })
         if let total, isComplete(periods.earlier), let earlier = daily.revenue(periods.earlier) {
-            growth = periods.growth(total, from: earlier + before)
+            (earlierRevenue, growth) = (before, periods.growth(total, from: earlier + before))
         }
         statement = growth != nil && (now != 0 || before != 0) ? .compared : now > 0 ? .amount : nil
     }
@@ -56,6 +64,7 @@ package struct GuestRevenue {
     func write(digits: Int, to json: JSONWriter) {
         json.string("statement", statement?.rawValue)
         json.decimal("revenue", revenue, digits: digits)
+        json.decimal("revenue_before", earlierRevenue, digits: digits)
         json.decimal("total", total, digits: digits)
         json.ratio("growth", growth)
         json.bool("per_day", periods.differsInLength)

@@ -10,7 +10,18 @@ extension RevenueChange {
     }
 
     /// Names the page's text for the figure that changed.
-    var subject: String { (periods.differsInLength ? "daily" : "revenue") + (omitsGuests ? "_without_guests" : "") }
+    var subject: String {
+        (periods.differsInLength ? "daily" : "revenue") + (guests?.isPresent == true ? "_without_guests" : "")
+    }
+
+    /// Whether little or nothing is left of the change once guests count, as when guests have begun to log in.
+    private var isOffsetByGuests: Bool {
+        guard let guests, let withGuests = guests.growth, let now = guests.revenue, let before = guests.earlierRevenue
+        else { return false }
+        let ofGuests = Double(now) - periods.scaled(Double(before))
+        let ofCustomers = Double(total.now.revenue) - periods.scaled(Double(total.before.revenue))
+        return ofGuests / ofCustomers <= -0.5 && (growth < 0 ? -withGuests : withGuests) < Self.minChange
+    }
 
     /// The clauses of the sentence. There are none if nothing changed beyond the usual noise, or if the selection alone
     /// may explain the change.
@@ -20,13 +31,15 @@ extension RevenueChange {
         let real = candidates.filter { !$0.isSwitch }
         let fell = isReal ? total.difference < 0 : real.first?.fell ?? false
         let (way, otherWay) = fell ? ("fell", "rose") : ("rose", "fell")
-        // A switch counts too if it took part of what a named value lost, or the reverse.
+        // The exception is a switch to or from a value that is named. If one store fell, and some of its customers went
+        // to another, the sentence names that other store's rise too.
         let weighed = candidates.filter { !$0.isSwitch || $0.counterparts.contains { real.contains(where: $0.isSame) } }
         let against = Array(weighed.filter { $0.fell != fell }.prefix(1))
         let along = Array(real.filter { $0.fell == fell }.prefix(2 - against.count))
         func clause(_ phrase: String, _ causes: [Cause]) -> [Clause] {
             causes.isEmpty ? [] : [Clause(phrase: phrase, causes: causes)]
         }
+        if isReal && isOffsetByGuests { return [Clause(phrase: way), Clause(phrase: "but.guests")] }
         if isReal { return [Clause(phrase: way)] + clause("especially", along) + clause("but.\(otherWay)", against) }
         let named = real.isEmpty ? switchClause : clause("only.\(way)", along) + clause("and.\(otherWay)", against)
         return named.isEmpty ? [] : named + [Clause(phrase: "overall")]

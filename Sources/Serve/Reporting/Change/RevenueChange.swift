@@ -14,7 +14,8 @@ package struct RevenueChange: Sendable {
         /// The measure in the later and in the earlier period. Revenue is in minor units.
         let now: Int128
         let before: Int128
-        /// The change in revenue that it accounts for, in minor units. It is an estimate if the measure is orders.
+        /// The change in revenue that it accounts for, in minor units, had both periods been as long as the later one.
+        /// It is an estimate if the measure is orders.
         let impact: Double
         let link: Link
         /// The relative change per day, or nil if there was nothing before.
@@ -25,7 +26,7 @@ package struct RevenueChange: Sendable {
         var counterparts: [Cause] = []
 
         var value: String { String(decoding: text, as: UTF8.self) }
-        var fell: Bool { now < before }
+        var fell: Bool { impact < 0 }
 
         func isSame(as other: Cause) -> Bool { field == other.field && text == other.text }
     }
@@ -33,7 +34,7 @@ package struct RevenueChange: Sendable {
     /// The probability of naming any cause, and that of reporting the total, when nothing has changed.
     private static let level = 0.02
     /// The smallest relative change of the total that is reported.
-    private static let minChange = 0.05
+    static let minChange = 0.05
     /// The smallest impact of a cause, as a share of the earlier period's revenue.
     private static let minImpact = 0.01
     private static let maxCauses = 4
@@ -50,8 +51,8 @@ package struct RevenueChange: Sendable {
     package let isReal: Bool
     /// Whether the report's filter alone may explain any change.
     let isWithheld: Bool
-    /// Whether orders without a customer are known to be missing from the totals.
-    package var omitsGuests = false
+    /// What is known about the orders without a customer, which the totals leave out.
+    package var guests: GuestRevenue?
     /// The causes, the largest impact first. Those that run against a real change do not explain it, and come last.
     private(set) var candidates: [Cause] = []
 
@@ -100,28 +101,38 @@ package struct RevenueChange: Sendable {
             let split = breakdown.dimensions[dimension]
             let others = split.counterparts(of: text, among: customers.dimensions[dimension], periods, steady)
             let counterparts = others.map { other in
-                var counterpart = cause(other, split.values[other], of: schema.dimensions[dimension], split, aggregates)
+                var counterpart = cause(other, of: schema.dimensions[dimension], split, aggregates)
                 counterpart.isSwitch = true
                 return counterpart
             }
             (candidates[index].isSwitch, candidates[index].counterparts) = (!others.isEmpty, counterparts)
         }
+        // Both sides of a move must agree. Suppose a store loses 100, and its customers spend 55 in a new one. Their
+        // loss of 45 is under half of the old store's change, but over half of the new one's. Neither is a switch.
+        let real = candidates.filter { !$0.isSwitch }
+        for (index, cause) in candidates.enumerated() {
+            let hasSmallerSide = cause.counterparts.contains { other in
+                real.contains { $0.isSame(as: other) && abs($0.impact) < abs(cause.impact) }
+            }
+            if hasSmallerSide { candidates[index].isSwitch = false }
+        }
     }
 
     private func cause(
-        _ text: [UInt8], _ group: OrderChange, of field: String, _ split: OrderBreakdown.Split,
-        _ aggregates: CustomerAggregates, orderValue: Double = 0
+        _ text: [UInt8], of field: String, _ split: OrderBreakdown.Split, _ aggregates: CustomerAggregates,
+        orderValue: Double = 1
     ) -> Cause {
+        let (group, change) = (split.values[text], split.change(split.values[text], periods))
         let (now, before) = (split.size(group.now), split.size(group.before))
         // A fall leads to those who used to buy, and a rise to those who buy now.
-        let days = now < before ? periods.earlier : periods.days
+        let days = change < 0 ? periods.earlier : periods.days
         let window = min(aggregates.today - days.lowerBound + 1, Int64(aggregates.rules.retentionDays))
         let condition =
             aggregates.rules.schema.dimensions.contains(field)
             ? "orders(\(window)d, \(field) == \(RuleExpression.literal(text))) > 0" : RuleExpression.has(field, text)
         return Cause(
             field: field, text: text, measure: split.hasAmounts ? .revenue : .orders, now: now, before: before,
-            impact: Double(now - before) * (split.hasAmounts ? 1 : orderValue),
+            impact: change * (split.hasAmounts ? 1 : orderValue),
             link: OrderFilter(ordered: days).link + [("where", aggregates.narrowed(condition))],
             growth: periods.growth(now, from: before))
     }
@@ -143,8 +154,8 @@ package struct RevenueChange: Sendable {
             let valuesPerOrder = split.values.entries.reduce(0) { $0 + $1.row.orders.all } / split.known.orders.all
             let orderValue = total.revenue.all / total.orders.all / valuesPerOrder
             for (text, group) in split.values.entries where split.isUnusual(group, steady, level: level) {
-                let cause = cause(text, group, of: name, split, aggregates, orderValue: orderValue)
-                if abs(cause.impact) >= Self.minImpact * total.revenue.earlier { causes.append(cause) }
+                let cause = cause(text, of: name, split, aggregates, orderValue: orderValue)
+                if abs(cause.impact) >= Self.minImpact * periods.scaled(total.revenue.earlier) { causes.append(cause) }
             }
         }
         causes.sort { (abs($0.impact), $1.value) > (abs($1.impact), $0.value) }
@@ -207,15 +218,18 @@ extension OrderBreakdown.Split {
     /// Returns the revenue, or the number of orders if the values have no amounts.
     func size(_ totals: OrderDays.Totals) -> Int128 { hasAmounts ? totals.revenue : Int128(totals.orders) }
 
-    /// Returns the values that the customers of `text` switched to or from, the largest first. There are none unless
-    /// these values make up for half of its change, and its customers' total lacks half of it. `theirs` counts only
-    /// those customers.
+    /// Returns by how much a group's size changed, had both periods been as long as the later one.
+    fileprivate func change(_ group: OrderChange, _ periods: PeriodPair) -> Double {
+        Double(size(group.now)) - periods.scaled(Double(size(group.before)))
+    }
+
+    /// Returns the values that the customers of `text` switched to or from, the largest first. `theirs` counts only
+    /// those customers. If a store gains 100, that is a switch when its customers spent at least 50 less in other
+    /// stores, and their spend in all stores together changed by less than 50.
     fileprivate func counterparts(
         of text: [UInt8], among theirs: Self, _ periods: PeriodPair, _ steady: ClosedRange<Double>
     ) -> [[UInt8]] {
-        func change(_ group: OrderChange) -> Double {
-            Double(size(group.now)) - periods.scaled(Double(size(group.before)))
-        }
+        func change(_ group: OrderChange) -> Double { self.change(group, periods) }
         let own = change(values[text])
         let against: Double = own < 0 ? 1 : -1
         let found = theirs.values.entries.filter { other, group in

@@ -49,6 +49,7 @@ extension MonthlyReportPage {
         guard let guests, let statement = guests.statement else { return nil }
         let values = [
             "x": guests.revenue.map { words.money(Double($0)) }, "total": guests.total.map { words.money(Double($0)) },
+            "before": guests.earlierRevenue.map { words.money(Double($0)) },
             "change": guests.growth.map { words.growth($0, guests.periods) },
         ]
         return words.pageText("guests.\(statement.rawValue)", values.compactMapValues(\.self))

@@ -189,8 +189,10 @@ package struct MonthlyReportPage {
             .flatMap { [words.month(of: $0.lowerBound), $1] }
         let headings = [words.pick("Metric", "指标"), words.month(of: days.lowerBound)] + earlier
         let table = Markup.table(headings + [words.pick("13-month trend", "近 13 个月")], rows)
-        let lengths = columns.filter { $0.length != days.length && report.likeForLike(.revenue, since: $0) != nil }.map
-        {
+        let compared = columns.filter { month in
+            MonthlyReport.Metric.allCases.contains { report.likeForLike($0, since: month) != nil }
+        }
+        let lengths = compared.filter { $0.length != days.length }.map {
             let (month, common) = (words.month(of: $0.lowerBound), min($0.length, days.length))
             return words.pick(
                 "The changes from \(month) are adjusted for \(days.length) days against \($0.length). Sums are compared per day, and buyers and their repeat orders over the first \(common) days.",

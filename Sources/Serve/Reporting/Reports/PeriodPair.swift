@@ -25,9 +25,14 @@ package struct PeriodPair: Sendable, Hashable {
     }
 
     /// Returns two of `values` that may be compared. Unless they are sums, `values` must include the `commonDays`.
+    ///
+    /// Returns nil if the lengths decide what the change is. Subscriptions bring the same sum in February as in January,
+    /// which is 11 % more per day, and the sums do not tell such a shop from one that has grown.
     func likeForLike(_ values: [DayRange: Double], isSum: Bool) -> (now: Double, before: Double)? {
         let pair = isSum ? self : commonDays
         guard let now = values[pair.days], let before = values[pair.earlier] else { return nil }
-        return (now, pair.scaled(before))
+        let (plain, perDay) = (now - before, now - pair.scaled(before))
+        let isNearlyFlat = abs(plain) < min(abs(perDay), RevenueChange.minChange * before)
+        return isNearlyFlat || plain * perDay < 0 ? nil : (now, pair.scaled(before))
     }
 }
