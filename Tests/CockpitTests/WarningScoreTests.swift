@@ -101,6 +101,14 @@ import Testing
         #expect(!html.contains("than guessing") && !html.contains("AUC"))
     }
 
+    /// Those who stopped had ordered every ten days, so a warning is early up to day 34. They are lost on day 40.
+    @Test(arguments: [34, 39]) func warningsThatWaitUntilCustomersAreAllButLostAreTooLate(day: Int) throws {
+        let shop = try shop(Self.oldShop, "recency >= \(day)")
+        let verdict = try shop.json("/v1/backtest").object("any_warning")
+        #expect(verdict["misses_most"] as? Bool == false && verdict["mostly_late"] as? Bool == (day == 39))
+        #expect(try shop.text("/v1/report", ["month": "2026-02"]).contains("too late or not at all") == (day == 39))
+    }
+
     /// Last year's buyers all look alike at the cut, and half of them stop.
     @Test func longLostCustomersDoNotHideAModelThatGuesses() throws {
         var orders: TestShop.Orders = [:]

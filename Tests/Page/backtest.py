@@ -57,7 +57,7 @@ def backtest(_: Query, state: str) -> Answer:
         },
         "expected_loss": 7216.3,
         "actual_loss": 6309.74,
-        "any_warning": score | {"early_recall": 0.66, "misses_most": False},
+        "any_warning": score | {"early_recall": 0.66, "misses_most": False, "mostly_late": False},
         "call_list": {"names": 100, "days": 63, "list": {"spend_share": 0.75}, "top_spenders": {"spend_share": 0.62}},
         "brier": 0.171,
         "calibration_error": 0.027,

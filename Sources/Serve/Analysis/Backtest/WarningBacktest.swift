@@ -21,10 +21,14 @@ package struct WarningBacktest: Sendable, Equatable {
     /// The number of customers who left, on whom the recall is measured (see `WarningReplay.Leaver`).
     package let leavers: Int
     private let repeatLeavers: Int
+    private let regularLeavers: Int
 
     /// True if most of the spend of the repeat buyers who left went without a warning. One-time buyers do not count,
     /// because most rules leave them out on purpose.
     package var missesMost: Bool { repeatLeavers >= WarningScore.minCases && combined.repeatBuyerRecall ?? 1 < 0.5 }
+    /// True of rules that miss most regular customers who leave, or fire only once they are all but lost. On real
+    /// shops, such rules are early for about a sixth of the spend, and the preset `adaptive` for two fifths or more.
+    package var isMostlyLate: Bool { regularLeavers >= WarningScore.minCases && combined.earlyRecall ?? 1 < 1.0 / 3 }
 
     /// The candidate period lengths in days, in order of preference.
     private static let periods: [Int64] = [90, 60, 30, 14, 7]
@@ -49,6 +53,7 @@ package struct WarningBacktest: Sendable, Equatable {
         combined = WarningScore(replay, warning: nil)
         leavers = replay.leavers.count
         repeatLeavers = replay.leavers.count(where: \.isRepeatBuyer)
+        regularLeavers = replay.leavers.count { $0.earlyWarnings != nil }
     }
 
     /// Returns the days on which raised warnings are counted. The period starts right after the cut if enough days can

@@ -43,6 +43,7 @@ extension Backtest: HistoricalReportContent {
                 warnings.combined.write(to: json)
                 json.number("leavers", Int64(warnings.leavers))
                 json.bool("misses_most", warnings.missesMost)
+                json.bool("mostly_late", warnings.isMostlyLate)
                 json.gaps(warnings.gaps)
             }
         } else {

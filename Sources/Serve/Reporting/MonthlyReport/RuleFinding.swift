@@ -75,7 +75,7 @@ package enum RuleFinding: Equatable {
             guard $0.isWeak, let precision = $0.precision, let baseline = $0.baseline else { return nil }
             return .weakWarning(name: $0.name, precision: precision, baseline: baseline)
         }
-        if accuracy.missesMost, let recall = accuracy.repeatBuyerRecall {
+        if accuracy.isMostlyLate, let recall = accuracy.earlyRecall {
             findings.append(.missedLeavers(recall: recall))
         }
         if accuracy.isModelGuessing { findings.append(.guessingModel) }

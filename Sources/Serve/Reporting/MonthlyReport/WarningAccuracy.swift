@@ -26,8 +26,7 @@ package struct WarningAccuracy {
     var warnings: [Warning]
     /// The early recall of all warnings together.
     var earlyRecall: Double?
-    var repeatBuyerRecall: Double?
-    var missesMost: Bool
+    var isMostlyLate: Bool
     /// The model's calibration error among last year's buyers.
     var calibrationError: Double?
     var isModelGuessing: Bool
@@ -55,8 +54,7 @@ extension WarningAccuracy {
         self.init(
             days: first...last, cut: cut, horizon: horizon, isSample: root.measure("sampled_share") ?? 1 < 1,
             warnings: warnings, earlyRecall: combined.measure("early_recall"),
-            repeatBuyerRecall: combined.measure("repeat_buyer_recall"),
-            missesMost: combined.text("misses_most") == "true",
+            isMostlyLate: combined.text("mostly_late") == "true",
             calibrationError: lastYear.measure("calibration_error"),
             isModelGuessing: [root, lastYear].contains { $0.text("better_than_guessing") == "false" })
     }
