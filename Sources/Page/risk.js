@@ -13,7 +13,9 @@ export function rhythm({ usual_gap_days: gap, typical_gap_days: mean, purchase_d
   if (!gap) return orders === 1 ? t('rhythm.once') : t('rhythm.one.day', { n: orders });
   if (days <= 2) return t('rhythm.two.days', { n: gap });
   if (days === 3) return t('rhythm.three.days');
-  if (gap < 7 && mean > 3 * gap) return t('rhythm.irregular', { n: Math.round(mean) });
+  // Several orders on one day must not hide the pauses, so this mean is of the gaps between days with an order.
+  const meanOfDays = (mean * (orders - 1)) / (days - 1);
+  if (gap < 14 && meanOfDays > 2 * gap) return t('rhythm.irregular', { n: Math.round(meanOfDays) });
   return t(gap === 1 ? 'rhythm.daily' : 'rhythm.usual', { n: gap });
 }
 

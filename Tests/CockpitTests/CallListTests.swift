@@ -132,8 +132,9 @@ import Worker
         #expect(try listed("") == ["weekly"])
     }
 
-    @Test func aBurstOfOrdersIsNoHabit() throws {
-        let orders: TestShop.Orders = ["burst": TestShop.regular(4, gap: 2, silence: 10, amount: 9) + [(210, 9)]]
+    /// The five days with an order span 200 days.
+    @Test(arguments: [Int64(2), 8]) func aBurstOfOrdersIsNoHabit(gap: Int64) throws {
+        let orders: TestShop.Orders = ["burst": TestShop.regular(4, gap: gap, silence: 10, amount: 9) + [(210, 9)]]
         let shop = try TestShop(orders, ladders: [Self.ladder], fit: TestShop.fit)
         #expect(try shop.text("/v1/customers/burst", ["as": "text"]).contains("irregularly, every 50 days on average"))
     }

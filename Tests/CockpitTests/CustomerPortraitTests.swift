@@ -85,6 +85,12 @@ import Testing
         #expect(change.string("at")?.hasPrefix("2026-05-06") == true && change["entered"] as? Bool == false)
     }
 
+    /// The shop's orders are at exactly noon, as are those of an export that has only dates.
+    @Test func ordersWithoutATimeOfDayHaveNoUsualHour() throws {
+        #expect(try !shop.text("/v1/customer", ["id": "007"]).contains("busiest_hour"))
+        #expect(try !shop.text("/v1/customer", ["id": "007", "as": "text"]).contains("most often between"))
+    }
+
     @Test(arguments: [
         ("007", #"{"spending_power":50,"activity":100,"loyalty":100}"#),
         (NamedShop.longID, #"{"spending_power":100,"activity":50,"loyalty":0}"#),

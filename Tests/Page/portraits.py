@@ -165,6 +165,7 @@ def portrait() -> Answer:
         "favourites": {name: [{"value": x, "orders": 4} for x in values[:2]] for name, values in VALUES.items()},
         "actions": {"cart": {"clicks_7d": 3, "clicks_30d": 5, "clicks_90d": 9, "last": "2026-03-02T08:00:00.000Z"}},
         "hours": [0] * 21 + [5, 1, 0],
+        "busiest_hour": {"hour": 21, "orders": 5},
         "weekdays": [0, 1, 0, 0, 0, 5, 0],
         "indices": {"spending_power": 82, "activity": 40, "loyalty": None},
         "tag_rules": [{"tag": "fan", "active": True, "rule": TAGS["fan"], "holds": True, "conditions": conditions}],

@@ -29,7 +29,11 @@ def own_calls_give_true_reasons(place: Place) -> None:
         (491, 300, 1, 0.7): "Usually orders every day",
         (2, 2, 1, 1): "Ordered on only two days, 1 day apart",
         (9, 9, 30, 95): "Usually orders every 30 days",
-        (17, 16, 2, 24.4): "Orders irregularly, every 24 days on average",
+        (17, 16, 2, 24.4): "Orders irregularly, every 26 days on average",
+        (9, 9, 5, 14): "Orders irregularly, every 14 days on average",
+        (4, 4, 8, 117): "Orders irregularly, every 117 days on average",
+        # Several orders a day hide the pauses from the mean gap between orders: 30 times 8 days lie between 7 days.
+        (31, 7, 5, 8): "Orders irregularly, every 40 days on average",
     }
     fields = ("orders_total", "purchase_days", "usual_gap_days", "typical_gap_days")
     urgent = {"due": "2040-04-08T00:00:00.000Z", "usual_order": "5000.00"}

@@ -43,6 +43,15 @@ extension CustomerDetails {
         return (hours, weekdays)
     }
 
+    /// The hour of the day with the most orders, among those that have a time of day.
+    private var busiestHour: (hour: Int, orders: Int)? {
+        let portrait = portrait
+        var hours = [Int](repeating: 0, count: 24)
+        for order in portrait.orders where !order.isUntimed(in: rules) { hours[portrait.hour(of: order)] += 1 }
+        guard let most = hours.max(), most > 0 else { return nil }
+        return hours.firstIndex(of: most).map { ($0, most) }
+    }
+
     // MARK: JSON
 
     func writePortrait(_ features: Features, to json: JSONWriter) {
@@ -70,6 +79,12 @@ extension CustomerDetails {
             let times = orderTimes()
             json.array("hours") { for count in times.hours { json.number(nil, count) } }
             json.array("weekdays") { for count in times.weekdays { json.number(nil, count) } }
+            if let busiestHour {
+                json.object("busiest_hour") {
+                    json.number("hour", Int64(busiestHour.hour))
+                    json.number("orders", Int64(busiestHour.orders))
+                }
+            }
             json.object("indices") {
                 for index in CustomerIndex.allCases {
                     json.number(index.rawValue, distributions?.percentile(index, of: ordinal, reader))
@@ -113,9 +128,8 @@ extension CustomerDetails {
             let clicks = portrait.clicks(ofAction: action, days: 90).counted("click")
             lines.append("\(name): \(clicks) in 90 days, the latest on \(day(latest))")
         }
-        let hours = orderTimes().hours
-        if let most = hours.max(), most > 1, let hour = hours.firstIndex(of: most) {
-            lines.append("orders most often between \(hour):00 and \(hour + 1):00")
+        if let busiest = busiestHour, busiest.orders > 1 {
+            lines.append("orders most often between \(busiest.hour):00 and \(busiest.hour + 1):00")
         }
         let indices = CustomerIndex.allCases.compactMap { index in
             distributions?.percentile(index, of: ordinal, reader).map { "\(index.rawValue) \($0)" }

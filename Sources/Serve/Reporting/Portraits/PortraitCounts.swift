@@ -135,7 +135,7 @@ struct PortraitCounts: Mergeable {
 
 extension Portrait.Order {
     /// Whether the time is one that stands for a date alone: exactly midnight or noon, in UTC or in the shop's zone.
-    fileprivate func isUntimed(in rules: Ruleset) -> Bool {
+    func isUntimed(in rules: Ruleset) -> Bool {
         let (quarterHour, halfDay): (Int64, Int64) = (900_000, CivilTime.millisecondsPerDay / 2)
         // Zones differ from UTC by quarters of an hour, which rules out most orders cheaply.
         guard time % quarterHour == 0 else { return false }
