@@ -69,4 +69,17 @@ import Worker
         shards.start([VersionedShard(versions: versions, rules: try edited.ruleset())])
         #expect(shards.refits(among: versions.map(\.digest.short) + ["gone", "gone too"]) == [refitted.digest.short])
     }
+
+    @Test func aNewWarningKeepsTheTiers() throws {
+        let first = try AllShards(try shop(TestShop.fit).cockpit.shards).activeRules().version
+        var warned = first
+        warned.warnings.append(WarningSource(name: "quiet", severity: .low, rule: "recency >= 90"))
+        var edited = warned
+        edited.ladders[0].rungs[0].rule = "recency < horizon"
+        let versions = [edited, warned, first]
+        let shards = FollowedShards()
+        shards.start([VersionedShard(versions: versions, rules: try edited.ruleset())])
+        #expect(shards.keepingTiers(among: versions.map(\.digest.short)) == [warned.digest.short])
+        #expect(shards.refits(among: versions.map(\.digest.short)).isEmpty)
+    }
 }

@@ -83,6 +83,7 @@ import Testing
         #expect(sentence.contains(isWithheld ? "USD. These customers are selected by what" : "Revenue fell 50.0%"))
         let filter = try shop.json("/v1/revenue", ["where": rule]).object("filter")
         #expect(filter["selects_on_behaviour"] as? Bool == isWithheld)
+        #expect(try shop.json("/v1/portraits", ["where": rule])["selects_on_behaviour"] as? Bool == isWithheld)
     }
 
     /// Every day brings 20 customers who order twice, so nothing grows. November has 30 days, and December has 31.

@@ -1,6 +1,7 @@
 // Checks the dashboard's reports for a period against naive computations on the orders. Each metric links to a customer
 // list, and the tests also check which customers that link selects. A rung is a customer segment.
 import Foundation
+import HTTPServer
 import History
 import Model
 import Rules
@@ -220,6 +221,13 @@ import Testing
         #expect(try kpi("churn_rate", try past.shop.json("/v1/overview", ["period": "2022-06"]))["value"] is NSNull)
         #expect(try past.shop.json("/v1/tiers")["flows"] is NSNull)
         #expect(past.status("/v1/count", ["moved": quarter.text]) == 400)
+    }
+
+    @Test func movesBeforeTheHistoryAreRefusedWithItsFirstDay() throws {
+        let response = try Shop(.daemon).shop.cockpit.handle(
+            HTTPRequest("/v1/count", ["moved": "2020-01-01..2020-01-31"]))
+        guard case .whole(let body) = response.body else { throw CancellationError() }
+        #expect(String(decoding: body, as: UTF8.self).contains(#""moves_since":"2021-11-"#))
     }
 
     @Test func alertsCountWholeDays() throws {

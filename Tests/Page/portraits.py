@@ -197,6 +197,7 @@ def declare(page: Page, regions: list[str]) -> dict[str, str | None]:
             body.update(dimensions=list(VALUES), actions=["cart"], tags=[{"name": name} for name in TAGS])
         elif path == "portraits":
             body |= undeclared(query, body["total"]) | declared(query, regions)
+            body["selects_on_behaviour"] = "recency" in query.get("where", "")
         elif path == "customer":
             body = with_portrait(body) | {"portrait": portrait()}
             body["orders_kept"][0]["values"] = {"product": VALUES["product"], "channel": ["app"]}

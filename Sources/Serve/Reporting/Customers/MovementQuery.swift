@@ -96,10 +96,12 @@ package struct MovementQuery: Hashable, Sendable {
                 throw .history(error)
             }
             guard let firstDay, firstDay < days.lowerBound else {
-                throw .invalidParameter(
-                    "moved", days.text,
-                    firstDay.map { "rung changes are only available from \(dayText($0 + 1)) onwards" }
-                        ?? "no rung changes are available yet")
+                let since = firstDay.map { dayText($0 + 1) }
+                let reason = since.map { "rung changes are only available from \($0) onwards" }
+                var problem = Problem.invalidParameter(
+                    "moved", days.text, reason ?? "no rung changes are available yet")
+                problem.extraMembers = { $0.string("moves_since", since) }
+                throw problem
             }
             (after, until) = calendar.bounds(of: days)
         }

@@ -32,7 +32,8 @@ package struct PortraitScan {
         }
         return PortraitsReport(
             metadata: metadata, caveats: Caveats(display, readsModel: true, incompleteCustomers: total.incomplete),
-            counts: total.counts, currency: total.currency, filter: criteria.source.condition)
+            counts: total.counts, currency: total.currency, filter: criteria.source.condition,
+            selectsOnBehaviour: criteria.source.condition.map(shop.rules.selectsOnBehaviour) == true)
     }
 
     private func scan(_ shard: ShardView) throws(Problem) -> Part {

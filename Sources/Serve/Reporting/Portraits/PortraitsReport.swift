@@ -10,6 +10,7 @@ package struct PortraitsReport {
     let currency: String
     /// The request's `where` parameter, which every rule in the report includes.
     let filter: String?
+    let selectsOnBehaviour: Bool
 
     private static let (maxValues, maxHeatMapRows, maxRegions) = (20, 12, 300)
 
@@ -21,6 +22,7 @@ package struct PortraitsReport {
         json.number("total", Int64(counts.customers))
         json.number("days", layout.days)
         json.string("currency", currency)
+        json.bool("selects_on_behaviour", selectsOnBehaviour)
         json.object("sales_period") { counts.sales.days.write(to: json) }
         if counts.isCompared {
             json.object("comparison") { counts.sales.earlier.write(to: json) }

@@ -218,11 +218,22 @@ package struct DailyAggregates {
             counts = try history.count(crossing, in: periods, aggregates.rules.zone)
         }
         for (days, arrivals) in counts {
-            let before = try rungCounts(on: lost.index, days.lowerBound - 1) ?? [:]
-            let notLost = before.filter { !lost.names.contains($0.key) }.values.reduce(0, +)
-            if notLost > 0 { rates[days] = Double(arrivals) / Double(notLost) }
+            let base = try notLost(lost, on: days.lowerBound - 1)
+            if base > 0 { rates[days] = Double(arrivals) / Double(base) }
         }
         return rates
+    }
+
+    /// Returns the number of customers of whom the churn rate of `days` is a share, if they are fewer than half of those
+    /// who are not lost at the end. That happens if `days` begin soon after the first order.
+    func smallChurnBase(_ days: DayRange, _ lost: LostRungs) throws(DatabaseFailure) -> Int64? {
+        let base = try notLost(lost, on: calendar.wholeFiles(days).lowerBound - 1)
+        let atEnd = try notLost(lost, on: countingDay(days))
+        return base > 0 && 2 * base < atEnd ? base : nil
+    }
+
+    private func notLost(_ lost: LostRungs, on day: Int64) throws(DatabaseFailure) -> Int64 {
+        try (rungCounts(on: lost.index, day) ?? [:]).filter { !lost.names.contains($0.key) }.values.reduce(0, +)
     }
 
     /// Returns the request parameters that list the customers whom `query` selects, or nil if the changes that it needs

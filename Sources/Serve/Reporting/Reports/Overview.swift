@@ -42,6 +42,8 @@ package struct Overview {
         var isSum = true
         /// The day up to which an import's grace period makes the value too low.
         var lowUntil: Int64?
+        /// The number of customers of whom the value is a share, if they are too few to stand for the shop.
+        var smallBase: Int64?
     }
 
     private var aggregates: CustomerAggregates { daily.aggregates }
@@ -152,7 +154,8 @@ package struct Overview {
                 KPI(
                     id: "churn_rate", unit: .share, better: "down", values: try daily.churnRates(ranges),
                     link: try daily.link(lost.arrivals(in: period.days)),
-                    isFilling: try !daily.hasComparableChurn(compared) || lowUntil != nil, lowUntil: lowUntil))
+                    isFilling: try !daily.hasComparableChurn(compared) || lowUntil != nil, lowUntil: lowUntil,
+                    smallBase: try daily.smallChurnBase(period.days, lost)))
         }
         let atRisk = try values { days throws(DatabaseFailure) in try daily.atRisk(daily.countingDay(days)) }
         kpis.append(KPI(id: "value_at_risk", unit: .money, better: "down", at: at, values: atRisk))
@@ -197,6 +200,7 @@ package struct Overview {
                 json.string("like_for_like", nil)
             }
             json.string("low_until", kpi.lowUntil.map(dayText))
+            json.number("small_base", kpi.smallBase)
             json.bool("withheld", kpi.isFilling && kpi.values[compared] != nil)
             json.array("series") { for days in series { write(nil, kpi.values[days]) } }
             json.string("where", kpi.condition)

@@ -24,30 +24,7 @@ extension CustomerAggregates {
     /// Returns `link` with the report's filter added, if there is one.
     func narrowed(_ link: Link) -> Link { filter.map { link + [("where", $0.condition)] } ?? link }
 
-    /// Whether the filter selects on what customers did, directly or through a ladder, a warning or a tag. It then
-    /// explains a change by itself: customers who have not ordered for a month have always spent less than before.
-    var selectsOnBehaviour: Bool {
-        guard let filter else { return false }
-        let features = Feature.allCases.filter { $0 != .today }.map(\.descriptor.name)
-        // Any date but that of birth may be that of signing up, before which the customer could not order.
-        let dates = rules.schema.attributes.filter { attribute in
-            attribute.type == .date && !["born", "birth", "dob"].contains { attribute.name.contains($0) }
-        }
-        var names = Set(features + ["top", "clicks", "ordered_since", "warned"] + dates.map { "customer.\($0.name)" })
-        var quotedTags: [String] = []
-        func readsBehaviour(_ rule: String) -> Bool {
-            let used = RuleText(rule).names
-            return !used.isDisjoint(with: names) || used.contains("tagged") && quotedTags.contains { rule.contains($0) }
-        }
-        for ladder in rules.ladders.map(\.source) where ladder.rungs.compactMap(\.rule).contains(where: readsBehaviour)
-        {
-            names.insert(ladder.name)
-        }
-        for tag in rules.tags.map(\.source) where readsBehaviour(tag.rule) {
-            quotedTags += ["\"\(tag.name)\"", "'\(tag.name)'"]
-        }
-        return readsBehaviour(filter.condition)
-    }
+    var selectsOnBehaviour: Bool { filter.map { rules.selectsOnBehaviour($0.condition) } == true }
 
     /// Writes the `filter` member, unless the aggregates cover all customers.
     package func writeFilter(omitting omissions: [ReportFilter.Omission], to json: JSONWriter) {
@@ -59,5 +36,30 @@ extension CustomerAggregates {
             json.strings("omitted", omissions.map(\.rawValue))
             filter.caveats.write(to: json)
         }
+    }
+}
+
+extension Ruleset {
+    /// Returns true if a rule selects on what customers did, directly or through a ladder, a warning or a tag. It then
+    /// explains a change by itself: customers who have not ordered for a month have always spent less than before.
+    func selectsOnBehaviour(_ condition: String) -> Bool {
+        let features = Feature.allCases.filter { $0 != .today }.map(\.descriptor.name)
+        // Any date but that of birth may be that of signing up, before which the customer could not order.
+        let dates = schema.attributes.filter { attribute in
+            attribute.type == .date && !["born", "birth", "dob"].contains { attribute.name.contains($0) }
+        }
+        var names = Set(features + ["top", "clicks", "ordered_since", "warned"] + dates.map { "customer.\($0.name)" })
+        var quotedTags: [String] = []
+        func readsBehaviour(_ rule: String) -> Bool {
+            let used = RuleText(rule).names
+            return !used.isDisjoint(with: names) || used.contains("tagged") && quotedTags.contains { rule.contains($0) }
+        }
+        for ladder in ladders.map(\.source) where ladder.rungs.compactMap(\.rule).contains(where: readsBehaviour) {
+            names.insert(ladder.name)
+        }
+        for tag in tags.map(\.source) where readsBehaviour(tag.rule) {
+            quotedTags += ["\"\(tag.name)\"", "'\(tag.name)'"]
+        }
+        return readsBehaviour(condition)
     }
 }
