@@ -1,7 +1,10 @@
-// Tests a move from one data folder to another. The reference shop also moves to Kafka and back.
+// Tests that orders survive when their input is replaced: in a move to another data folder, and after a rebuild. The
+// reference shop also moves to Kafka and back.
 import Foundation
+import LocalLog
 import TestSupport
 import Testing
+import Worker
 
 @Suite struct MoveTests {
     private let folder: TemporaryFolder
@@ -42,12 +45,12 @@ import Testing
     }
 
     /// Runs the daemon until there is an event for each customer, and returns the tiers that the events name.
-    private func runDaemon(_ config: String) throws -> [String] {
+    private func runDaemon(_ config: String, _ options: String..., rounds: Int = 1) throws -> [String] {
         let log = folder.url("log")
         let daemon = try BackgroundProcess(
-            Repository.binary(), ["run", "--config", config], environment: [:], log: log)
+            Repository.binary(), ["run", "--config", config] + options, environment: [:], log: log)
         try wait(for: "the events", context: (try? String(contentsOf: log, encoding: .utf8)) ?? "") {
-            records(of: "rfm.tier-changes", config).count >= customers.count
+            records(of: "rfm.tier-changes", config).count >= rounds * customers.count
         }
         daemon.signal(SIGTERM)
         #expect(try daemon.waitForExit() == 0)
@@ -73,5 +76,23 @@ import Testing
             #expect(records(of: "orders", new) == unread.sorted())
         }
         #expect(try runDaemon(new) == customers.map { _ in "twice" })
+    }
+
+    @Test func aRecountKnowsThatARebuildHasAcceptedARecreatedInput() throws {
+        let config = try configure("shop", partitions: 1, usesIntake: true)
+        let text = try String(contentsOfFile: config, encoding: .utf8)
+        // The new input must end before the offset at which the old one did.
+        try rfmd(config, "topic", "append", "orders", input: orders(1) + orders(1))
+        _ = try runDaemon(config)
+        let admin = try LocalLog(folder: folder.url("shop").path, group: "rfmd", instance: "test").admin()
+        try admin.delete(["orders"])
+        admin.close()
+        try rfmd(config, "topic", "append", "orders", input: orders(2))
+        _ = try runDaemon(config, "--rebuild", rounds: 2)
+
+        _ = try folder.write(text.replacing(/emit_from: .*/, with: "emit_from: first-start"), to: "shop.yaml")
+        func refusal() throws -> String { try Command.run(Repository.binary(), ["recount", "-c", config]).errorText }
+        #expect(try refusal().contains("an input was recreated before the rebuild"))
+        #expect(try rfmd(config, "recount", "--keep-orders").contains("kept: 12 orders"))
     }
 }

@@ -99,6 +99,8 @@ struct RecountCommand {
             try versions?.write([RestoreMarker.record(group: client.group, isSet: false)])
         }
         deletion.deleteKeptFiles()
+        // Either the former input's orders are gone, or the new state says that it outlives its inputs.
+        ReplacedInputNote(configuration.settings).remove()
         printOutlook(correctsSubscribers: restore != nil)
     }
 

@@ -18,9 +18,11 @@ struct RecountInputs {
     private(set) var completeSince: Int64? = .min
     /// True if the inputs hold every record that the state has read.
     var holdEverything: Bool { completeSince != nil && truncated.isEmpty }
-    /// True if the state has read other topics than today's inputs, whether or not a restore lies in between.
-    var wereReplaced: Bool { outlivesInputs || !replaced.isEmpty }
+    /// True if the state has read other topics than today's inputs, even if a restore or a rebuild lies in between.
+    var wereReplaced: Bool { outlivesInputs || rebuiltAt != nil || !replaced.isEmpty }
     private let outlivesInputs: Bool
+    /// When `--rebuild` accepted a recreated input, in ms.
+    private let rebuiltAt: Int64?
     /// A sentence for each input that has deleted its oldest records, and for each that has not.
     private var truncated: [String] = []
     private var intact: [String] = []
@@ -36,6 +38,7 @@ struct RecountInputs {
         let found = SnapshotFolders(configuration.settings).current
         snapshotTime = found?.newest.time
         outlivesInputs = found?.newest.genesis.outlivesInputs == true
+        rebuiltAt = ReplacedInputNote(configuration.settings).time
         let client = configuration.brokers(instance: "recount")
         hasState = try client.ask(client.hasJournal(configuration.outputs)) || found != nil
         var read = try Self.progress(found, live)
@@ -48,8 +51,13 @@ struct RecountInputs {
         if outlivesInputs {
             truncated.append("the inputs were replaced before a restore, and may lack earlier records")
         }
+        if let rebuiltAt {
+            truncated.append("an input was recreated before the rebuild of \(CivilTime.text(rebuiltAt))")
+            completeSince = completeSince.map { max($0, rebuiltAt) }
+        }
         if wereReplaced { intact = [] }
-        // A restore copies records of the former inputs into `rfm.events`. Only a record of the new ones can date them.
+        // After a restore onto new inputs, `rfm.events` may hold copies from the former ones. So "complete from the
+        // start" cannot be trusted, and only the timestamp of a record in the new inputs can.
         if !replaced.isEmpty || outlivesInputs && completeSince == .min { completeSince = nil }
     }
 
@@ -68,7 +76,8 @@ struct RecountInputs {
         }
         let held = oldest.map { "records since \(CivilTime.text($0))" } ?? "no records"
         let isTruncated = partitions.contains(where: \.isTruncated)
-        // Offsets prove nothing once a new topic has filled up.
+        // A recreated topic may have grown beyond the old offsets. It then shows by its first record, which is newer
+        // than the last read although nothing was deleted.
         let isNewer = !isTruncated && oldest ?? .min > read.time
         if try Self.endsEarlier(topic, than: read, live) || isNewer {
             replaced.append("'\(topic)' was recreated: it holds \(held), and lacks some that the state has read")

@@ -85,7 +85,7 @@ package final class Service: Sendable {
         let prefetch = PrefetchLimits(partitions: partitionsPerWorker)
         let client = environment.client
         let messageBytes = environment.messageBytes
-        let log = WorkerLog(logger: logger)
+        let log = WorkerLog(logger: logger, replacedInput: ReplacedInputNote(configuration.settings))
         intakeWatch = configuration.sources.isEmpty ? nil : client.watchIntake(environment.outputs, isDormant: false)
         intake =
             configuration.sources.isEmpty ? nil : Service.intake(configuration, environment, clock, log)

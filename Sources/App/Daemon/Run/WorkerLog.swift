@@ -9,6 +9,7 @@ import Worker
 
 struct WorkerLog: WorkerObserver {
     let logger: Logger
+    var replacedInput: ReplacedInputNote?
 
     func observe(_ event: WorkerEvent, worker: Int) {
         let workerField = ("worker", worker < 0 ? "intake" : String(worker))
@@ -184,6 +185,8 @@ struct WorkerLog: WorkerObserver {
                 "a merged customer has too many orders: the oldest are rolled up into totals. Check whether several people share an id",
                 [("shard", String(shard))], id: "overfull merge")
         case .sourceLost(let partition, let from, let to, let gap):
+            // Only an input that was recreated, or has lost its newest records, is read again from an earlier offset.
+            if to < from { replacedInput?.write(at: TrustedClock().now()) }
             logger.log(
                 .warning, .intakeRecordsLost, "source records were lost: the intake continues with the remaining ones",
                 [("partition", "\(partition)"), ("from", String(from)), ("to", String(to)), ("gap", gap)],
