@@ -18,6 +18,7 @@ import Testing
             (klaviyo, "Klaviyo gets only the customer id", "  contact: email"),
             (klaviyo, "Klaviyo gets only the customer id", "  id_is: external_id"),
             (klaviyo, "no rule limits how often", "contact: { at_most: { times: 2, in: 7d } }"),
+            (klaviyo + "contact:\n  quiet: 21:00-09:00\n", "no rule limits", "  at_most: { times: 2, in: 7d }"),
             (klaviyo + "  id_is: email\n", "the customer id itself is sent as 'email'", "  contact: email"),
         ] as [(String, String, String)])
     func adviceEndsWithItsRemedyAndKeepsTheExitCode(settings: String, advice: String, remedy: String) throws {

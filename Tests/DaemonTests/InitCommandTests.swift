@@ -1,4 +1,5 @@
 // Runs `rfmd init` without a broker. Also checks that file-based commands accept a configuration with no brokers.
+import Codec
 import Delivery
 import Foundation
 import Model
@@ -48,7 +49,8 @@ import TextIO
         let output = try rfmd("init", path, "--format", format, "--topic", "hooks", "--zone", "UTC").outputText
         #expect(output.contains("https://YOUR-HOST/\(format)\n") && output.contains("shop-\(format).secret"))
         let configuration = try Configuration.load(path)
-        #expect(configuration.rules.schema.isEmpty == ["woocommerce", "stripe"].contains(format))
+        #expect(configuration.rules.schema.attributes == [.init("marketing", .consent)])
+        #expect(!configuration.version.contact.requiresConsent)
         #expect(configuration.receiveProblems().map(\.isUnavailable) == [true])
         try #require(
             FileManager.default.createFile(

@@ -31,9 +31,8 @@ struct ConfigurationDraft {
 
     private var schema: PortraitSchema {
         let found = sampledNames.adding(exportedNames ?? PortraitSchema())
-        // Without a consent, the opt-outs that the route receives would be dropped.
-        guard receivesOptOuts, found.fields(of: .consent).isEmpty else { return found }
-        return found.adding(PortraitSchema(attributes: [.init("marketing", .consent)]))
+        // A vendor's shop gets its opt-outs from the route, or else from an import.
+        return webhookSetup == nil ? found : found.withConsent
     }
 
     private var match: FormatDetection.Match? { if case .found(let match)? = detection { match } else { nil } }
@@ -183,7 +182,8 @@ struct ConfigurationDraft {
         }
         if webhookSetup != nil && !receivesOptOuts {
             findings.append(
-                "This format reports no opt-outs, so import them, or add a source that does (docs/consent.md).")
+                "This format reports no opt-outs, so import them with 'rfmd import --opt-outs FILE', or add a source "
+                    + "that reports them (docs/consent.md).")
         }
         return findings
     }

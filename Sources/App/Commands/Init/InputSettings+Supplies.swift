@@ -1,5 +1,6 @@
 // Tells from an input's mapping what its records supply, so that `rfmd init` and `rfmd add` can declare it.
 import Config
+import Import
 import Model
 import Settings
 
@@ -23,6 +24,14 @@ extension InputSettings {
         let isNative = ["native", "cloudevents"].contains(formatName)
         return supplies(MappingSettings.attributePrefix + name)
             || !isNative && mappings.flatMap(\.events).contains { $0.kind == "feedback" }
+    }
+}
+
+extension PortraitSchema {
+    /// This schema with the usual consent, unless it has one. Without a consent, rfmd cannot record opt-outs. Customers
+    /// who have stated nothing stay contactable, because a new configuration does not set `requires_consent`.
+    var withConsent: PortraitSchema {
+        fields(of: .consent).isEmpty ? adding(PortraitSchema(attributes: [.init("marketing", .consent)])) : self
     }
 }
 

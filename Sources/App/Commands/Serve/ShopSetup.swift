@@ -80,10 +80,8 @@ struct ShopSetup {
             "outputs: { profiles: true }   # each customer's current state, for a table in PostgreSQL",
             "", "contact:", "  wait_for_orders: true   # no win-backs while orders may be missing (docs/sources.md)",
         ]
-        if !schema.isEmpty {
-            lines += ["", "# rfmd collects only these fields (docs/portraits.md). Contact fields hold personal data."]
-            lines += schema.configurationLines
-        }
+        lines += ["", "# rfmd collects only these fields (docs/portraits.md). Contact fields hold personal data."]
+        lines += schema.withConsent.configurationLines
         lines += [
             "", "cockpit:", "  listen: \(address(1))", "  editing: true   # managers may change rules and campaigns",
             "  uploads: true   # managers may upload exports of orders (docs/uploads.md)",

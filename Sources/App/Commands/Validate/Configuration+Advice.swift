@@ -63,15 +63,15 @@ extension Configuration {
 
     private var contactAdvice: [Advice] {
         let contact = settings.contact
-        guard contact.cap == nil, contact.quiet == nil, contact.requiresConsent == nil, contact.waitsForOrders == nil,
-            let destination = settings.destinations.first(where: \.kind.isMarketing)
-        else { return [] }
+        guard contact.cap == nil, let destination = settings.destinations.first(where: \.kind.isMarketing) else {
+            return []
+        }
         // Only the intake notices that orders have stopped.
-        let canWait = settings.inputs.allSatisfy { $0.intake != nil }
-        let rules = [("at_most", "{ times: 2, in: 7d }")] + (canWait ? [("wait_for_orders", "true")] : [])
+        let shouldWait = contact.waitsForOrders == nil && settings.inputs.allSatisfy { $0.intake != nil }
+        let rules = [("at_most", "{ times: 2, in: 7d }")] + (shouldWait ? [("wait_for_orders", "true")] : [])
         let message =
-            "no rule limits how often or when playbooks have '\(destination.name.value)' mail a customer: add "
-            + "contact: { \(rules.map { "\($0): \($1)" }.joined(separator: ", ")) } (docs/playbooks.md)"
+            "no rule limits how often playbooks have '\(destination.name.value)' mail a customer: add "
+            + "\(rules.map { "\($0): \($1)" }.joined(separator: " and ")) to the section 'contact' (docs/playbooks.md)"
         return [
             Advice(
                 text: message, location: destination.name.location, key: "contact",
