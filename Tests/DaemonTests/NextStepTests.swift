@@ -3,6 +3,9 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import Commands
+@testable import Options
+
 @Suite struct NextStepTests {
     private let folder: TemporaryFolder
     /// These file names need quoting in a shell, which the suggested commands must get right.
@@ -87,6 +90,18 @@ import Testing
         let run = try rfmd(["explain", "--state", state, "nobody"])
         #expect(run.status == 1 && run.errorText.contains("there is no customer 'nobody'"))
         #expect(try shell(try suggestion(run)).status == 0)
+        #expect(try rfmd(["explain", "--state", state, "no@example.org"]).errorText.contains("search for the address"))
+    }
+
+    @Test func aCommandNamesTheConfigurationOfTheUnits() {
+        let defaults = "RFMD_CONFIG=/old.yaml\nRFMD_CONFIG=\"/srv/my shop.yaml\"\n# RFMD_CONFIG=/not.yaml\nRFMD_OPTS=\n"
+        let path = UnitDefaults.configPath(in: defaults)
+        var invocation = Invocation(command: "backup")
+        #expect(
+            invocation.otherShopAdvice(unitsConfig: path)
+                == "For the shop that /etc/default/rfmd names, add --config '/srv/my shop.yaml'")
+        invocation.values["config"] = "chosen.yaml"
+        #expect(invocation.otherShopAdvice(unitsConfig: path) == nil)
     }
 
     @Test func outputForProgramsGetsANextStepOnlyAtATerminal() throws {

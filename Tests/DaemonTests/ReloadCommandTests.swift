@@ -24,10 +24,10 @@ import Testing
         func log(_ name: String) -> String { (try? String(contentsOf: folder.url(name), encoding: .utf8)) ?? "" }
 
         /// Starts a command in the folder, with a relative path to the configuration.
-        func start(_ command: String, log name: String) throws -> BackgroundProcess {
+        func start(_ command: String, log name: String, binary: String? = nil) throws -> BackgroundProcess {
             let script = "cd \"$0\" && exec \"$1\" \(command) -c rfmd.yaml"
             let child = try BackgroundProcess(
-                "/bin/sh", ["-c", script, folder.url.path, try Repository.binary()], environment: [:],
+                "/bin/sh", ["-c", script, folder.url.path, try binary ?? Repository.binary()], environment: [:],
                 log: folder.url(name))
             try wait(for: "the process to start", seconds: 20) { log(name).contains("is starting") }
             return child
@@ -50,6 +50,15 @@ import Testing
         #expect(!other.log("run").contains("code=config_rejected"))
         #expect(!shop.log("cockpit").contains("code=cockpit_reload_unsupported"))
         #expect([otherDaemon, cockpit, daemon].allSatisfy { $0.process.isRunning })
+    }
+
+    @Test func aBinaryWithAnotherNameReloadsItsDaemon() throws {
+        let shop = try Shop()
+        let binary = shop.folder.url("rfmd-0.5.0").path
+        try FileManager.default.createSymbolicLink(atPath: binary, withDestinationPath: try Repository.binary())
+        let daemon = try shop.start("run", log: "run", binary: binary)
+        let run = try Command.run(binary, ["reload", String(daemon.pid)])
+        #expect(run.errorText.contains("rfmd is still starting"), "\(run.errorText)")
     }
 
     @Test func severalDaemonsAreListedAndNoneIsSignalled() throws {

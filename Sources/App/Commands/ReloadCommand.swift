@@ -89,7 +89,7 @@ enum ReloadCommand {
 
     static func reload(_ process: pid_t) throws(TextFailure) {
         // SIGHUP terminates many programs, so make sure that the process is rfmd.
-        if let name = Files.contents(of: "/proc/\(process)/comm"), name != "rfmd\n" {
+        if RunningService.isRfmd(process) == false {
             throw TextFailure(text: "process \(process) is not rfmd")
         }
         guard let mailbox = LocalDatagramReceiver(at: ReloadResponse.address(of: getpid())) else {

@@ -18,12 +18,17 @@ struct RunningService {
     /// The path of the configuration, as given on the process's command line.
     private let path: String
 
-    /// Succeeds only if the process is one of these services. Its executable must be named `rfmd`, or have the
-    /// same name as the current executable.
+    /// Returns whether the process's executable is named `rfmd`, or has the same name as the current executable.
+    /// Returns nil if there is no such process.
+    static func isRfmd(_ process: pid_t) -> Bool? {
+        Files.contents(of: "/proc/\(process)/comm").map {
+            $0 == "rfmd\n" || $0 == Files.contents(of: "/proc/self/comm")
+        }
+    }
+
+    /// Succeeds only if the process is one of these services.
     init?(_ process: pid_t) {
-        guard let name = Files.contents(of: "/proc/\(process)/comm"),
-            name == "rfmd\n" || name == Files.contents(of: "/proc/self/comm"),
-            let commandLine = Files.contents(of: "/proc/\(process)/cmdline")
+        guard Self.isRfmd(process) == true, let commandLine = Files.contents(of: "/proc/\(process)/cmdline")
         else { return nil }
         // The arguments are NUL-terminated, and the first is the program name.
         let arguments = commandLine.utf8.split(separator: 0, omittingEmptySubsequences: false).dropFirst().dropLast()

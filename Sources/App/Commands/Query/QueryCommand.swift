@@ -133,7 +133,10 @@ enum QueryCommand {
             let response = try runner.send(HTTPRequest("/v1/customer", parameters))
             if response.status == 200 { step = invocation.topCustomersStep }
             if response.status == 404 {
-                step = NextStep("see what the customer ids look like", invocation.topCustomersStep.command)
+                let search =
+                    invocation.operands[0].contains("@")
+                    ? "this command takes only ids, so search for the address in the cockpit, or " : ""
+                step = NextStep("\(search)see what the customer ids look like", invocation.topCustomersStep.command)
             }
             return show(response, newLine: isJSON)
         }

@@ -27,6 +27,20 @@ enum ServeUnit {
     static let configPath = "\(folder)/rfmd.yaml"
 }
 
+/// The file from which the separate units and the timers take `RFMD_CONFIG`.
+enum UnitDefaults {
+    static let path = "/etc/default/rfmd"
+
+    static var configPath: String? { Files.contents(of: path).flatMap(configPath(in:)) }
+
+    /// As for systemd, the last assignment counts, and its value may be in quotes.
+    static func configPath(in text: String) -> String? {
+        let assignment = /\s*RFMD_CONFIG\s*=\s*["']?(\/.*?)["']?\s*/
+        return text.split(whereSeparator: \.isNewline).compactMap { $0.wholeMatch(of: assignment) }.last
+            .map { String($0.1) }
+    }
+}
+
 extension Invocation {
     /// `settings` is nil if the configuration cannot be loaded.
     func installation(_ settings: Settings?) -> Installation {
@@ -44,7 +58,8 @@ extension Invocation {
 
     /// Whether the machine runs systemd, and the configuration is that of rfmd.service, which sets `RFMD_CONFIG`.
     private var isForService: Bool {
-        let servicePath = getenv("RFMD_CONFIG").map { String(cString: $0) } ?? OptionTable.defaultConfig
+        let servicePath =
+            getenv("RFMD_CONFIG").map { String(cString: $0) } ?? UnitDefaults.configPath ?? OptionTable.defaultConfig
         return configPath == servicePath && Self.hasSystemd
     }
 
@@ -84,9 +99,9 @@ extension Invocation {
         throw exit
     }
 
-    /// Says how to reach a shop of `rfmd serve` that a command without --config was probably meant for. The package
-    /// installs an example as the default configuration, so the mistake is not evident.
-    var servedShopAdvice: String? {
+    /// Says how to reach the shop that a command without --config was probably meant for. The package installs an
+    /// example as the default configuration, so the mistake is not evident.
+    func otherShopAdvice(unitsConfig: String? = UnitDefaults.configPath) -> String? {
         let spec = OptionTable.commands.first { $0.name == command }
         let namesItsSubject =
             ["validate", "reload"].contains(command) && !operands.isEmpty
@@ -97,6 +112,9 @@ extension Invocation {
         let local = OptionTable.defaultServeConfig
         if !isSameFile(local, configPath), Files.contents(of: local)?.contains(/(?m)^data:/) == true {
             return "For the shop in this folder, add --config \(local)"
+        }
+        if let unitsConfig, unitsConfig != configPath, !isSameFile(unitsConfig, configPath) {
+            return "For the shop that \(UnitDefaults.path) names, add --config \(ShellText.word(unitsConfig))"
         }
         guard !isForServeUnit, access(ServeUnit.folder, F_OK) == 0 else { return nil }
         return "For the shop of \(ServeUnit.name).service, add --config \(ServeUnit.configPath)"
