@@ -173,9 +173,8 @@ extension BrokerTests {
                 try daemon.stop()
                 if recounts {
                     let recount = try shop.rfmd("recount")
-                    #expect(
-                        recount.outputText.contains(".requests'") && !recount.outputText.contains(".erased'"),
-                        "\(recount.errorText)")
+                    let deleted = try #require(recount.outputText.firstMatch(of: /deleted: the former state .*/)).0
+                    #expect(deleted.contains(".requests") && !deleted.contains(".erased"), "\(deleted)")
                 } else {
                     for name in try FileManager.default.contentsOfDirectory(atPath: shop.fixture.folder.url.path)
                     where name.hasSuffix(".snapshot") {

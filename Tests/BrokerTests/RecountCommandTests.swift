@@ -97,8 +97,8 @@ extension BrokerTests {
             #expect(try amounts(fixture) == ["1.90"])
             let result = try recount(fixture, fixedMapping)
             #expect(result.status == 0, "\(result.errorText)")
-            #expect(
-                result.outputText.contains("deleted: the topic '\(fixture.outputs.events)'\n"), "\(result.outputText)")
+            let deleted = try #require(result.outputText.firstMatch(of: /deleted: the former state .*/)).0
+            #expect(deleted.contains(", \(fixture.outputs.events), "), "\(deleted)")
             #expect(
                 result.outputText.contains(/set aside: [1-9] snapshots/), "\(result.outputText)")
 

@@ -272,7 +272,7 @@ extension BrokerTests {
             fixture.hasProfiles = true
             let killed = try DaemonProcess(
                 fixture.yaml(configure), subcommand: "recount", arguments: ["--keep-orders", "--keep-merges"])
-            while killed.isRunning && !killed.log.contains("deleted: the topic") { usleep(2_000) }
+            while killed.isRunning && !killed.log.contains("deleted: the former state") { usleep(2_000) }
             try killed.kill9()
             #expect(killed.log.contains(/saved: .*rfmbackup/) && killed.log.contains("kept: 3 orders"), "\(killed.log)")
             #expect(try rfmd("recount", "--accept-loss", status: 1).contains("--keep-orders"))

@@ -225,7 +225,7 @@ extension BrokerTests {
             #expect(try shop.rfmd("restore", shop.backup, "--yes", status: 1).contains("rfmd cannot reduce"))
             shop.features.replace("partitions: 1", with: "partitions: 3")
             let regrown = try shop.rfmd("restore", shop.backup, "--yes")
-            #expect(!regrown.contains(/These (will|may) be/) && regrown.contains("tokens: new tokens"), "\(regrown)")
+            #expect(!regrown.contains(/These (will|may) be/) && regrown.contains("  new tokens\n"), "\(regrown)")
             daemon = try shop.start()
             try shop.awaitOrders("b,2 c,1")
             try shop.fixture.awaitProfiles(["b 2", "c 1"], partitions: 3)

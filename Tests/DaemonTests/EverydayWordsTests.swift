@@ -1,5 +1,8 @@
 // Uses `rfmd serve` on the embedded log as a shop does, and checks that nothing speaks of Kafka or of its services.
+import Config
 import Foundation
+import HTTPServer
+import Options
 import TestSupport
 import Testing
 
@@ -20,7 +23,7 @@ import Testing
 
     private func expectPlain(_ text: String, sourceLocation: SourceLocation = #_sourceLocation) {
         let foreign =
-            /(?i)kafka(?! or another)|broker|shard|cluster|\d partition|\bacls?\b|\.timer|rfmd run|rfmd cockpit --|rfmd-(cockpit|deliver|backup)\b/
+            /(?i)kafka|consumer group|of the group|subscribers|broker|shard|cluster|\d partition|\bacls?\b|\.timer|rfmd run|rfmd cockpit --|rfmd-(cockpit|deliver|backup)\b/
         let found = text.matches(of: foreign).map(\.0)
         #expect(found.isEmpty, "\(text)", sourceLocation: sourceLocation)
     }
@@ -60,14 +63,17 @@ import Testing
 
     @Test func aShopsCommandsAndItsLogSpeakOnlyOfWhatItHas() throws {
         try writeConfiguration()
-        #expect(try rfmd("validate").contains(" serve --config "))
+        let verdict = try rfmd("validate")
+        #expect(verdict.contains(" serve --config ") && verdict.contains("need a fit"))
         let process = try serve(export)
         try wait(for: "the customers", context: log) { try rfmd("status").contains(#/\ncustomers +400, /#) }
         #expect(log.contains("The newest order in the files is from 2020-09-15. The cockpit shows the shop as of"))
         #expect(try rfmd("status").contains(#/\norders +known until 2020-09-15T/#))
         #expect(try rfmd("status").contains(/\nlog +[\d.]+ [KM]iB, [\d.]+ [MGT]iB free on its disk\n/))
-        #expect(try rfmd("import", export, "--send").contains(" cockpit link --config "))
-        for command in ["validate", "backup", "reload", "edits", "resume"] { try rfmd(command) }
+        let imported = try rfmd("import", export, "--send")
+        #expect(imported.contains(" sent to rfmd: ") && imported.contains(" cockpit link --role manager --config "))
+        #expect(try !rfmd("validate").contains("need a fit"))
+        for command in ["backup", "reload", "edits", "resume"] { try rfmd(command) }
         try rfmd("dlq", "list")
         try rfmd("deliver", "status")
         #expect(try rfmd("fit", "--list").contains("2020-09-15"))
@@ -117,6 +123,35 @@ import Testing
         try stop(process)
         let plan = try rfmd("restore", "--dry-run")
         #expect(plan.contains("Import a new export") && !plan.contains("not where the backup was made"), "\(plan)")
+        #expect(!plan.contains("rfm.requests") && !plan.contains("rfm.versions") && !plan.contains("segments.db"))
+    }
+
+    @Test(arguments: ["backup", "restore", "recount", "fit"]) func theHelpSuitsEveryShop(name: String) throws {
+        let help = Help.text(try #require(OptionTable.commands.first { $0.name == name }))
+        expectPlain(help)
+        #expect(!help.contains(/topic|partition|in the group/), "\(help)")
+    }
+
+    @Test func anAuthorWithoutANameIsDescribed() {
+        #expect(["(socket)", "mei"].map(EditsCommand.title(ofAuthor:)) == ["an administrator", "mei"])
+    }
+
+    @Test func aShopFromAnExportTakesOptOutsAndIsToldThatItHasNoCap() throws {
+        try writeConfiguration()
+        let rows = ["ann", "bo"].map { "\($0)-1,\($0)@example.org,2020-01-15,9.50\n" }
+        let process = try serve(try folder.write("order_id,email,date,total\n" + rows.joined(), to: "people.csv"))
+        let list = try folder.write("ann@example.org\n", to: "unsubscribed.csv")
+        #expect(try !rfmd("import", "--opt-outs", list, "--send").contains("--announce"))
+        let client = CockpitClient(try Configuration.load(config))
+        var contactable = ""
+        try wait(for: "the opt-out", context: contactable) {
+            contactable = try client.send(HTTPRequest("/v1/customers.ndjson", ["contactable": "1"])).successText()
+            return contactable.matches(of: /"customer_id":"([^"]+)"/).map(\.1) == ["bo@example.org"]
+        }
+        try stop(process)
+        let destination = "destinations: [{ name: mail, kind: klaviyo, key: k, id_is: external_id }]\n"
+        _ = try folder.write(try String(contentsOfFile: config, encoding: .utf8) + destination, to: "rfmd.yaml")
+        #expect(try rfmd("validate").contains("add at_most: { times: 2, in: 7d } to the section 'contact'"))
     }
 
     @Test func exploreLeadsToServe() throws {

@@ -35,6 +35,18 @@ import Testing
             "\(long.errorText)")
     }
 
+    @Test func aSilenceThatAnOrderEndsHasAReason() throws {
+        let settings = "kafka: { bootstrap: b }\ninputs: [{ topic: t, intake: true }]\n"
+        _ = try folder.write(settings + "contact: { wait_for_orders: true }\n", to: "rfmd.yaml")
+        // There is an order every hour for 60 days, and one more after ten days.
+        let orders = (Array(0..<60 * 24) + [70 * 24]).map { (hour: Int64) in
+            Self.line.replacing("e1", with: "e\(hour)")
+                .replacing("2026-01-01T00:00:00Z", with: CivilTime.text(1_767_225_600_000 + hour * 3_600_000))
+        }
+        let errors = try replay("-", input: orders.joined()).errorText
+        #expect(errors.contains("actions wait, because no order came for unusually long"), "\(errors)")
+    }
+
     /// Some editors start a UTF-8 file with a byte order mark.
     @Test func byteOrderMarkBeforeTheFirstEventIsSkipped() throws {
         let plain = try replay("-", input: ReplayCommandTests.line)

@@ -165,7 +165,7 @@ import Worker
         try backUp()
         try writeTokens("a\trevoked\t2", "b\tviewer\t1", "d\tviewer\t3")
         #expect(try staged().doubtfulAccess.map(\.description) == [#"token "c""#])
-        #expect(try staged().survey.lostEntries == ["\(path("tokens")): new tokens"])
+        #expect(try staged().survey.lostEntries == ["new tokens"])
         #expect(try restored("tokens") == ["a revoked 2", "b revoked 2", "c editor 1 unconfirmed", "d viewer 3"])
         #expect(
             try restored("tokens", confirming: ["a", "c"]) == [
@@ -225,8 +225,8 @@ import Worker
 
         try FileManager.default.removeItem(atPath: path(""))
         survey = try staged().survey
-        let stores = ["ticks.db", "campaigns.db", "segments.db", "people", "tokens", "erp.db", "chat.db"]
-        #expect(survey.lostEntries.map { String($0.prefix { $0 != ":" }) } == stores.map(path))
+        let entries = ["follow-up marks", "campaigns", "segments", "new users", "new tokens", "for erp", "for chat"]
+        #expect(survey.lostEntries.elementsEqual(entries) { $0.contains($1) }, "\(survey.lostEntries)")
         try #require(survey.repeats.count == 2)
         #expect(survey.repeats[0].contains(/^erp: .*actions.*keep their ids/))
         #expect(survey.repeats[1].contains(/^chat: .*in doubt/))

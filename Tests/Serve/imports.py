@@ -84,7 +84,7 @@ def send(shop: Shop, *files: str, options: str = f"--exported {at(24):%FT%TZ}") 
     outputs = [""]
     # The import refuses while the intake is behind.
     shop.wait_for("the import", lambda: outputs.append(shop.rfmd(command, None)) or "unread record" not in outputs[-1])
-    expect_words(outputs[-1], " sent to 'rfm.requests'")
+    expect_words(outputs[-1], " sent to rfmd: ")
     return outputs[-1]
 
 

@@ -49,7 +49,7 @@ class Till:
         # The import refuses while the intake is behind.
         self.shop.wait_for(
             "the import", lambda: outputs.append(self.shop.rfmd(command, None)) or "unread record" not in outputs[-1])
-        expect_words(outputs[-1], " sent to 'rfm.requests'")
+        expect_words(outputs[-1], " sent to rfmd: ")
         self.shop.wait_for("the lag", self.is_idle)
 
     def query(self, sql: str) -> list[tuple]:

@@ -94,11 +94,16 @@ enum EditsCommand {
                 default: edit.change == .remove ? "removed" : "in force"
                 }
             return
-                "\(edit.object.kind) \(edit.object.name) (revision \(revision.number), \(revision.author), \(CivilTime.text(revision.time))): \(state)"
+                "\(edit.object.kind) \(edit.object.name) (revision \(revision.number), \(title(ofAuthor: revision.author)), \(CivilTime.text(revision.time))): \(state)"
         }
         lines += outcome.skipped.sorted { $0.key < $1.key }.map { "revision \($0): left out: \($1)" }
         // YAML would end a comment at any of Unicode's line breaks, and rejects unprintable characters.
         return lines.isEmpty
             ? [] : ["Edits from the cockpit:"] + lines.map { "  " + SourceText.sanitised($0, maxLength: 1_000) }
+    }
+
+    /// The cockpit stores these placeholders for people who did not sign in under a name.
+    static func title(ofAuthor author: String) -> String {
+        ["(socket)": "an administrator", "(link)": "someone with a sign-in link"][author] ?? author
     }
 }

@@ -26,6 +26,9 @@ struct PlaybookOutlook {
             playbook.name + (playbook.onceTime.map { " (once, at \(CivilTime.text($0)))" } ?? "")
         }
         var lines = ["These playbooks will RUN: \(names.isEmpty ? "none" : names.joined(separator: ", "))."]
+        if running.contains(where: { $0.onceTime ?? .max <= TrustedClock().now() }) {
+            lines.append("A one-off campaign whose time has passed reaches only those who still wait for it.")
+        }
         if !paused.isEmpty { lines.append("These playbooks stay paused: \(paused.joined(separator: ", ")).") }
         return lines
     }

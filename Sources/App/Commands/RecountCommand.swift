@@ -71,7 +71,7 @@ struct RecountCommand {
         // Nothing has changed so far. Kafka refuses to delete a group that has members, which protects a daemon that
         // has just started. If a later step fails, the command can safely be run again.
         try client.ask(deletion.deleteConsumerGroups())
-        printOut("deleted: the committed offsets of the group '\(client.group)'\n")
+        printOut("deleted: the record of how far '\(client.group)' has read its inputs\n")
         try BackupFolder(configuration.settings).noteRecount()
         if restore == nil {
             close(open(scratchMarkPath(inputs), O_WRONLY | O_CREAT | O_CLOEXEC, 0o600))
@@ -131,7 +131,7 @@ struct RecountCommand {
         printOut(
             correctsSubscribers
                 ? "It then emits one event for each rung, warning, tag or pending downgrade that differs from the last one published.\n"
-                : "Subscribers get no corrections, and grace periods are computed anew: load all customers again (rfmd deliver sync).\n"
+                : "Your other systems get no corrections, and grace periods are computed anew: load all customers again (rfmd deliver sync).\n"
         )
         if mayHavePlaybooks {
             printOut(

@@ -71,8 +71,10 @@ final class ReplayCommand {
         guard configuration.settings.contact.waitsForOrders != nil else { return }
         replayer.watch = SourceWatch(configuration.watchOptions, now: TrustedClock().now())
         replayer.onMissingOrders = { [unowned self] time, flows in
-            let reasons = flows.filter { $0.kind == .orders }.compactMap(\.complaint).joined(separator: "; ")
-            warn("orders_missing", fields: "\"from\":\"\(CivilTime.text(time))\",", "actions wait, because \(reasons)")
+            let reasons = flows.filter { $0.kind == .orders }.compactMap(\.complaint)
+            // The order that reveals a silence also ends it, so no source may have a problem left.
+            let reason = reasons.isEmpty ? "no order came for unusually long" : reasons.joined(separator: "; ")
+            warn("orders_missing", fields: "\"from\":\"\(CivilTime.text(time))\",", "actions wait, because \(reason)")
         }
     }
 

@@ -60,7 +60,7 @@ struct StateDeletion {
             }
             usleep(200_000)
         }
-        for topic in topics { printOut("deleted: the topic '\(topic)'\n") }
+        if !topics.isEmpty { printOut("deleted: the former state (\(topics.joined(separator: ", ")))\n") }
     }
 
     /// Marks as superseded the dead letters whose records the daemon will read again. It reads from `offsets`, and

@@ -8,23 +8,23 @@ extension OptionTable {
             sender's waiting messages. Only its owner can read it. '-' is standard output. Without FILE, the \
             command writes into backup.folder, and deletes the backups there that have expired.
 
-            If Kafka has lost the journal, the command saves what the snapshots hold, and fails because that is \
+            If rfmd has lost its journal, the command saves what the snapshots hold, and fails because that is \
             incomplete.
             """,
         options: [
             configOption(defaultText: defaultConfig),
-            Option("snapshots", "DIR", help: "save the snapshots in this folder instead, without Kafka"),
+            Option("snapshots", "DIR", help: "save only what the snapshots in this folder hold"),
             Option("verify", help: "read all of FILE instead, print what it holds, and fail if it is incomplete"),
-            Option("scheduled", help: "do nothing unless backup.folder is set; rfmd-backup.timer runs this"),
+            Option("scheduled", help: "do nothing unless backup.folder is set; this is for nightly jobs"),
         ], operands: "[FILE|-]", operandCount: 0...1)
 
     static let restore = CommandSpec(
-        "restore", "replace the state with a backup, on any cluster or partition count", group: .operations,
+        "restore", "replace the state with a backup, here or in a new installation", group: .operations,
         details: """
-            Without FILE, this restores the newest state in backup.folder and snapshots.folder. If Kafka cannot \
-            supply what followed the backup, newer snapshots do. The snapshots are then set aside, not deleted.
+            Without FILE, this restores the newest state in backup.folder and snapshots.folder. If the records that \
+            followed the backup are lost, it also uses newer snapshots. The snapshots are then set aside, not deleted.
 
-            Stop every rfmd instance in the group first. The command checks the whole file, and prints what it will \
+            Stop rfmd first, wherever it runs. The command checks the whole file, and prints what it will \
             do and what will be missing. On its next start, rfmd catches up with the inputs. If the command is \
             interrupted, run it again. '-' is standard input.
 
@@ -43,7 +43,8 @@ extension OptionTable {
             Option("accept-loss", help: "continue even if the inputs have deleted records that the backup lacks"),
             Option("keep-access", help: "confirm all tokens and users, because none was revoked since the backup"),
             Option("from", "earliest|latest|TIME", help: "where to resume reading the inputs"),
-            Option("old-config", "FILE", help: "copy what followed the backup from this configuration's cluster"),
+            Option(
+                "old-config", "FILE", help: "for a move, copy what followed the backup from this former installation"),
             Option("exact", help: "restore the backup's customers, even if there are newer snapshots"),
             Option("snapshots", "DIR", help: "use the snapshots in this folder, such as those that were set aside"),
         ], operands: "[FILE|-]", operandCount: 0...1)
@@ -51,9 +52,9 @@ extension OptionTable {
     static let recount = CommandSpec(
         "recount", "make the next start count all customers again from the inputs", group: .operations,
         details: """
-            Use this after fixing a wrong mapping. Stop every rfmd instance in the group first. The command \
-            replaces the journal and the intake's topics, and sets the snapshots aside. On its next start, rfmd reads all inputs \
-            from the beginning in silence. It then emits one event for each rung, warning, tag or pending downgrade \
+            Use this after fixing a wrong mapping. Stop rfmd first, wherever it runs. The command discards the \
+            customers' state, and sets the snapshots aside. On its next start, rfmd reads all inputs from the \
+            beginning without emitting events. It then emits one event for each rung, warning, tag or pending downgrade \
             that differs from the last one published.
 
             Erasures, refusals, contact caps and explicit merges are kept. If backup.folder is set, a backup is \

@@ -228,7 +228,7 @@ package enum OptionTable {
                 Option(
                     "send",
                     help:
-                        "send the events to rfmd's input topic. They are marked as backfill, so they trigger no output events. Existing customers are not duplicated"
+                        "send the events to rfmd. They are marked as backfill, so they trigger no output events. Existing customers are not duplicated"
                 ),
                 Option(
                     "announce",
@@ -395,11 +395,11 @@ package enum OptionTable {
                 Option("output", "FILE", letter: "o", help: "write the fit to this file; '-' is standard output"),
                 Option("json", help: "print JSON"), state,
                 Option(
-                    "apply", help: "compute a fit from the daemon's state, and apply it to the whole consumer group"),
+                    "apply", help: "compute a fit from the daemon's state, and put it in force"),
                 Option("from", "FILE", help: "with --apply, apply the fit in this file instead"),
-                Option("list", help: "list the fits that have been published for the consumer group"),
+                Option("list", help: "list the fits that have been published"),
                 Option("restore", "ID", help: "apply an earlier fit, or one that was held back"),
-                Option("scheduled", help: "run the first fit or a refit if one is due; rfmd-fit.timer runs this"),
+                Option("scheduled", help: "run the first fit or a refit if one is due; this is for nightly jobs"),
             ], operands: "[FILE...|-]", operandCount: 0...10_000),
         CommandSpec(
             "backtest", "test the churn model, warnings and ladders against the shop's order history",

@@ -27,7 +27,7 @@ struct RestorePlanText {
         let lostEntries = plan.hasStayedStopped ? [] : files.survey.lostEntries
         let harm = [
             section("These will be MISSING:", losses), section("These may be missing:", doubts),
-            section("Whatever people entered here since the backup will be MISSING:", lostEntries),
+            section("Whatever people entered since the backup will be MISSING:", lostEntries),
             section("These may be sent AGAIN:", repeats),
         ].joined()
         return [
@@ -80,31 +80,28 @@ struct RestorePlanText {
         let place = isEmbedded ? "any more" : "in \(plan.unreadable.joined(separator: ", "))"
         doubts.append(
             "What rfmd wrote since \(backup.timeText) cannot be read \(place). "
-                + "Subscribers lack what they had not read, and no playbook starts for that time.")
+                + "Your other systems lack the events that they had not yet received, and no playbook starts for that time."
+        )
         if plan.cannotRead("actions") && !configuration.settings.destinations.isEmpty {
             doubts.append("Actions that wait in the sender's queues expire, because their withdrawals may be lost.")
         }
         if isElsewhere && plan.originOffsets.isEmpty {
-            let condition = isEmbedded ? "you are moving from Kafka or another folder" : "the former topics still exist"
-            doubts.append("If \(condition), add --old-config.")
+            doubts.append("If the former installation's data still exists, as in a move, add --old-config.")
         }
         return doubts
     }
 
     /// What people have entered, apart from that in the files of the cockpit and the sender.
     private var entriesInLostTopics: [String] {
-        let outputs = configuration.outputs
         let since = source.hasNewerTopics ? "since the daemon last ran on this machine" : "since the backup"
         var lost: [String] = []
         if plan.cannotRead("versions") {
             if configuration.settings.cockpit.allowsEditing {
-                lost.append(
-                    "\(outputs.versions): edits of rules, pauses of playbooks, and one-off campaigns, sent or not, \(since)"
-                )
+                lost.append("edits of rules, pauses of playbooks, and one-off campaigns, sent or not, \(since)")
             }
-            lost.append("\(outputs.versions): fits \(since), and opt-outs that no input or snapshot holds")
+            lost.append("fits \(since), and opt-outs that no input or snapshot holds")
         }
-        if plan.cannotRead("erased") { lost.append("\(outputs.erased): erasures \(since)") }
+        if plan.cannotRead("erased") { lost.append("erasures \(since)") }
         return lost
     }
 
@@ -117,7 +114,7 @@ struct RestorePlanText {
                     + "be sent this time, under its own id.")
         }
         if plan.unreadable.isEmpty { return repeats }
-        repeats.append("Changes since the backup: subscribers may get them again under new ids.")
+        repeats.append("Changes since the backup: your other systems may get them again under new ids.")
         if plan.lacksPlaybookEntries {
             let exception =
                 files.survey.survivingCampaigns == nil
@@ -136,7 +133,9 @@ struct RestorePlanText {
         let editAdvice = plan.cannotRead("versions") ? outlook.adviceOnLostEdits : []
         let entryAdvice = plan.lacksPlaybookEntries ? outlook.adviceOnLostEntries : []
         let lost = source.hasNewerTopics ? "opt-outs" : "opt-outs and erasures"
-        return ["Repeat the \(lost) since the backup."] + outlook.playbooks + editAdvice + entryAdvice
+        let repeating =
+            "Repeat the \(lost) since the backup. Do so before you import orders, because webhooks are not paused."
+        return [repeating] + outlook.playbooks + editAdvice + entryAdvice
     }
 
     private var reassurance: String {

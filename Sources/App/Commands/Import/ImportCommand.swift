@@ -126,7 +126,8 @@ enum ImportCommand {
             // The orders have been sent, so do not fail if this user lacks permission to read the published fits (churn
             // models).
             let isFitMissing = (try? ImportFitter(configuration).isFitMissing()) == true
-            if configuration.watchOptions.mayLiveOnFiles && !invocation.flags.contains("announce") {
+            let hasOrderFiles = !invocation.operands.isEmpty
+            if hasOrderFiles && configuration.watchOptions.mayLiveOnFiles && !invocation.flags.contains("announce") {
                 report("Add --announce for later files, so that they raise warnings and start playbooks\n")
             }
             return next.printAfterSending(to: configuration.settings, isFitMissing: isFitMissing)

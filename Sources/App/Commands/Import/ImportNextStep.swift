@@ -6,6 +6,12 @@ import Settings
 extension Invocation {
     /// The --config option as the user gave it, with a leading space. Empty if the default file is used.
     var configOption: String { value("config").map { " --config \($0.commandLineWord)" } ?? "" }
+
+    /// The command that signs a shop's owner in. Only a manager can start campaigns and upload files.
+    func linkCommand(_ settings: Settings) -> String {
+        let hasManagers = settings.cockpit.allowsEditing || settings.cockpit.uploads
+        return suggestedCommand(["cockpit", "link"] + (hasManagers ? ["--role", "manager"] : []))
+    }
 }
 
 struct ImportNextStep {
@@ -49,7 +55,7 @@ struct ImportNextStep {
                     + "rfmd fit --apply\(config)")
         }
         if invocation.installation(settings).isServe {
-            let link = NextStep("see these customers in the cockpit", invocation.suggestedCommand(["cockpit", "link"]))
+            let link = NextStep("see these customers in the cockpit", invocation.linkCommand(settings))
             return (invocation.isDaemonRunning ? link : invocation.startStep(settings)).show()
         }
         NextStep.print("with `rfmd run\(config)` running, see these customers in the cockpit: rfmd cockpit\(config)")

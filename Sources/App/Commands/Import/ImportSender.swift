@@ -151,7 +151,9 @@ struct ImportSender {
                 + (cancellations > 0 ? ", \(cancellations.counted("cancellation"))" : "")
                 + (profiles > 0 ? ", \(profiles.counted("person's profile", "people's profiles"))" : "")
                 + (links > 0 ? ", \(links.counted("link"))" : "")
-            report("\(count.counted("event was", "events were")) sent to '\(topic)': \(kinds)\n\(hint)")
+            // The topic for requests is rfmd's own, and its name would tell the user nothing.
+            let receiver = topic == configuration.outputs.requests ? "rfmd" : "'\(topic)'"
+            report("\(count.counted("event was", "events were")) sent to \(receiver): \(kinds)\n\(hint)")
             report(saveGuestSales(of: importer))
             // This user need not be allowed to read the dead letters.
             if isRegistered, let advice = try? replayAdvice(importer, destination.live) { report(advice) }

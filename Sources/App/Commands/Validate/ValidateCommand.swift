@@ -62,9 +62,10 @@ struct ValidateCommand {
             let canReceive = report(configuration.receiveProblems(), note: "matters only to the receiver")
             guard canDeliver && canReceive else { return ExitCode.configuration }
             configuration.printOrphanWarnings()
-            guard let edits = checkBrokers(configuration, invocation) else { return ExitCode.failure }
+            guard let (edits, hasFit) = checkBrokers(configuration, invocation) else { return ExitCode.failure }
+            let fit = hasFit ? "" : fitNote(configuration)
             let requirements = requirements(configuration, areWanted: invocation.flags.contains("acls"))
-            printOut("\(path): ok\n\(changeNote(configuration))\(edits)\(fitNote(configuration))\(requirements)")
+            printOut("\(path): ok\n\(changeNote(configuration))\(edits)\(fit)\(requirements)")
             daemonStep(configuration, invocation).show()
             return ExitCode.success
         }
@@ -100,15 +101,17 @@ struct ValidateCommand {
             : "\nAdd --acls to list the topics that rfmd creates and the ACLs that it needs.\n"
     }
 
-    /// Returns a paragraph on the cockpit's edits, which may be empty. Returns nil if the daemon would refuse to start
-    /// with the existing topics, or if --connect cannot check them.
-    private static func checkBrokers(_ configuration: Configuration, _ invocation: Invocation) -> String? {
+    /// A paragraph on the cockpit's edits, which may be empty, and whether a fit is known to be in force.
+    private typealias Published = (edits: String, hasFit: Bool)
+
+    /// Returns nil if the daemon would refuse to start with the existing topics, or if --connect cannot check them.
+    private static func checkBrokers(_ configuration: Configuration, _ invocation: Invocation) -> Published? {
         let allowsEditing = configuration.settings.cockpit.allowsEditing
         let (path, isRequired) = (invocation.configPath, invocation.flags.contains("connect"))
         // --acls must work before the ACLs are granted.
         guard isRequired || !invocation.flags.contains("acls") && StartCheck.isInstalled(configuration, at: path)
-        else { return allowsEditing ? "\nAdd --connect to list the cockpit's edits.\n" : "" }
-        func refuse(_ reason: String) -> String? {
+        else { return (allowsEditing ? "\nAdd --connect to list the cockpit's edits.\n" : "", false) }
+        func refuse(_ reason: String) -> Published? {
             printError("\(path): rfmd would refuse to start: \(reason)\n")
             return nil
         }
@@ -122,15 +125,16 @@ struct ValidateCommand {
                     return refuse(reason)
                 }
                 let lines = EditsCommand.list(published, configuration)
-                return lines.isEmpty ? "" : "\n\(lines.joined(separator: "\n"))\n"
-            } catch { return allowsEditing ? "\nThe cockpit's edits cannot be read: \(error.text)\n" : "" }
+                let hasFit = published.fits.inForce(for: configuration.compiled) != nil
+                return (lines.isEmpty ? "" : "\n\(lines.joined(separator: "\n"))\n", hasFit)
+            } catch { return (allowsEditing ? "\nThe cockpit's edits cannot be read: \(error.text)\n" : "", false) }
         case .refused(let refusal):
             guard let loss = refusal.loss else { return refuse(refusal.reason) }
             let repair = RepairChoice.finder(configuration, invocation)(loss, true)
             return refuse("\(refusal.reason)\n\n\(repair.text.dropLast())")
         case .unavailable(let reason):
             printError("\(path): \(isRequired ? "" : "warning: ")the topics were not checked: \(reason)\n")
-            return isRequired ? nil : ""
+            return isRequired ? nil : ("", false)
         }
     }
 

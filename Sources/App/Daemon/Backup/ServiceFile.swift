@@ -35,7 +35,7 @@ package struct ServiceFile {
             case .segments: "saved segments"
             case .users: "new users, and changes of passwords and roles"
             case .tokens: "new tokens"
-            case .queue: "what 'rfmd deliver' was told to retry, discard or sync"
+            case .queue(let name, _): "what 'rfmd deliver' was told to retry, discard or sync for \(name)"
             }
         }
     }

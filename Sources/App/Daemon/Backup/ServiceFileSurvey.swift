@@ -87,11 +87,10 @@ package struct ServiceFileSurvey {
     /// after the backup with it.
     func isCurrent(_ file: ServiceFile) -> Bool { defects[file.name] == nil && !hasLostFolder(file.service) }
 
-    /// For each store that has lost what people entered since the backup, its path and what that is.
+    /// What people may have entered since the backup into the stores that are lost. It names no file, because a lost
+    /// folder does not show which of them existed.
     package var lostEntries: [String] {
-        files.filter { !isCurrent($0) || incomplete.contains($0.name) }.compactMap { file in
-            file.kind.entries.map { "\(file.path): \($0)" }
-        }
+        files.filter { !isCurrent($0) || incomplete.contains($0.name) }.compactMap(\.kind.entries)
     }
 
     /// What each queue that comes from the backup does with the messages that the lost one may have sent.

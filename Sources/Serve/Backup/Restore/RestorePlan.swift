@@ -146,12 +146,12 @@ package struct RestorePlan {
         }
         if backup.topics["requests"] == nil, let events = backup.topics["events"], try lacksImports(events, in: origin)
         {
-            doubts.append("\(events): repeat any 'rfmd import --send' since \(backup.timeText)")
+            doubts.append("imports since \(backup.timeText): repeat any 'rfmd import --send'")
         }
         guard let requests = backup.topics["requests"], backup.sources[requests] != nil,
             try lacksGap(requests, continuedIn: options.topics.requests)
         else { return }
-        doubts.append("\(requests): repeat any 'rfmd merge', 'erase' or 'import --send' since \(backup.timeText)")
+        doubts.append("requests since \(backup.timeText): repeat any 'rfmd merge', 'erase' or 'import --send'")
     }
 
     /// Returns true if no shard has committed a batch since the backup.
