@@ -156,3 +156,24 @@ def test_a_unit_with_a_terminal_gets_no_link(shop: Shop) -> None:
         terminal.await_text(WELCOME)
         expect(request(shop.ports["daemon"], "/livez")[0], 200)
         expect(LINK.findall(terminal.text), [])
+
+
+def test_the_same_export_is_not_read_by_other_columns(shop: Shop) -> None:
+    """The rows have no order numbers, so another time would make them other orders."""
+    export, later = shop.folder / "till.csv", shop.folder / "later.csv"
+    rows = ["ann,2024-03-01,2024-03-01 09:10,12.50", "bob,2024-03-02,2024-03-02 15:20,99.00"]
+    export.write_text("\n".join(["customer_id,date,datetime,amount", *rows, ""]))
+    later.write_text(export.read_text().replace("2024-03", "2024-04"))
+    totals = {"ann": (1, 1_250), "bob": (1, 9_900)}
+    shop.configure(cockpit=shop.settings["cockpit"] | {"uploads": True})
+    shop.launch(f"{export} --time date")
+    shop.await_ready()
+    shop.wait_for("the orders", lambda: shop.totals() == totals)
+    shop.stop()
+    shop.launch(f"{export} --time datetime")
+    shop.await_ready()
+    expect_words(shop.log, "was imported with --time date, so its orders could count twice")
+    for options in "--time datetime", "--time date --quantity none":
+        expect_words(shop.rfmd(f"import {later} {options} --send", status=1), "could count twice")
+    expect_words(shop.rfmd(f"import {export} --time date --send"), " sent to rfmd: ")
+    shop.wait_for("the same orders", lambda: shop.totals() == totals)

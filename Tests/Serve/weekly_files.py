@@ -39,7 +39,7 @@ def test_comparison_names_each_change_and_writes_nothing(shop: Shop) -> None:
     for _ in range(2):
         result = run(shop, ORDERS + second, "--compare")
         expect(counts(result), [(1, "60.00"), (3, "-47.00"), (1, "50.00")])
-    examples = [list(each.values()) for each in result["comparison"]["changed"]["examples"]]
+    examples = [list(each.values())[:5] for each in result["comparison"]["changed"]["examples"]]
     expect(examples, [
         ["1002", "2", "amount", "20.00", "25.00"], ["1003", "3", "refund", "30.00", "18.00"],
         ["1004", "4", "cancellation", "40.00", "0.00"]])
@@ -48,9 +48,9 @@ def test_comparison_names_each_change_and_writes_nothing(shop: Shop) -> None:
         "3 orders have changed by EUR -47.00: 1 amount, 1 refund, 1 cancellation", "Nothing was written")
     run(shop, ORDERS + second)
     await_totals(shop, {"1": (1, 1000), "2": (1, 2500), "3": (1, 1800), "4": (0, 0), "5": (1, 5000), "6": (1, 6000)})
-    # The older file no longer changes anything, and the state can be compared while rfmd is stopped.
-    shop.stop()
-    expect(counts(run(shop, ORDERS + first, "--compare")), [(0, "0.00"), (0, "0.00"), (5, "103.00")])
+    result = run(shop, ORDERS + "1006,6,2025-03-21 11:30,60.00,0,paid\n", "--compare")
+    (moved,) = result["comparison"]["changed"]["examples"]
+    expect([moved[key][:16] for key in ("before_time", "after_time")], ["2025-03-20T10:00", "2025-03-21T11:30"])
 
 
 def test_credit_notes_reach_the_orders_of_earlier_files(shop: Shop) -> None:

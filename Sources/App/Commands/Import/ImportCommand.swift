@@ -113,6 +113,12 @@ enum ImportCommand {
             defer { destination.live.close() }
             if compares { comparison = try ImportComparison(importer, configuration, destination.live, invocation) }
             report(comparison?.text ?? "")
+            // The cockpit has shown its user the comparison.
+            if sends && !invocation.printsImportAsJSON {
+                try imported.requireEarlierColumns(configuration.settings) {
+                    try comparison ?? ImportComparison(importer, configuration, destination.live, invocation)
+                }
+            }
             if sends { sent = try sender.send(importer, to: destination, report: report) }
         }
         if invocation.printsImportAsJSON {

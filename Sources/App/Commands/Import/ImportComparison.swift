@@ -29,7 +29,7 @@ struct ImportComparison {
     private typealias Total = (orders: Int, amount: Int64)
 
     private var totals: [Effect: Total] = [:]
-    private var examples: [(order: OrderName, effect: Effect, before: Int64, after: Int64)] = []
+    private var examples: [(order: OrderName, effect: Effect, before: StoredOrder, after: StoredOrder)] = []
     private let money: MoneyRules
     /// Whether sending would emit events. A shop's first orders never do.
     private var isAnnounced = false
@@ -109,7 +109,7 @@ struct ImportComparison {
             }
         if effect == .known { return count(.known, after.net) }
         count(effect, after.net - before.net)
-        if examples.count < Self.maxExamples { examples.append((name, effect, before.net, after.net)) }
+        if examples.count < Self.maxExamples { examples.append((name, effect, before, after)) }
     }
 
     private mutating func count(_ effect: Effect, _ amount: Int64) {
@@ -142,7 +142,7 @@ struct ImportComparison {
                 + (kinds.isEmpty ? "" : " by \(amount(changed.amount)): \(kinds.joined(separator: ", "))"))
         lines += examples.map {
             "    \(ShellText.escaped($0.order.id)) of \(ShellText.escaped($0.order.customer)): \($0.effect.rawValue), "
-                + "from \(amount($0.before)) to \(amount($0.after))"
+                + "from \(amount($0.before.net)) to \(amount($0.after.net))"
         }
         lines.append("  \(known.orders.counted("order is", "orders are")) already known: \(amount(known.amount))")
         if let knownUntil, knownUntil.hasGap {
@@ -170,8 +170,10 @@ struct ImportComparison {
                 json.string("order_id", $0.order.id)
                 json.string("customer_id", $0.order.customer)
                 json.string("kind", $0.effect.rawValue)
-                json.money("before", $0.before, exponent: money.exponent)
-                json.money("after", $0.after, exponent: money.exponent)
+                json.money("before", $0.before.net, exponent: money.exponent)
+                json.money("after", $0.after.net, exponent: money.exponent)
+                json.timestamp("before_time", $0.before.time)
+                json.timestamp("after_time", $0.after.time)
             }
         }
         json.object("known") { write([.known]) }

@@ -37,7 +37,8 @@ enum ServeCommand {
         let (pending, unfinished) = (Mailbox<PendingImport>(), Mailbox<String>())
         if let exports {
             unfinished.put(
-                "the files were not imported in full: run the same command again, which counts nothing twice")
+                "the files were not imported in full: follow any advice above, and repeat the command, which counts nothing twice"
+            )
             invocation.flags.formUnion(["send", "fit"])
             let read = { [invocation] (terminal: Prompt?) in
                 let files =
@@ -121,6 +122,7 @@ enum ServeCommand {
             let comparison =
                 configuration.settings.cockpit.uploads
                 ? try? ImportComparison(files.importer, configuration, destination.live, invocation) : nil
+            try files.requireEarlierColumns(configuration.settings) { comparison }
             _ = try sender.send(files.importer, to: destination, report: printOut)
             if let comparison { logAsUpload(files, comparison, configuration.settings) }
             return files
