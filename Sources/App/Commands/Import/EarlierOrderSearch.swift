@@ -31,9 +31,9 @@ struct EarlierOrderSearch {
 
     /// Returns true if the intake has yet to pass on an earlier import, so that a search would fail.
     static func needsDaemon(_ configuration: Configuration) -> Bool {
-        guard configuration.settings.routesCustomers, let live = try? LiveTopics(configuration) else { return false }
+        guard let live = try? LiveTopics(configuration) else { return false }
         defer { live.close() }
-        return (try? live.awaitIntake(in: live.outputs.requests)) == false
+        return (try? ShardCopies.lackEarlierImport(configuration, live)) == true
     }
 
     private func find(customers: Set<String>, orders: Set<String>) throws(TextFailure) -> [EarlierOrder] {

@@ -20,10 +20,16 @@ struct ShardCopies {
     init(_ configuration: Configuration, _ live: LiveTopics) throws(TextFailure) {
         (self.configuration, self.live) = (configuration, live)
         topic = configuration.sources.isEmpty ? configuration.directNativeInput : live.outputs.events
-        let requests = live.outputs.requests
-        guard configuration.settings.routesCustomers, try !live.awaitIntake(in: requests) else { return }
+        guard try Self.lackEarlierImport(configuration, live) else { return }
         throw TextFailure(
-            text: "rfmd has not yet read all of '\(requests)'. Start it, and try again when `rfmd status` shows no lag")
+            text: "rfmd has not yet read all of '\(live.outputs.requests)'. Start it, and try again when `rfmd status` "
+                + "shows no lag")
+    }
+
+    /// Returns true if the intake has yet to pass on an earlier import, even after a wait.
+    static func lackEarlierImport(_ configuration: Configuration, _ live: LiveTopics) throws(TextFailure) -> Bool {
+        guard configuration.settings.routesCustomers else { return false }
+        return try !live.awaitIntake(in: live.outputs.requests)
     }
 
     /// Calls `body` with each shard that has a state.

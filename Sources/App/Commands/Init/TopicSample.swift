@@ -84,7 +84,18 @@ struct TopicSample {
         try TopicCreation(admin: admin, brokers: admin.brokerConfiguration() ?? [:]).create([specification])
         // Wait until the topic appears in the brokers' metadata, so that the next command finds it.
         let deadline = TrustedClock.monotonic() + maxMilliseconds
-        while try admin.topics()[topic] == nil, TrustedClock.monotonic() < deadline { usleep(100_000) }
+        _ = try poll(until: deadline) { () throws(TransportFailure) in try admin.topics()[topic] }
+    }
+
+    /// Repeats `attempt` until it returns a value. Returns nil once the deadline has passed.
+    private static func poll<Value>(until deadline: Int64, _ attempt: () throws(TransportFailure) -> Value?)
+        throws(TransportFailure) -> Value?
+    {
+        while TrustedClock.monotonic() < deadline {
+            if let value = try attempt() { return value }
+            usleep(100_000)
+        }
+        return nil
     }
 
     private static func latestRecords(
@@ -104,14 +115,15 @@ struct TopicSample {
         }
         /// The brokers list a new topic before its partitions have leaders.
         func range(of partition: TopicPartition) throws(TransportFailure) -> (first: Int64, end: Int64) {
-            while TrustedClock.monotonic() < deadline {
-                do { return try reader.range(of: partition) } catch {
+            let found = try poll(until: deadline) { () throws(TransportFailure) -> (first: Int64, end: Int64)? in
+                do throws(TransportFailure) { return try reader.range(of: partition) } catch {
                     switch error {
-                    case .retriable, .missing: usleep(100_000)
+                    case .retriable, .missing: return nil
                     default: throw error
                     }
                 }
             }
+            if let found { return found }
             return try reader.range(of: partition)
         }
         do throws(TransportFailure) {
