@@ -55,8 +55,10 @@ def see_the_risk_of_the_first_follow_up(place: Place) -> None:
 def own_no_text_promises_to_save_money(place: Place) -> None:
     """No data shows that a call changes anything."""
     for language in ("en", "zh-CN"):
-        text = str(list(json.loads((server.PAGE / f"{language}.json").read_text()).values()))
-        found = re.findall(r"\bprotect\w*|\bsaves?\b|守住|挽回|保住|节省", text)
+        texts = json.loads((server.PAGE / f"{language}.json").read_text())
+        # This button saves a file. In Chinese, a win-back is 流失挽回, and its message is 挽回消息.
+        text = str([words for key, words in texts.items() if key != "upload.confirm"])
+        found = re.findall(r"\bprotect\w*|\bsaves?\b|守住|(?<!流失)挽回(?!消息)|保住|节省", text)
         expect(not found, f"{language} says {found}")
 
 
